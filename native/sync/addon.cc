@@ -1,7 +1,10 @@
 // Node-API bindings for the distribution of folders. src/native/sync.ts documents the interface.
 #include "base/failure_object.hpp"
+#include "hash/parallel.hpp"
 #include "sync/entries.hpp"
+#include "sync/index_table.hpp"
 #include "sync/listing.hpp"
+#include "sync/new_files.hpp"
 #include "sync/spans.hpp"
 #include "sync/unchanged.hpp"
 
@@ -52,6 +55,11 @@ public:
   std::vector<FileSpan> spans() {
     std::vector<FileSpan> all(count);
     std::generate(all.begin(), all.end(), [&] { return span(); });
+    return all;
+  }
+  std::vector<ImageEntry> entries() {
+    std::vector<ImageEntry> all(count);
+    std::generate(all.begin(), all.end(), [&] { return entry(); });
     return all;
   }
 
@@ -177,6 +185,106 @@ Napi::Value linkUnchangedRows(const Napi::CallbackInfo& info) {
   return flags;
 }
 
+std::string_view textOf(Napi::Value value) {
+  const auto bytes = bytesOf(value);
+  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+
+Napi::Value statesOfLines(const Napi::CallbackInfo& info) {
+  constexpr const char* kUsage = "states(root, lines, sinceMs, threads)";
+  if (!info[0].IsNumber() || !info[1].IsBuffer() || !info[2].IsNumber() || !info[3].IsNumber()) {
+    return wrongArguments(info.Env(), kUsage);
+  }
+  std::vector<std::optional<ImageEntry>> files;
+  IndexLine line;
+  for (std::string_view lines = textOf(info[1]); !lines.empty();) {
+    if (!takeIndexLine(lines, line)) {
+      return wrongArguments(info.Env(), kUsage);
+    }
+    files.emplace_back();
+    if (line.kind == 'f') {
+      files.back() = ImageEntry{.path = "." + line.path,
+                                .mode = static_cast<mode_t>(line.mode),
+                                .uid = static_cast<uid_t>(line.uid),
+                                .gid = static_cast<gid_t>(line.gid),
+                                .mtime = static_cast<std::int64_t>(line.mtime),
+                                .size = static_cast<std::int64_t>(line.size)};
+    }
+  }
+  constexpr std::size_t kFilesPerTurn = 256;
+  const int root = info[0].As<Napi::Number>().Int32Value();
+  const std::int64_t sinceMs = info[2].As<Napi::Number>().Int64Value();
+  auto result = Napi::Uint8Array::New(info.Env(), files.size());
+  std::uint8_t* states = result.Data();
+  const auto look = [&](std::size_t at) -> Result<Done> {
+    states[at] = static_cast<std::uint8_t>(files[at] ? stateOfFile(root, *files[at], sinceMs) : FileState::untouched);
+    return Done{};
+  };
+  static_cast<void>(inParallel(files.size(), info[3].As<Napi::Number>().Uint32Value(), kFilesPerTurn, look));
+  return result;
+}
+
+Napi::Value indexColumns(const Napi::CallbackInfo& info) {
+  if (!info[0].IsBuffer() || !info[1].IsString()) {
+    return wrongArguments(info.Env(), "indexColumns(text, hole)");
+  }
+  const auto table = tableOfIndex(textOf(info[0]), info[1].As<Napi::String>().Utf8Value());
+  if (!table) {
+    return info.Env().Null();
+  }
+  auto result = Napi::Object::New(info.Env());
+  const auto set = [&](const char* name, const IndexTable::Numbers& numbers) {
+    auto column = Napi::Uint32Array::New(info.Env(), numbers.size());
+    std::ranges::copy(numbers, column.Data());
+    result.Set(name, column);
+  };
+  set("lineOfEntry", table->lineOfEntry);
+  set("placeOfEntry", table->placeOfEntry);
+  set("pieceOfPlace", table->pieceOfPlace);
+  set("nextPlace", table->nextPlace);
+  set("placeOfChunk", table->placeOfChunk);
+  set("chunkOfPiece", table->chunkOfPiece);
+  set("owners", table->owners);
+  result.Set("files", static_cast<double>(table->files));
+  result.Set("bytes", table->bytes);
+  return result;
+}
+
+// Runs createFiles() in the thread pool.
+class FileCreation : public Napi::AsyncWorker {
+public:
+  FileCreation(Rows& rows, Napi::Value contents, bool keepsOwners)
+      : AsyncWorker(contents.Env()), deferred(contents.Env()), root_(rows.root), files_(rows.entries()),
+        buffer_(Napi::Persistent(contents.As<Napi::Object>())), contents_(bytesOf(contents)), keepsOwners_(keepsOwners) {}
+
+  const Napi::Promise::Deferred deferred;
+
+private:
+  void Execute() override { result_ = createFiles(root_, files_, contents_, keepsOwners_); }
+  void OnOK() override {
+    deferred.Resolve(result_ ? Napi::Value(Napi::Number::New(Env(), static_cast<double>(result_.value())))
+                             : Napi::Value(failureObject(Env(), result_.failure())));
+  }
+
+  int root_;
+  std::vector<ImageEntry> files_;
+  Napi::ObjectReference buffer_; // keeps `contents_` alive
+  std::span<const std::uint8_t> contents_;
+  bool keepsOwners_;
+  Result<std::size_t> result_ = std::size_t{0};
+};
+
+Napi::Value createRows(const Napi::CallbackInfo& info) {
+  Rows rows(info, 1, 6);
+  if (!rows.isValid || !info[3].IsBuffer() || !info[4].IsBoolean()) {
+    return wrongArguments(info.Env(), "create(root, paths, numbers, contents, keepsOwners)");
+  }
+  // It deletes itself after OnOK().
+  auto* creation = new FileCreation(rows, info[3], info[4].As<Napi::Boolean>().Value());
+  creation->Queue();
+  return creation->deferred.Promise();
+}
+
 Napi::Value openBeneath(const Napi::CallbackInfo& info) {
   if (!info[0].IsNumber() || !info[1].IsBuffer() || !info[2].IsNumber()) {
     return wrongArguments(info.Env(), "openBeneath(folder, path, flags)");
@@ -239,6 +347,9 @@ Napi::Object initialise(Napi::Env env, Napi::Object exports) {
   exports.Set("link", Napi::Function::New(env, adoptRows<linkEntry>));
   exports.Set("linkUnchanged", Napi::Function::New(env, linkUnchangedRows));
   exports.Set("copy", Napi::Function::New(env, adoptRows<copyEntry>));
+  exports.Set("states", Napi::Function::New(env, statesOfLines));
+  exports.Set("indexColumns", Napi::Function::New(env, indexColumns));
+  exports.Set("create", Napi::Function::New(env, createRows));
   exports.Set("openBeneath", Napi::Function::New(env, openBeneath));
   exports.Set("rename", Napi::Function::New(env, renameFolder));
   exports.Set("haveAttributes", Napi::Function::New(env, haveAttributes));

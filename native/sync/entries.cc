@@ -25,6 +25,11 @@ bool isOwned(const struct stat& stats, const ImageEntry& entry) {
   return !setsOwners() || (stats.st_uid == entry.uid && stats.st_gid == entry.gid);
 }
 
+bool hasAttributes(const struct stat& stats, const ImageEntry& entry) {
+  return isOwned(stats, entry) && (stats.st_mode & 07777) == modeOf(entry) && stats.st_mtim.tv_sec == entry.mtime &&
+         stats.st_mtim.tv_nsec == 0;
+}
+
 // Not open unless it is a regular file of the entry's size.
 Fd openSource(int donor, const std::string& source, const ImageEntry& entry, int flags, struct stat& stats) {
   auto file = openInImage(donor, source, O_RDONLY | flags);
@@ -71,9 +76,17 @@ Result<Done> sealEntry(int root, const ImageEntry& entry) {
 Fd openLinkable(int donor, const std::string& source, const ImageEntry& entry, int flags) {
   struct stat stats;
   Fd file = openSource(donor, source, entry, flags, stats);
-  const bool fits = file && isOwned(stats, entry) && (stats.st_mode & 07777) == modeOf(entry) &&
-                    stats.st_mtim.tv_sec == entry.mtime && stats.st_mtim.tv_nsec == 0;
-  return fits ? std::move(file) : Fd();
+  return file && hasAttributes(stats, entry) ? std::move(file) : Fd();
+}
+
+FileState stateOfFile(int root, const ImageEntry& entry, std::int64_t sinceMs) {
+  struct stat stats;
+  if (fstatat(root, entry.path.c_str(), &stats, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(stats.st_mode) ||
+      stats.st_size != entry.size || !hasAttributes(stats, entry)) {
+    return FileState::unusable;
+  }
+  const std::int64_t changedMs = stats.st_ctim.tv_sec * 1000 + stats.st_ctim.tv_nsec / 1'000'000;
+  return changedMs < sinceMs ? FileState::untouched : FileState::touched;
 }
 
 bool linkEntry(int donor, const std::string& source, int root, const ImageEntry& entry) {

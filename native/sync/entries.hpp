@@ -36,4 +36,9 @@ Result<bool> copyEntry(int donor, const std::string& source, int root, const Ima
 Fd openLinkable(int donor, const std::string& source, const ImageEntry& entry, int flags);
 bool linkOpenFile(const Fd& file, int root, const ImageEntry& entry);
 
+enum class FileState : std::uint8_t { unusable, touched, untouched };
+
+// Usable: a regular file with the attributes of the entry. Untouched: its inode has last changed before `sinceMs`.
+FileState stateOfFile(int root, const ImageEntry& entry, std::int64_t sinceMs);
+
 } // namespace stellwerk

@@ -36,6 +36,22 @@ export interface BufferSpan extends Span {
   readonly at: number;
 }
 
+/** `IndexTable` of native/sync/index_table.hpp. */
+export interface IndexColumns {
+  readonly lineOfEntry: Uint32Array;
+  readonly placeOfEntry: Uint32Array;
+  readonly pieceOfPlace: Uint32Array;
+  readonly nextPlace: Uint32Array;
+  readonly placeOfChunk: Uint32Array;
+  readonly chunkOfPiece: Uint32Array;
+  readonly owners: Uint32Array;
+  readonly files: number;
+  readonly bytes: number;
+}
+
+/** In a column: there is none. */
+export const noNumber = 2 ** 32 - 1;
+
 /** Rows of paths, each followed by NUL, and of numbers. One call for many files is several times faster. */
 type Table = [root: number, paths: Buffer, numbers: Float64Array];
 type RowFlags = Uint8Array | NativeFailure;
@@ -50,6 +66,9 @@ interface SyncAddon {
   link(...words: [...Table, donor: number]): RowFlags;
   linkUnchanged(...words: [...Table, digests: Buffer, donor: number, threads: number]): Uint8Array;
   copy(...words: [...Table, donor: number]): RowFlags;
+  states(root: number, lines: Buffer, sinceMs: number, threads: number): Uint8Array;
+  indexColumns(text: Buffer, hole: string): IndexColumns | null;
+  create(...words: [...Table, contents: Buffer, keepsOwners: boolean]): Promise<number | NativeFailure>;
   openBeneath(folder: number, path: Buffer, flags: number): number | NativeFailure;
   rename(from: string, to: string, exchange: boolean): null | NativeFailure;
   haveAttributes(...table: Table): RowFlags;
@@ -157,6 +176,29 @@ export function linkUnchanged<File extends NativeEntry & { readonly digests: rea
   const digests = Buffer.from(files.map((file) => file.digests[0]).join(''), 'hex');
   const flags = addon().linkUnchanged(...table(root, files, addEntry), digests, donor, threads);
   return files.filter((_, index) => flags[index] === 1);
+}
+
+/** native/sync/entries.hpp describes them. */
+export const fileStates = { unusable: 0, touched: 1, untouched: 2 } as const;
+
+/** One of `fileStates` for each of these lines of an index. Entries that are no files count as untouched. */
+export function statesOfFiles(root: number, lines: Buffer, sinceMs: number, threads: number): Uint8Array {
+  return addon().states(root, lines, sinceMs, threads);
+}
+
+/** Null: the index is invalid. `hole` is the digest of a full chunk of zeros. */
+export function readIndexColumns(text: Buffer, hole: string): IndexColumns | null {
+  return addon().indexColumns(text, hole);
+}
+
+/** Runs in the thread pool. native/sync/new_files.hpp describes it. */
+export function createFiles(
+  root: number,
+  files: readonly NativeEntry[],
+  contents: Buffer,
+  keepsOwners: boolean,
+): Promise<number | NativeFailure> {
+  return addon().create(...table(root, files, addEntry), contents, keepsOwners);
 }
 
 /** Follows no symbolic link and never leaves the folder. New files have mode 0600. */
