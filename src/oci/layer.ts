@@ -20,6 +20,8 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { extract, type Header } from 'tar-stream';
 import { containerAddon, isFailure } from '../native/container.ts';
+import { hasAddon } from '../native/load.ts';
+import { FileQueue, maxQueuedBytes } from './file-queue.ts';
 import type { Folders } from './folders.ts';
 import { Places, partsOf } from './place.ts';
 import { Refusal } from './refusal.ts';
@@ -45,6 +47,10 @@ export interface LayerContext {
 
 interface Unpacking extends LayerContext {
   readonly places: Places;
+  /** Null: each file is written at once. */
+  readonly queue: FileQueue | null;
+  /** The folders that this layer has created. They have only its entries. */
+  readonly created: Set<string>;
 }
 
 export const whiteout = '.wh.';
@@ -52,10 +58,24 @@ export const opaque = '.wh..wh..opq';
 
 /** Applies one layer to the existing files (OCI image-spec, layer.md). `tar` is the uncompressed archive. */
 export async function applyLayer(tar: Readable, given: LayerContext): Promise<void> {
-  const context: Unpacking = { ...given, places: new Places(given.root) };
+  const { root, isRoot, losses, onWritten } = given;
+  const queue = onWritten === undefined && hasAddon('sync') ? new FileQueue(root, isRoot, losses) : null;
+  try {
+    await applyEntries(tar, { ...given, places: new Places(root), queue, created: new Set() });
+    await queue?.drain();
+  } finally {
+    await queue?.abandon();
+  }
+}
+
+async function applyEntries(tar: Readable, context: Unpacking): Promise<void> {
+  const { places, queue, created } = context;
   const unpack = extract();
   const written = new Set<string>();
   const aboveWritten = new Set<string>();
+  const isWritten = (path: string): boolean => written.has(path) || aboveWritten.has(path);
+  const isFree = (path: string): boolean =>
+    !isWritten(path) && (created.has(dirname(path)) || lstatSync(path, { throwIfNoEntry: false }) === undefined);
   const feeding = pipeline(Readable.from(wholeTar(tar, false), { objectMode: false }), unpack);
   feeding.catch(() => {}); // the error is reported below, after reading
   for await (const entry of unpack) {
@@ -67,19 +87,25 @@ export async function applyLayer(tar: Readable, given: LayerContext): Promise<vo
       entry.resume();
       continue;
     }
+    // An entry that only adds a name to a known folder depends on no queued file. All others see the earlier entries.
+    const known = name.startsWith(whiteout) || header.type === 'link' ? null : places.known(parts);
+    const isNew = known !== null && isFree(known);
+    if (!isNew) await queue?.drain();
     if (name.startsWith(whiteout)) {
       entry.resume();
-      hide(context, parts, name, (path) => written.has(path) || aboveWritten.has(path));
+      hide(context, parts, name, isWritten);
       continue;
     }
-    const path = context.places.of(parts, true);
+    const path = known ?? places.of(parts, true);
     if (path === null) throw new Refusal(`${header.name}: no place for it`);
     refuseDamaged(header);
-    if (isFileType(header)) await putFile(context, header, path, entry as AsyncIterable<Buffer>);
-    else {
-      putOther(context, header, path);
+    if (!isFileType(header)) {
+      putOther(context, header, path, isNew);
+      if (header.type === 'directory') places.addFolder(parts);
       entry.resume();
-    }
+    } else if (isNew && queue !== null && isPlain(header))
+      await queueFile(context, queue, header, path, entry as AsyncIterable<Buffer>);
+    else await putFile(context, header, path, entry as AsyncIterable<Buffer>);
     context.onWritten?.(path, header);
     written.add(path);
     for (
@@ -199,13 +225,39 @@ async function putFile(
   }
 }
 
-function putOther(context: Unpacking, header: Header, path: string): void {
-  const isKept = makeRoom(context, header, path);
+/** Small, without extended attributes, and with an ordinary time. */
+function isPlain({ size = 0, mtime = new Date(0), pax }: Header): boolean {
+  const hasAttributes = Boolean(pax) && Object.keys(pax ?? {}).some((key) => key.startsWith(attributePrefix));
+  return size <= maxQueuedBytes && mtime.getTime() >= 0 && !hasAttributes;
+}
+
+async function queueFile(
+  { isRoot, losses, count }: Unpacking,
+  queue: FileQueue,
+  { mode = 0o644, uid = 0, gid = 0, mtime = new Date(0) }: Header,
+  path: string,
+  content: AsyncIterable<Buffer>,
+): Promise<void> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of content) {
+    count(chunk.length);
+    chunks.push(chunk);
+  }
+  if (!isRoot && uid !== process.geteuid?.()) losses.owners += 1;
+  if (queue.add(path, { mode: mode & 0o7777, uid, gid, mtime: mtime.getTime() / 1000 }, chunks)) await queue.send();
+}
+
+/** `isNew`: nothing is at the path. */
+function putOther(context: Unpacking, header: Header, path: string, isNew: boolean): void {
+  const isKept = !isNew && makeRoom(context, header, path);
   const { type, mode = 0o644, mtime = new Date(0) } = header;
   const chown = (uid: number, gid: number): void => lchownSync(path, uid, gid);
   switch (type) {
     case 'directory':
-      if (!isKept) mkdirSync(path);
+      if (!isKept) {
+        mkdirSync(path);
+        context.created.add(path);
+      }
       chmodSync(path, 0o700);
       own(context, header, chown);
       context.folders.record(path, mode & 0o7777, mtime);

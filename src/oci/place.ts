@@ -21,16 +21,31 @@ export function placeIn(root: string, parts: readonly string[], make: boolean): 
 /** `placeIn` for many entries. It resolves each folder once, so nobody else may change the root meanwhile. */
 export class Places {
   readonly #root: string;
+  /** The root without a last slash. */
+  readonly #top: string;
   /** Paths in the image without links, by the names that lead to them. */
   readonly #folders = new Map<string, string>();
 
   constructor(root: string) {
     this.#root = root;
+    this.#top = join(root, '/').slice(0, -1);
   }
 
   of(parts: readonly string[], make: boolean): string | null {
     const folder = this.#folderOf(parts, parts.length - 1, make);
     return folder === null ? null : join(this.#root, folder, parts.at(-1) ?? '');
+  }
+
+  /** The result of `of`, if it needs no look at the file system. */
+  known(parts: readonly string[]): string | null {
+    const folder = parts.length === 1 ? '/' : this.#folders.get(parts.slice(0, -1).join('/'));
+    return folder === undefined ? null : `${this.#top}${folder === '/' ? '' : folder}/${parts.at(-1)}`;
+  }
+
+  /** Call when these names lead to a folder, and the last one is no link. */
+  addFolder(parts: readonly string[]): void {
+    const path = this.known(parts);
+    if (path !== null) this.#folders.set(parts.join('/'), path.slice(this.#top.length));
   }
 
   /** Call when a folder or a link has been removed. Through links, any folder may have depended on it. */

@@ -34,6 +34,12 @@ export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boo
   let extended: Extended | null = null;
   let hasLongName = false;
   for (;;) {
+    // Each yield passes through several streams, so ordinary entries go together.
+    const run = extended === null && !hasLongName ? ordinaryBytes(input.buffered()) : 0;
+    if (run > 0) {
+      hasEnd = false;
+      yield await input.take(run);
+    }
     const header = await input.take(block);
     if (header.length < block) {
       if (needsEnd && !hasEnd)
@@ -67,6 +73,18 @@ export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boo
     }
     if (!isAboutNext(type)) extended = null;
     hasLongName = type === 'L' || (hasLongName && isAboutNext(type));
+  }
+}
+
+/** The length of the complete files, folders and links at the start. */
+function ordinaryBytes(bytes: Buffer): number {
+  for (let at = 0; ; ) {
+    const header = bytes.subarray(at, at + block);
+    const type = String.fromCharCode(header[156] ?? 0);
+    if (header.length < block || !'0125'.includes(type)) return at;
+    const end = at + block + padded(isFolder(header, type, false) ? 0 : numberAt(header, 124, 12));
+    if (end > bytes.length) return at;
+    at = end;
   }
 }
 
@@ -263,6 +281,8 @@ interface ByteReader {
   /** Throws a Refusal if fewer bytes remain. */
   whole(count: number): Promise<Buffer>;
   pass(count: number): AsyncGenerator<Buffer>;
+  /** The next bytes, as far as they have been read. */
+  buffered(): Buffer;
   total(): number;
 }
 
@@ -307,6 +327,7 @@ function byteReader(chunks: AsyncIterable<Uint8Array>): ByteReader {
       return bytes;
     },
     pass,
+    buffered: () => rest,
     total: () => total,
   };
 }

@@ -15,7 +15,8 @@ import fc from 'fast-check';
 import { type Header, pack } from 'tar-stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { recordedFolders } from '../../src/oci/folders.ts';
-import { applyLayer } from '../../src/oci/layer.ts';
+import { applyLayer, type LayerContext } from '../../src/oci/layer.ts';
+import { describeTree } from '../sync/trees.ts';
 
 let dir = '';
 let root = '';
@@ -55,7 +56,8 @@ async function tarOf(entries: readonly (readonly [Partial<Header>, string])[]): 
   return Buffer.concat(chunks);
 }
 
-async function apply(tar: Buffer): Promise<void> {
+/** With `onWritten`, each file is written at once. */
+async function apply(tar: Buffer, more: Pick<LayerContext, 'onWritten'> = {}): Promise<void> {
   const folders = recordedFolders(root);
   const losses = { owners: 0, devices: 0, attributes: 0 };
   await applyLayer(Readable.from([tar], { objectMode: false }), {
@@ -64,6 +66,7 @@ async function apply(tar: Buffer): Promise<void> {
     losses,
     folders,
     count: () => {},
+    ...more,
   });
   folders.settle();
 }
@@ -122,6 +125,41 @@ describe('layers', () => {
       }),
       { numRuns: runs },
     );
+  });
+
+  it('give the same result whether their files are queued or written at once', async () => {
+    const short = fc.array(fc.constantFrom('a', 'a', 'b', 'c', '.wh.a'), { minLength: 1, maxLength: 2 });
+    const any = fc.record({
+      name: short.map((parts) => parts.join('/')),
+      type: fc.constantFrom('file', 'file', 'file', 'directory', 'symlink', 'link'),
+      linkname: fc.constantFrom('a', 'a/b', '/'),
+      mode: fc.constantFrom(0o700, 0o777, 0o4755),
+      mtime: fc.constant(new Date(7_000)),
+    });
+    await fc.assert(
+      fc.asyncProperty(fc.array(any, { maxLength: 7 }), async (entries) => {
+        const tar = await tarOf(entries.map((each, index) => [each, each.type === 'file' ? `text ${index}` : '']));
+        const outcome = (more: Parameters<typeof apply>[1]): Promise<unknown> => {
+          fresh();
+          // A folder without an entry has the time of its creation.
+          return apply(tar, more).then(() => describeTree(root).map((line) => line.replace(/ \d{10}$/, '')), String);
+        };
+        expect(await outcome({})).toEqual(await outcome({ onWritten() {} }));
+      }),
+      { numRuns: 2 * runs },
+    );
+  });
+
+  it('report the path of a queued file that cannot be created', async () => {
+    const long = 'x'.repeat(300);
+    const tar = await tarOf([
+      [{ name: 'a', type: 'directory' }, ''],
+      [{ name: `a/${long}` }, 'text'],
+    ]);
+    await expect(apply(tar)).rejects.toMatchObject({
+      code: 'ENAMETOOLONG',
+      path: expect.stringContaining(`${root}/a/x`),
+    });
   });
 
   it('write nothing through a link that has replaced a folder of an earlier entry', async () => {

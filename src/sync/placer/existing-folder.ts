@@ -1,8 +1,8 @@
 import { closeSync, constants } from 'node:fs';
+import { listedEntries } from '../../native/listing.ts';
 import { listTree } from '../../native/sync.ts';
 import { openFolder } from '../image/files.ts';
 import type { Entry } from '../image/index-text.ts';
-import { listedEntries } from '../image/listing.ts';
 import { wrongChunks } from './incoming.ts';
 
 /**

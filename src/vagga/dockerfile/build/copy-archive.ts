@@ -26,10 +26,9 @@ export async function unpackArchive(file: Buffer, to: Destination, path: string)
       createReadStream(archive, { highWaterMark: readBytes }),
     );
     const [losses, folders] = [{ owners: 0, devices: 0, attributes: 0 }, recordedFolders(root)];
-    const onWritten = (written: string): void => {
-      if (to.owner !== null) changeOwner(written, to.owner);
-    };
-    await applyLayer(stream, { root, isRoot: true, losses, folders, count() {}, onWritten });
+    const { owner } = to;
+    const owning = owner && { onWritten: (written: string) => changeOwner(written, owner) };
+    await applyLayer(stream, { root, isRoot: true, losses, folders, count() {}, ...owning });
     await ended;
     folders.settle();
     return true;

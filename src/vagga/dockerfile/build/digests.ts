@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { parseJson } from '../../../base/json.ts';
 import { partName } from '../../../base/part-name.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
-import { chunkBytes, digestSpans } from '../../../native/sync.ts';
+import { chunkBytes, digestSpans, type Span } from '../../../native/sync.ts';
 import type { Match } from './select.ts';
 
 /** A file can change again without a new time within the resolution of its file system. */
@@ -21,12 +21,11 @@ export function chunkDigests(
   files: readonly { readonly path: string; readonly size: number }[],
 ): readonly (readonly string[])[] {
   const countOf = (size: number): number => Math.ceil(size / chunkBytes);
-  const spans = files.flatMap(({ path, size }) =>
-    Array.from({ length: countOf(size) }, (_, index) => {
-      const offset = index * chunkBytes;
-      return { path, offset, size: Math.min(chunkBytes, size - offset) };
-    }),
-  );
+  const spans: Span[] = [];
+  for (const { path, size } of files) {
+    for (let offset = 0; offset < size; offset += chunkBytes)
+      spans.push({ path, offset, size: Math.min(chunkBytes, size - offset) });
+  }
   const folder = openSync(root, 'r');
   try {
     const all = spans.length === 0 ? [] : digestSpans(folder, spans, availableParallelism());

@@ -18,8 +18,11 @@ export function listImage({ layers }: Pick<BuiltImage, 'layers'>): readonly Imag
   const seen = new Set<string>();
   /** Paths below which lower layers are hidden. */
   const closed = new Set<string>();
-  for (const layer of layers) {
+  for (const [index, layer] of layers.entries()) {
     const folder = toBytes(layer);
+    const ownFiles = `${folder}/fs`;
+    // The lowest layer is usually the largest, and hides nothing.
+    const isLowest = index === layers.length - 1;
     const hidden = new Set<string>();
     const closing: string[] = [];
     for (const entry of JSON.parse(readFileSync(join(layer, listingFile), 'utf8')) as readonly LayerEntry[]) {
@@ -29,11 +32,13 @@ export function listImage({ layers }: Pick<BuiltImage, 'layers'>): readonly Imag
         if (entry.kind === 'folder') hidden.add(path);
         continue;
       }
-      if (entry.kind !== 'folder' || entry.isOpaque) closing.push(path);
+      if (!isLowest && (entry.kind !== 'folder' || entry.isOpaque)) closing.push(path);
       if (seen.has(path)) continue;
-      seen.add(path);
-      if (entry.kind === 'file') entries.push({ ...entry, content: `${folder}/${entry.content || `fs${path}`}` });
-      else if (entry.kind !== 'removed') entries.push(entry);
+      if (!isLowest) seen.add(path);
+      // Nobody else has the parsed entry, and a copy would take longer than the parsing.
+      if (entry.kind === 'file')
+        (entry as { content: string }).content = entry.content ? `${folder}/${entry.content}` : ownFiles + path;
+      if (entry.kind !== 'removed') entries.push(entry);
     }
     for (const path of closing) closed.add(path);
   }

@@ -1,4 +1,4 @@
-import type { Listing } from '../../native/sync.ts';
+import type { Listing } from './sync.ts';
 
 export interface Listed {
   readonly path: string;
@@ -9,6 +9,7 @@ export interface Listed {
   readonly gid: number;
   readonly mtime: number;
   readonly size: number;
+  readonly inode: number;
   /** Changes whenever the file changes. */
   readonly stamp: string;
 }
@@ -19,7 +20,14 @@ export function listedEntries({ entries }: Listing): readonly Listed[] {
     const stamp = fields[3 * index] ?? '';
     const path = fields[3 * index + 1] ?? '';
     const target = fields[3 * index + 2] ?? '';
-    const { 0: mode = 0, 1: uid = 0, 2: gid = 0, 3: mtime = 0, 4: size = 0 } = stamp.split(' ', 5).map(Number);
-    return { path, target, mode, uid, gid, mtime, size, stamp };
+    const {
+      0: mode = 0,
+      1: uid = 0,
+      2: gid = 0,
+      3: mtime = 0,
+      4: size = 0,
+      5: inode = 0,
+    } = stamp.split(' ', 6).map(Number);
+    return { path, target, mode, uid, gid, mtime, size, inode, stamp };
   });
 }
