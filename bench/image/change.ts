@@ -1,5 +1,5 @@
 // The whole `stellwerk deploy` after a change of one small file.
-import { linkSync, mkdirSync, writeFileSync } from 'node:fs';
+import { linkSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
@@ -14,7 +14,7 @@ export interface ChangeCost {
 
 const dockerfile = 'FROM scratch\nADD root.tar /\nCOPY settings /settings\nEXPOSE 8080\nCMD ["/bin/server"]\n';
 const manifest = 'instances: 1\nmemory: 64Mi\ntls: "off"\nupdate: { watch: 0s }\n';
-/** The previous deployment has stopped its old instance by then. */
+/** The previous deployment has stopped its old instance by then, and the placer has begun the spare of its image. */
 const restMs = 3_000;
 /** The first one uploads the image, and the second one finds the archive old enough to remember its digest. */
 const warmUps = 2;
@@ -36,11 +36,13 @@ export async function measureChanges(
     writeFileSync(join(cwd, 'stellwerk.yaml'), manifest);
     return { cwd, costs: [] as ChangeCost[] };
   });
+  const incoming = cluster.entry.path('data/apps/.sync/incoming');
   for (let round = -warmUps; round < rounds; round++) {
     for (const { cwd, costs } of apps) {
       writeFileSync(join(cwd, 'settings'), `VERSION=v${round}\n`);
-      await succeed(cluster.exec(['sync', '-f', cwd]));
       await sleep(restMs);
+      await cluster.until('the spares', () => !readdirSync(incoming).some((name) => name.endsWith('.draft')));
+      await succeed(cluster.exec(['sync', '-f', cwd]));
       const startMs = performance.now();
       const { output } = await succeed(cluster.run(['deploy'], { cwd, env: { NODE_OPTIONS: printPeak } }));
       const seconds = (performance.now() - startMs) / 1000;

@@ -39,10 +39,20 @@ export interface Found extends Data {
   readonly found: string;
 }
 
+export interface IndexRequest extends ImageRef {
+  /** Ids of indexes that the node has. Peers and version 0.3.0 ignore it. */
+  readonly bases?: readonly string[];
+}
+
+export interface IndexData extends Data {
+  /** With it, `data` is the difference from the index with this id (image/difference.ts). */
+  readonly base?: string;
+}
+
 /** Peers and uploaders answer these. */
 export type SourceProtocol = {
   /** The reply is deflated. */
-  index: [ImageRef, Data];
+  index: [IndexRequest, IndexData];
   /** `data`: the wanted pieces as bits. The source waits briefly until it has some of them. */
   offer: [ImageRef & Data, { readonly pieces: readonly number[] }];
   piece: [PieceRequest, Data & { readonly deflated?: boolean; readonly isExcerpt?: boolean }];
@@ -149,6 +159,10 @@ export interface Needs {
   readonly similar?: readonly number[];
 }
 
+export interface NoIndex extends Pick<IndexRequest, 'bases'> {
+  readonly kind: 'no-index';
+}
+
 /** The placer trusts none of these requests. */
 export type PlacerProtocol = {
   /**
@@ -167,8 +181,8 @@ export type PlacerProtocol = {
   ];
   admit: [Submission & { readonly grants: readonly unknown[] }, Accepted | Refusal];
   clean: [{ readonly plan: boolean }, { readonly lines: readonly CleanLine[] }];
-  storeIndex: [ImageRef & Data, Verdict];
-  begin: [ImageRef, Needs | { readonly kind: 'no-index' } | Obstacle];
+  storeIndex: [ImageRef & IndexData, Verdict];
+  begin: [ImageRef, Needs | NoIndex | Obstacle];
   /** `data`: an outline. */
   find: [ImageRef & Data, Found];
   write: [PieceRef & Data, Verdict];

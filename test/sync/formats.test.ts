@@ -7,10 +7,13 @@ import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { blake2b } from '@noble/hashes/blake2.js';
 import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
+import { chunkBytes } from '../../src/native/sync.ts';
 import { generateKey } from '../../src/ssh/private-key.ts';
 import { signText } from '../../src/ssh/signature.ts';
 import { Channel, Misbehaviour, type Protocol } from '../../src/sync/channel.ts';
+import { IndexTable } from '../../src/sync/image/index-table.ts';
 import { InvalidIndex, readIndex, writeIndex } from '../../src/sync/image/index-text.ts';
+import { holeDigest, layoutOf } from '../../src/sync/image/layout.ts';
 import { pacer } from '../../src/sync/mover/supply.ts';
 import { wantedImages } from '../../src/sync/placer/retention.ts';
 import { scanFolder } from '../../src/sync/push/scan.ts';
@@ -72,6 +75,85 @@ it('a damaged index is refused or contains only plain paths', () => {
         expect(error).toBeInstanceOf(InvalidIndex);
       }
       for (const path of paths) expect(join('/', path.replaceAll('\0', ''))).toBe(path);
+    }),
+    { numRuns: 3_000 },
+  );
+});
+
+it('the native reader of an index accepts the same texts, and finds the same entries and pieces', () => {
+  const [a, b, hole] = ['a'.repeat(64), 'b'.repeat(64), holeDigest()];
+  const lines = [
+    ...['stellwerk-index 2', 'd 0755 0 0 0 "/"', `f 1644 1 2 3 ${3 * chunkBytes + 1} ${a},${hole},${a},${b} "/a"`],
+    ...[
+      'd 0700 0 0 9 "/b"',
+      'l 0 0 "\\u00ff\\\\" "/b\\""',
+      `f 0644 0 0 0 1 ${b} "/b/\\n\xe4"`,
+      'f 0644 0 0 0 0 - "/b/c"',
+    ],
+    ...['h 1 2 "/a" "/c"', ''],
+  ].join('\n');
+  const outcome = (read: () => unknown): unknown => {
+    try {
+      return read();
+    } catch (error) {
+      return error instanceof InvalidIndex ? null : error;
+    }
+  };
+  const compare = (latin1: string): unknown => {
+    const text = Buffer.from(latin1, 'latin1');
+    const expected = outcome(() => layoutOf(readIndex(text)));
+    const found = outcome(() => {
+      const table = new IndexTable(text);
+      const pieces = Array.from({ length: table.pieces.length }, (_, piece) => table.pieces.at(piece));
+      const files = table.entries((_, letter) => letter === 'f');
+      expect(table.fileCount).toBe(files.length);
+      return { entries: table.entries(), files, pieces, bytes: table.bytes };
+    });
+    expect(found).toEqual(expected);
+    return found;
+  };
+  const many = Array.from({ length: 1_100 }, (_, at) => {
+    return `f 0644 0 0 0 ${at < 1_050 ? 1 : chunkBytes} ${`${at}`.padStart(64, '0')} "/d${1_000 + at}"\n`;
+  });
+  expect(compare(lines + many.join(''))).toMatchObject({ pieces: { length: 14 } });
+  const words = [
+    '',
+    '/',
+    '.',
+    '/..',
+    '\n',
+    '\r',
+    ' ',
+    '"',
+    '\\',
+    '0',
+    '2',
+    '8',
+    '-',
+    ',',
+    'A',
+    'a',
+    'd',
+    'h',
+    'l',
+    '\xff',
+  ];
+  const escapes = [
+    '\\/',
+    '\\u002f',
+    '\\u012f',
+    '\\u0000',
+    '\\u+02f',
+    '\\x',
+    '0'.repeat(10),
+    'x'.repeat(255),
+    'x'.repeat(4_000),
+  ];
+  // Inside of digests, all positions are alike.
+  const places = [...lines.matchAll(/[0-9a-f]{60}|./gs)].map(({ index }) => index);
+  fc.assert(
+    fc.property(fc.constantFrom(...places), fc.nat(2), fc.constantFrom(...words, ...escapes), (at, cut, word) => {
+      compare(lines.slice(0, at) + word + lines.slice(at + cut));
     }),
     { numRuns: 3_000 },
   );

@@ -58,6 +58,7 @@ export class LocalPlacer {
 
   async restart() {
     this.placer.pause();
+    await this.placer.makeSpares();
     await this.placer.sweep();
     this.placer = this.#start();
   }

@@ -38,10 +38,23 @@ export interface HardLinkEntry extends Named {
 export type Entry = FolderEntry | FileEntry | LinkEntry | HardLinkEntry;
 
 const header = 'stellwerk-index 2\n';
+const linesAtOnce = 256;
 
 /** The format is described in docs/sync-internals.md. The id of an image is the digest of this text. */
 export function writeIndex(entries: readonly Entry[]): Buffer {
-  return Buffer.from(header + entries.map(lineOf).join(''), 'latin1');
+  const parts = [Buffer.from(header)];
+  // Lines that live until the end would have to be copied by the garbage collector.
+  for (let at = 0; at < entries.length; at += linesAtOnce)
+    parts.push(
+      Buffer.from(
+        entries
+          .slice(at, at + linesAtOnce)
+          .map(lineOf)
+          .join(''),
+        'latin1',
+      ),
+    );
+  return Buffer.concat(parts);
 }
 
 function lineOf(entry: Entry): string {
@@ -51,7 +64,8 @@ function lineOf(entry: Entry): string {
     return `${entry.kind[0]} ${owner} ${JSON.stringify(entry.target)} ${path}\n`;
   const facts = `${entry.mode.toString(8).padStart(4, '0')} ${owner} ${entry.mtime}`;
   if (entry.kind === 'folder') return `d ${facts} ${path}\n`;
-  return `f ${facts} ${entry.size} ${entry.digests.join(',') || '-'} ${path}\n`;
+  const { size, digests } = entry;
+  return `f ${facts} ${size} ${digests.length === 1 ? digests[0] : digests.join(',') || '-'} ${path}\n`;
 }
 
 export function isIndexOf(text: Buffer, id: string): boolean {
@@ -61,7 +75,10 @@ export function isIndexOf(text: Buffer, id: string): boolean {
 /** The index has the signed digest, but no node may place it. */
 export class InvalidIndex extends Error {}
 
-/** Accepts only a tree in which every entry is below a folder of the same index. Throws InvalidIndex. */
+/**
+ * Accepts only a tree in which every entry is below a folder of the same index. Throws InvalidIndex.
+ * native/sync/index_table.cc has the same rules.
+ */
 export function readIndex(text: Buffer): readonly Entry[] {
   if (text.toString('latin1', 0, header.length) !== header) throw new InvalidIndex('the index has an unknown format');
   // One string is much faster to split, and the entries share its memory.
@@ -82,6 +99,11 @@ export function readIndex(text: Buffer): readonly Entry[] {
   });
   checkHardLinks(entries);
   return entries;
+}
+
+/** Reads some lines of an accepted index. */
+export function readLines(lines: Buffer): readonly Entry[] {
+  return lines.toString('latin1').split('\n').slice(0, -1).map(readEntry);
 }
 
 function checkHardLinks(entries: readonly Entry[]): void {
@@ -133,7 +155,7 @@ function checkPlace(path: string, lastNames: Map<string, string>): void {
 const folderOrFile = /^([df]) ([01][0-7]{3}) (\d{1,10}) (\d{1,10}) (\d{1,11}) (?:(\d{1,15}) ([0-9a-f,]+|-) )?(".*")$/;
 const link = /^[lh] (\d{1,10}) (\d{1,10}) ("(?:[^"\\]|\\.){1,25000}") (".*")$/;
 
-function readEntry(line: string): Entry {
+export function readEntry(line: string): Entry {
   const linked = line[0] === 'l' || line[0] === 'h' ? link.exec(line) : null;
   if (linked !== null) {
     const [, uid, gid, target = '', path = ''] = linked;

@@ -25,14 +25,24 @@ export interface Layout {
   readonly bytes: number;
 }
 
+export interface Pieces {
+  readonly length: number;
+  at(piece: number): readonly Chunk[] | undefined;
+}
+
 let zeros: string | undefined;
+
+export function holeDigest(): string {
+  zeros ??= digestOf(Buffer.alloc(chunkBytes));
+  return zeros;
+}
 
 /** A full chunk of zeros is not transferred and becomes a hole. */
 export function isHole(digest: string): boolean {
-  zeros ??= digestOf(Buffer.alloc(chunkBytes));
-  return digest === zeros;
+  return digest === holeDigest();
 }
 
+/** native/sync/index_table.cc has the same rules. */
 export function layoutOf(entries: readonly Entry[]): Layout {
   const files = entries.filter((entry) => entry.kind === 'file');
   const chunks = new Map<string, Chunk>();
@@ -67,8 +77,12 @@ export function sizeOf(parts: readonly { readonly size: number }[]): number {
 }
 
 /** `only`: positions within the piece; null selects all. Both arguments may come from another host. */
-export function chunksOf({ pieces }: Layout, piece: number, only: readonly number[] | null): readonly Chunk[] {
-  const chunks = Number.isInteger(piece) ? pieces[piece] : undefined;
+export function chunksOf(
+  { pieces }: { readonly pieces: Pieces },
+  piece: number,
+  only: readonly number[] | null,
+): readonly Chunk[] {
+  const chunks = Number.isInteger(piece) && piece >= 0 ? pieces.at(piece) : undefined;
   if (chunks === undefined) throw new Error('the image has no such piece');
   if (only === null) return chunks;
   const selected = new Set(only);

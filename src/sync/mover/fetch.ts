@@ -176,7 +176,7 @@ export class Fetch {
     this.#hasIndex = begun.kind !== 'no-index';
     if (this.#isCancelled) return null;
     if (begun.kind === 'no-index') {
-      const obstacle = await this.#fetchIndex();
+      const obstacle = await this.#fetchIndex(begun.bases ?? []);
       // Waiting peers get the index before the placer is busy with it.
       await setImmediate();
       return obstacle ?? (this.#isCancelled ? null : this.#attempt());
@@ -191,23 +191,27 @@ export class Fetch {
   }
 
   /** Asks random peers, so that the index spreads like a rumour and the first node does not send it to all. */
-  async #fetchIndex(): Promise<Obstacle | null> {
+  async #fetchIndex(known: readonly string[]): Promise<Obstacle | null> {
+    let bases = known;
     const { peers, placer } = this.#context;
     const limits = { ...pieceLimits, maxBytes: this.#stored.indexBytes + maxNetworkBytes };
     if (this.#context.expectsUploader(this.image)) await this.#awaitUploader([], uploaderMs);
     for (const startMs = performance.now(); !this.#isCancelled; ) {
       const uploaders = this.#uploaders();
       for (const name of [...uploaders, ...sample(env(), this.#context.sources(this.image), 3)]) {
-        const data = await this.#ask(name, async (source) =>
-          Buffer.from((await source.call('index', this.image, limits)).data),
-        );
-        if (data === null) continue;
-        const verdict = await placer.call('storeIndex', { ...this.image, data });
+        const index = await this.#ask(name, async (source) => {
+          const { data, base } = await source.call('index', { ...this.image, bases }, limits);
+          return { data: Buffer.from(data), ...(base !== undefined && bases.includes(base) && { base }) };
+        });
+        if (index === null) continue;
+        const verdict = await placer.call('storeIndex', { ...this.image, ...index });
         if ('reason' in verdict) return verdict;
         this.#hasIndex = verdict.kind === 'done';
         this.#context.onPieces();
         if (this.#hasIndex) return null;
-        peers.blame(name, `sent a wrong index for ${this.image.path}`, blameMs.wrong);
+        // The fault may be in the base, so only a whole index can convict the source.
+        if (index.base !== undefined) bases = [];
+        else peers.blame(name, `sent a wrong index for ${this.image.path}`, blameMs.wrong);
       }
       const waitedMs = performance.now() - startMs;
       if (waitedMs > stalledMs) this.#set('waits: source', 'no reachable host has its index');

@@ -1,10 +1,12 @@
-import { lstatSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { closing } from '../../base/closing.ts';
+import { minDifferingBytes } from '../image/difference.ts';
 import { openFolder, readChunks } from '../image/files.ts';
+import type { IndexTable } from '../image/index-table.ts';
 import { InvalidIndex } from '../image/index-text.ts';
-import { chunksOf, type Layout } from '../image/layout.ts';
-import type { Found, ImageRef, Needs, Obstacle, PieceRef } from '../protocols.ts';
+import { chunksOf } from '../image/layout.ts';
+import type { Found, ImageRef, IndexData, Needs, NoIndex, Obstacle, PieceRef } from '../protocols.ts';
 import type { Ticket } from '../trust/ticket.ts';
 import { runCheck } from './check.ts';
 import { hasContent } from './existing-folder.ts';
@@ -12,8 +14,11 @@ import { flushTree, isDiskFull } from './folders.ts';
 import { type Donor, Incoming } from './incoming.ts';
 import type { Judged, SharePlacer, UsageAge } from './keeper.ts';
 import { layoutProblem, mayUploadTo } from './rules.ts';
+import { minSpareFiles, Spares } from './spares.ts';
 
 const maxDonors = 32;
+/** An app may have several images in each release. */
+const maxBases = 8;
 
 /** This node will not place the image unless a newer ticket asks for it. */
 class Refused extends Error {}
@@ -27,15 +32,18 @@ interface Build {
 /** Builds, places and reads the images of one share, as far as its keeper wants them. */
 export class Builder {
   readonly keeper: SharePlacer;
+  readonly spares: Spares;
   /** By incoming tree. */
   readonly #builds = new Map<string, Build>();
 
   constructor(keeper: SharePlacer) {
     this.keeper = keeper;
+    this.spares = new Spares(keeper);
   }
 
   apply(usage: UsageAge): void {
-    const remaining = new Set(this.keeper.apply(usage).map((image) => this.keeper.store.incomingOf(image)));
+    const images = this.keeper.apply(usage, (path) => this.spares.review(path));
+    const remaining = new Set(images.map((image) => this.keeper.store.incomingOf(image)));
     for (const { incoming } of this.#builds.values()) if (!remaining.has(incoming.tree)) this.#end(incoming);
   }
 
@@ -61,7 +69,7 @@ export class Builder {
     return judged;
   }
 
-  #layout({ id }: ImageRef): Layout {
+  #layout({ id }: ImageRef): IndexTable {
     const layout = this.keeper.store.indexes.layout(id);
     if (layout === null) throw new Error('the index of the image is missing');
     return layout;
@@ -82,17 +90,28 @@ export class Builder {
     }
   }
 
-  storeIndex(image: ImageRef, deflated: Buffer): boolean {
-    return this.keeper.store.indexes.store(this.#wanted(image).ticket, deflated);
+  storeIndex(image: ImageRef, { data, base }: IndexData): boolean {
+    const { indexes } = this.keeper.store;
+    const { ticket } = this.#wanted(image);
+    if (base === undefined) return indexes.store(ticket, data);
+    return this.#bases(ticket).includes(base) && indexes.storeDifference(ticket, base, data);
   }
 
-  index(image: ImageRef): Buffer {
+  /** The indexes from which that of the image may differ. As with donors, an uploader could test what they contain. */
+  #bases(ticket: Ticket): readonly string[] {
+    if (ticket.indexBytes < minDifferingBytes) return [];
+    const siblings = this.#nearest(ticket).filter((other) => dirname(other.ticket.path) === dirname(ticket.path));
+    return siblings.slice(0, maxBases).flatMap(({ record }) => record.placed?.id ?? []);
+  }
+
+  index(image: ImageRef): Promise<Buffer> {
     return this.keeper.store.indexes.deflated(this.#known(image).ticket.id);
   }
 
-  /** Null: the index is missing. */
-  async begin(image: ImageRef): Promise<Needs | null> {
-    return this.keeper.store.indexes.layout(image.id) === null ? null : (await this.#build(image)).incoming.needs();
+  async begin(image: ImageRef): Promise<Needs | NoIndex> {
+    if (this.keeper.store.indexes.layout(image.id) !== null) return (await this.#build(image)).incoming.needs();
+    const bases = this.#bases(this.#wanted(image).ticket);
+    return { kind: 'no-index', ...(bases.length > 0 && { bases }) };
   }
 
   async #build(image: ImageRef): Promise<Build> {
@@ -102,10 +121,10 @@ export class Builder {
     let build = this.#builds.get(tree);
     if (build === undefined) {
       const layout = this.#layout(image);
-      const problem = layoutProblem(layout, ticket, keeper.authority.share);
+      const problem = layoutProblem({ bytes: layout.bytes, entries: layout.owners() }, ticket, keeper.authority.share);
       if (problem !== null) throw new Refused(problem);
       const incoming = new Incoming(tree, layout, () => keeper.authority.share);
-      build = { incoming, prepared: incoming.prepare(this.#donors(ticket)) };
+      build = { incoming, prepared: this.#prepare(incoming, ticket) };
       build.prepared.catch(() => this.#end(incoming));
       this.#builds.set(tree, build);
     }
@@ -113,19 +132,32 @@ export class Builder {
     return build;
   }
 
+  async #prepare(incoming: Incoming, ticket: Ticket): Promise<void> {
+    const donors = this.#donors(ticket);
+    const linkable = donors.filter(({ mayLink }) => mayLink).map(({ folder }) => folder);
+    const start = existsSync(incoming.tree) ? null : await this.spares.take(ticket, incoming.layout, linkable);
+    await incoming.prepare(donors, start);
+  }
+
   /**
-   * An uploader sees what it need not send, and a container sees the link count of its files. Both tell what a donor
-   * contains, so reuse stays within the rights of the signers.
+   * The placed images that may be reused. An uploader sees what it need not send, and a container sees the link count of its
+   * files. Both tell what a donor contains, so reuse stays within the rights of the signers.
    */
+  #nearest(incoming: Ticket): readonly Judged[] {
+    const { path, id } = incoming;
+    const { judged, authority } = this.keeper;
+    const nearness = ({ ticket }: Judged): number =>
+      Number(ticket.path === path) + Number(dirname(ticket.path) === dirname(path)) + 2 * Number(ticket.id === id);
+    return [...judged.values()]
+      .filter(({ record, ticket }) => record.placed !== undefined && mayUploadTo(incoming, ticket.path, authority))
+      .sort((a, b) => nearness(b) - nearness(a) || b.ticket.time - a.ticket.time);
+  }
+
   #donors(incoming: Ticket): readonly Donor[] {
     const { path, id } = incoming;
-    const { store, judged, authority } = this.keeper;
+    const { store, authority } = this.keeper;
     const isSibling = (other: Ticket): boolean => dirname(other.path) === dirname(path);
-    const nearness = ({ ticket }: Judged): number =>
-      Number(ticket.path === path) + Number(isSibling(ticket)) + 2 * Number(ticket.id === id);
-    const donors = [...judged.values()]
-      .filter(({ record, ticket }) => record.placed !== undefined && mayUploadTo(incoming, ticket.path, authority))
-      .sort((a, b) => nearness(b) - nearness(a) || b.ticket.time - a.ticket.time)
+    const donors = this.#nearest(incoming)
       .filter(({ isUrgent }, index) => isUrgent || index < maxDonors)
       .map(
         ({ ticket, record }): Donor => ({
@@ -172,13 +204,13 @@ export class Builder {
     await incoming.complete(ticket.time / 1000);
     const folder = store.folderOf(image.path);
     if (store.isForeign(image.path) && record.tickets[0]?.mode !== 'replace') {
-      if (!lstatSync(folder).isDirectory() || !(await hasContent(folder, incoming.layout.entries))) {
+      if (!lstatSync(folder).isDirectory() || !(await hasContent(folder, incoming.layout.entries()))) {
         throw new Refused(`${folder} exists with other content that sync has not placed; move it away and push again`);
       }
     }
     const failure = await runCheck(authority.share.check, incoming.tree);
     if (failure !== null) throw new Refused(failure);
-    await flushTree(incoming.tree, incoming.unflushed());
+    await Promise.all([flushTree(incoming.tree, incoming.unflushed()), store.indexes.flush(image.id)]);
     // A newer ticket may have arrived in the meantime.
     if (this.#builds.get(incoming.tree)?.incoming !== incoming) throw new Error('the image is no longer wanted');
     try {
@@ -186,5 +218,8 @@ export class Builder {
     } finally {
       this.apply('recent');
     }
+    // An image that has changed little will probably do so again.
+    const getsSpare = incoming.layout.fileCount >= minSpareFiles && incoming.isMostlyLinked;
+    this.spares.review(image.path, getsSpare ? [{ path: image.path, id: image.id }] : []);
   }
 }

@@ -24,8 +24,9 @@ import {
   writeSpans,
 } from '../../native/sync.ts';
 import { areChunks, openFolder, pathIn, readChunks } from '../image/files.ts';
+import type { IndexTable } from '../image/index-table.ts';
 import { type Entry, type FileEntry, findContents, largeFilesIn } from '../image/index-text.ts';
-import { type Chunk, chunksOf, isHole, type Layout, type Place, sizeOf } from '../image/layout.ts';
+import { type Chunk, chunksOf, isHole, type Place, sizeOf } from '../image/layout.ts';
 import { batchesOf, spansOf } from '../image/spans.ts';
 import type { Needs, PieceRef } from '../protocols.ts';
 import { Basis, type Extent, maxBasisBytes, readExtent } from './basis.ts';
@@ -42,6 +43,18 @@ export interface Donor {
   index(): Buffer | null;
 }
 
+/** The tree began as the spare of an earlier image. All its entries are verified and on the disk, except the pending ones. */
+export interface HeadStart {
+  /** Parents come first. Only folders and hard links among them may exist. */
+  readonly pending: readonly Entry[];
+  /** The numbers of the pieces that have their content. */
+  readonly pieces: readonly number[];
+  /** The folder of the earlier image, the lines that only its index has, and the length of that index. */
+  readonly folder: string;
+  readonly removedLines: Buffer;
+  readonly indexBytes: number;
+}
+
 interface Match {
   /** Path in the donor. */
   readonly source: string;
@@ -50,7 +63,7 @@ interface Match {
 
 const blockBytes = 4_096;
 /** For hashing and linking. They inherit the placer's low priority. */
-const threads = Math.min(4, availableParallelism());
+export const threads = Math.min(4, availableParallelism());
 /** Indexes of donors are searched up to this size, plus the size of the files that are still missing. */
 const minSearchedBytes = 64 * 1024;
 /** An app may have several images in each release. */
@@ -58,11 +71,12 @@ const maxRelated = 8;
 
 /**
  * Builds one image in a folder that only the placer can enter. There is no journal: after a restart, the files that
- * exist are hashed again. Every byte is hashed on this host before it counts, including reused files.
+ * exist are hashed again. Every byte is hashed on this host before it counts, including reused files and those of
+ * a spare.
  */
 export class Incoming {
   readonly tree: string;
-  readonly layout: Layout;
+  readonly layout: IndexTable;
   basis = new Basis([]);
   readonly #share: () => Share;
   /**
@@ -73,11 +87,15 @@ export class Incoming {
   readonly #linked = new Set<Entry>();
   /** The files that may have parts of the basis. */
   readonly #similar = new Set<FileEntry>();
+  /** The entries that the tree lacked at the start. */
+  #pending: readonly Entry[] = [];
+  /** The pieces that have their content, by number. */
+  #pieces: ReadonlyMap<number, readonly Chunk[]> = new Map();
   #fd: number | null = null;
   #isClosed = false;
   #reusedBytes = 0;
 
-  constructor(tree: string, layout: Layout, share: () => Share) {
+  constructor(tree: string, layout: IndexTable, share: () => Share) {
     this.tree = tree;
     this.layout = layout;
     this.#share = share;
@@ -104,16 +122,53 @@ export class Incoming {
     expectSpace(this.tree, bytes, this.#share().keepFree);
   }
 
-  async prepare(donors: readonly Donor[]): Promise<void> {
-    const isResumed = existsSync(this.tree);
+  /** Whether it has the same inodes as earlier images for most of its files. */
+  get isMostlyLinked(): boolean {
+    const own = this.#pending.filter((entry) => entry.kind === 'file' && !this.#linked.has(entry));
+    return own.length < this.layout.fileCount / 2;
+  }
+
+  async #makeFolders(isResumed: boolean): Promise<void> {
     if (!isResumed) mkdirSync(this.tree, 0o700);
-    for (const folders of batchesOf(this.layout.entries.filter((entry) => entry.kind === 'folder'))) {
+    for (const folders of batchesOf(this.#pending.filter((entry) => entry.kind === 'folder'))) {
       await letOthersRun();
       if (!isResumed) expectSpace(this.tree, folders.length * blockBytes, 0);
       makeImageFolders(this.#root, folders);
     }
-    for (const file of this.layout.files) this.#gaps.set(file, null);
-    if (isResumed) await this.#resume(this.layout.files);
+  }
+
+  /** Completes the tree with links to the files of a placed image with the same index. It verifies no content. */
+  async mirror(folder: string): Promise<void> {
+    this.#pending = this.layout.entries();
+    const files = this.#pending.filter((entry) => entry.kind === 'file');
+    expectSpace(folder, (this.#pending.length - files.length) * blockBytes, this.#share().keepFree);
+    await this.#makeFolders(false);
+    const donor = openFolder(folder);
+    try {
+      for (const batch of batchesOf(files)) {
+        await letOthersRun();
+        const pairs = batch.filter(({ size }) => size > 0).map((file) => ({ source: file.path, file }));
+        if (adoptFiles('link', donor, this.#root, pairs).length < pairs.length) throw new Error('a file has changed');
+        for (const { file } of pairs) this.#linked.add(file);
+        this.#seal(batch.filter(({ size }) => size === 0));
+      }
+    } finally {
+      closeSync(donor);
+    }
+    await this.complete(0);
+  }
+
+  async prepare(all: readonly Donor[], start: HeadStart | null): Promise<void> {
+    const isResumed = existsSync(this.tree);
+    this.#pending = start?.pending ?? this.layout.entries();
+    const numbers = start?.pieces ?? [...Array(this.layout.pieces.length).keys()];
+    this.#pieces = new Map(numbers.map((piece) => [piece, chunksOf(this.layout, piece, null)]));
+    await this.#makeFolders(isResumed);
+    const files = this.#pending.filter((entry) => entry.kind === 'file');
+    for (const file of files) this.#gaps.set(file, null);
+    this.#reusedBytes = this.layout.bytes - sizeOf(files);
+    if (isResumed && start === null) await this.#resume(files);
+    const donors = start === null ? all : afterHeadStart(all, start);
     if (donors[0]?.mayLink) await this.#linkUnchanged(donors[0]);
     let searchedBytes = 0;
     for (const donor of donors) {
@@ -123,11 +178,11 @@ export class Incoming {
       await letOthersRun();
       const index = existsSync(donor.folder) ? donor.index() : null;
       if (index === null) continue;
-      searchedBytes += index.length;
+      searchedBytes += donor.folder === start?.folder ? start.indexBytes : index.length;
       await this.#reuse(donor, matchesIn(index, missing));
     }
     await this.#reuseParts(donors.filter(({ isRelated }) => isRelated).slice(0, maxRelated));
-    for (const chunk of this.layout.pieces.flatMap((chunks) => chunks.filter(({ places }) => places.length > 1))) {
+    for (const chunk of [...this.#pieces.values()].flat().filter(({ places }) => places.length > 1)) {
       const present = chunk.places.find((place) => !this.#lacks(place));
       if (present === undefined || !this.#isMissing(chunk)) continue;
       await letOthersRun();
@@ -220,8 +275,9 @@ export class Incoming {
   async #reuseParts(donors: readonly Donor[]): Promise<void> {
     let changed = [...this.#gaps.keys()].filter(({ size }) => size >= minSimilarBytes);
     if (changed.length === 0 || donors.length === 0) return;
-    const chunks = new Map(this.layout.pieces.flat().map((chunk) => [chunk.digest, chunk]));
-    const paths = new Set(this.layout.files.map(({ path }) => path));
+    const chunks = new Map([...this.#pieces.values()].flat().map((chunk) => [chunk.digest, chunk]));
+    // After a head start, unchanged files of other donors seem to have vanished. That only adds to the basis.
+    const paths = new Set(this.#pending.filter(({ kind }) => kind === 'file').map(({ path }) => path));
     const basis = new Map<string, Extent>();
     let searchedBytes = 0;
     for (const { folder, index } of donors) {
@@ -267,7 +323,7 @@ export class Incoming {
     const missing: Needs['missing'][number][] = [];
     const similar = new Set<number>();
     let missingBytes = 0;
-    for (const [piece, chunks] of this.layout.pieces.entries()) {
+    for (const [piece, chunks] of this.#pieces) {
       const only: number[] = [];
       chunks.forEach((chunk, index) => {
         if (!this.#isMissing(chunk)) return;
@@ -336,7 +392,7 @@ export class Incoming {
 
   /** Creates links last, so that nothing is ever written through one. `mtime` is for the root folder. */
   async complete(mtime: number): Promise<void> {
-    const { entries } = this.layout;
+    const entries = this.#pending;
     const rest = [...this.#gaps.keys()];
     if (rest.some((file) => this.#gapsOf(file).size > 0)) throw new Error('the image is incomplete');
     await this.#sealMany(rest);
@@ -365,10 +421,16 @@ export class Incoming {
 
   /** The entries that may not be on the disk yet. A link of either kind gets there with its folder. */
   unflushed(): readonly Entry[] {
-    return this.layout.entries.filter(
+    return this.#pending.filter(
       (entry) => (entry.kind === 'file' || entry.kind === 'folder') && !this.#linked.has(entry),
     );
   }
+}
+
+/** The earlier image comes first. The tree has its other files already, so only its removed lines are searched. */
+function afterHeadStart(donors: readonly Donor[], { folder, removedLines }: HeadStart): readonly Donor[] {
+  const earlier: Donor = { folder, mayLink: true, isRelated: true, index: () => removedLines };
+  return [earlier, ...donors.filter((donor) => donor.folder !== folder)];
 }
 
 /** Of several sources, the one with the same path is most likely to have the attributes that a hard link needs. */
@@ -393,13 +455,14 @@ function matchesIn(index: Buffer, files: readonly FileEntry[]): readonly Match[]
 export async function wrongChunks(
   root: () => number,
   files: readonly FileEntry[],
+  threadCount = threads,
 ): Promise<ReadonlyMap<FileEntry, Set<number>>> {
   const wrong = new Map<FileEntry, Set<number>>();
   for (const spans of batchesOf(spansOf(files), ({ size }) => size)) {
     await letOthersRun();
     let digests: readonly string[] = [];
     try {
-      digests = digestSpans(root(), spans, threads);
+      digests = digestSpans(root(), spans, threadCount);
     } catch (error) {
       if (codeOf(error) !== 'EIO') throw error;
     }

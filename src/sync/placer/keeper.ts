@@ -157,7 +157,7 @@ export class SharePlacer {
   }
 
   /** Returns the images whose incoming trees remain. */
-  apply(age: UsageAge): readonly ImageRef[] {
+  apply(age: UsageAge, onDiscard: (path: string) => void): readonly ImageRef[] {
     const { store } = this;
     const { share } = this.authority;
     const usage = this.#judgeAgain(age);
@@ -166,6 +166,7 @@ export class SharePlacer {
     for (const [path, { record }] of discarded) {
       try {
         store.discard(path, record);
+        onDiscard(path);
       } catch (error) {
         problems.push(`${path} cannot be removed: ${(error as Error).message}`);
       }

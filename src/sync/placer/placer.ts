@@ -51,19 +51,19 @@ export class Placer {
       }
       return { lines };
     },
-    storeIndex: (image) => this.#verdict(image, (builder) => builder.storeIndex(image, image.data)),
+    storeIndex: (image) => this.#verdict(image, (builder) => builder.storeIndex(image, image)),
     find: (image) => this.#builder(image).find(image, image.data),
     write: (piece) =>
       this.#verdict(piece, (builder) => builder.write(piece, piece.data)).finally(() => giveBack(piece.data)),
     begin: async (image) => {
       const builder = this.#builder(image);
-      return (await builder.attempt(image, () => builder.begin(image))) ?? { kind: 'no-index' };
+      return builder.attempt(image, () => builder.begin(image));
     },
     finish: (image) => {
       const builder = this.#builder(image);
       return builder.attempt(image, () => builder.finish(image).then(() => ({ kind: 'done' }) as const));
     },
-    index: (image) => ({ data: this.#builder(image).index(image) }),
+    index: async (image) => ({ data: await this.#builder(image).index(image) }),
     piece: async (piece, sent) => {
       const data = await this.#builder(piece).read(piece);
       void sent.then(() => giveBack(data));
@@ -74,6 +74,11 @@ export class Placer {
   /** Stops all builds. A later request resumes them. */
   pause(): void {
     for (const builder of this.#builders.values()) builder.close();
+  }
+
+  /** Resolves when the spares that are due have been made. */
+  async makeSpares(): Promise<void> {
+    for (const { spares } of this.#builders.values()) await spares.work();
   }
 
   /** Resolves when the old trees that are due have been deleted. */

@@ -112,7 +112,11 @@ export function uploadRefusal(
   return { ...refuse(`${ticket.path} exists with other content; ${advice}`), isUnfinished: true };
 }
 
-export function layoutProblem({ bytes, entries }: Layout, ticket: Ticket, { owners, name }: Share): string | null {
+export function layoutProblem(
+  { bytes, entries }: Pick<Layout, 'bytes' | 'entries'>,
+  ticket: Ticket,
+  { owners, name }: Share,
+): string | null {
   if (bytes !== ticket.bytes) return `the ticket says ${ticket.bytes} bytes, but the index has ${bytes}`;
   const isForeign = (id: number): boolean => id !== 0 && !inRanges(owners, id);
   const foreign = entries.find(({ uid, gid }) => isForeign(uid) || isForeign(gid));

@@ -17,6 +17,7 @@ export function runPlacer(settings: PlacerSettings): void {
     connections += 1;
     await new Channel<Nothing, PlacerProtocol>(socket, placer.handlers, { maxBytes: maxLocalBytes }).closed;
     if (connections === 1) placer.pause();
+    await placer.makeSpares();
     await placer.sweep();
     connections -= 1;
     if (connections === 0) process.exit(0);

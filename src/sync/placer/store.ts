@@ -10,6 +10,7 @@ import { inodeOf, moveIntoPlace } from './folders.ts';
 import { Indexes } from './indexes.ts';
 import { Ledger, type PathRecord } from './ledger.ts';
 import { OldTrees } from './old-trees.ts';
+import { readSpareName } from './spare-names.ts';
 
 /** Programs may still be reading a tree that was just replaced. */
 export const oldTreeMs = 60_000;
@@ -100,12 +101,17 @@ export class Store {
     record.placed = undefined;
   }
 
-  /** Discards all incoming trees and indexes that neither these images nor the placed ones need. */
+  /** Discards all incoming trees, spares and indexes that neither these images nor the placed ones need. */
   keepOnly(images: readonly ImageRef[]): void {
     const trees = new Set(images.map((image) => this.incomingOf(image)));
     const folder = join(this.stateDir, 'incoming');
-    for (const name of readdirSync(folder)) if (!trees.has(join(folder, name))) this.old.take(join(folder, name));
-    const placed = [...this.ledger.paths.values()].flatMap((record) => record.placed ?? []);
+    const placed = [...this.ledger.paths].flatMap(([path, { placed }]) => (placed ? { path, id: placed.id } : []));
+    let ofPlaced: ReadonlySet<string> | undefined;
+    for (const path of readdirSync(folder).map((name) => join(folder, name))) {
+      const spare = readSpareName(path);
+      if (spare !== null) ofPlaced ??= new Set(placed.map((image) => this.incomingOf(image)));
+      if (!(spare === null ? trees.has(path) : ofPlaced?.has(spare.tree))) this.old.take(path);
+    }
     this.indexes.keepOnly(new Set([...images, ...placed].map(({ id }) => id)));
   }
 }

@@ -4,14 +4,17 @@ import { closing } from '../../base/closing.ts';
 import { hasAddon } from '../../native/load.ts';
 import { giveBack } from '../buffers.ts';
 import type { Handlers } from '../channel.ts';
+import { editsBetween, minDifferingBytes, writeDifference } from '../image/difference.ts';
 import { Excerpts } from '../image/excerpts.ts';
 import { areChunks, openFolder, readChunks } from '../image/files.ts';
+import { IndexTable } from '../image/index-table.ts';
 import { readIndex } from '../image/index-text.ts';
 import { type Chunk, chunksOf, type Layout, layoutOf } from '../image/layout.ts';
-import type { PieceRef, PieceRequest, SourceProtocol } from '../protocols.ts';
+import type { IndexData, PieceRef, PieceRequest, SourceProtocol } from '../protocols.ts';
 import { PushFailure } from './failure.ts';
 import { readSpan } from './portable-files.ts';
 import type { Scan } from './scan.ts';
+import { recallIndex, rememberIndex } from './sent-indexes.ts';
 
 export type SenderProtocol = Omit<SourceProtocol, 'offer'>;
 
@@ -32,27 +35,44 @@ function isCompressible(plain: Buffer): boolean {
   return deflateSync(probe, fast).length < 0.9 * probe.length;
 }
 
+/** Null: this machine has no similar one of these indexes. */
+function differenceOf(text: Buffer, bases: readonly string[], folder: string): IndexData | null {
+  for (const base of bases) {
+    const earlier = recallIndex(folder, base);
+    const edits = earlier && editsBetween(earlier, text);
+    if (edits) return { data: writeDifference(edits), base };
+  }
+  return null;
+}
+
 /** Answers a node's requests for the index and the pieces of a scanned folder. */
 export class Sender {
   sentBytes = 0;
   /** The folder no longer matches its index. */
   failure: PushFailure | null = null;
   readonly #scan: Scan | null;
+  readonly #sentIndexes: string | null;
   readonly #excerpts = new Excerpts();
-  #layout: Layout | null = null;
+  #layout: Layout | IndexTable | null = null;
   #firstMs: number | null = null;
   #isLinkSlow = false;
 
-  /** Null: a removal, which has no content. */
-  constructor(scan: Scan | null) {
+  /** A `scan` of null is a removal, which has no content. `sentIndexes`: the folder of sent-indexes.ts. */
+  constructor(scan: Scan | null, sentIndexes: string | null = null) {
     this.#scan = scan;
+    this.#sentIndexes = sentIndexes;
   }
 
   readonly handlers: Handlers<SenderProtocol> = {
-    index: (_, sent) => {
+    index: ({ bases = [] }, sent) => {
+      const [{ id }, text] = [this.#content(), this.#content().index()];
+      const folder = text.length < minDifferingBytes ? null : this.#sentIndexes;
+      const reply = (folder === null ? null : differenceOf(text, bases, folder)) ?? { data: deflateSync(text, fast) };
       // Uses the time in which the node looks for files to reuse. `piece` reports a failure.
       sent.then(() => this.#pieces()).catch(() => {});
-      return { data: this.#count(deflateSync(this.#content().index(), fast)) };
+      if (folder !== null) void sent.then(() => rememberIndex(folder, id, text));
+      this.#count(reply.data);
+      return reply;
     },
     piece: async (request, sent) => {
       if (request.found !== undefined) return this.#excerpt(request);
@@ -80,8 +100,9 @@ export class Sender {
     return data;
   }
 
-  #pieces(): Layout {
-    this.#layout ??= layoutOf(readIndex(this.#content().index()));
+  #pieces(): Layout | IndexTable {
+    const text = this.#content().index();
+    this.#layout ??= hasAddon('sync') ? new IndexTable(text) : layoutOf(readIndex(text));
     return this.#layout;
   }
 

@@ -18,6 +18,8 @@ export interface UploadOptions {
   readonly mode: Ticket['mode'];
   /** Null for a removal. */
   readonly scan: Scan | null;
+  /** From sentIndexesFolder. Absent: the index is sent whole. */
+  readonly sentIndexes?: string;
   /** From resolveTargets. */
   readonly targets: readonly string[];
   /** For a caller that already has a connection to the target. */
@@ -67,7 +69,7 @@ class Upload {
 
   constructor(options: UploadOptions) {
     this.#options = options;
-    this.#sender = new Sender(options.scan);
+    this.#sender = new Sender(options.scan, options.sentIndexes);
   }
 
   async run(): Promise<void> {

@@ -7,6 +7,7 @@ import { localAgent } from '../../../client/target.ts';
 import { stateText } from '../../../sync/api.ts';
 import { openGate, resolveTargets, streamGate } from '../../../sync/push/gate.ts';
 import { Sender } from '../../../sync/push/sender.ts';
+import { sentIndexesFolder } from '../../../sync/push/sent-indexes.ts';
 import { findSigners, type Signers } from '../../../sync/push/signer.ts';
 import { type UploadEvent, type UploadOptions, upload } from '../../../sync/push/upload.ts';
 import type { Session } from './session.ts';
@@ -45,6 +46,7 @@ export async function send(
   const link = await cluster.link();
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), stalledMs);
+  const common = { mode: 'append', targets, sign, wait: 'safe', sentIndexes: sentIndexesFolder(process.env) } as const;
   let sent = 0;
   const uploadOne = async ([path, { scan }]: Upload): Promise<void> => {
     const enough = new AbortController();
@@ -71,7 +73,7 @@ export async function send(
       tunnel !== null && target === link.target ? streamGate(tunnel.open('upload'), sender) : openGate(target, sender);
     const signal = AbortSignal.any([stop.signal, enough.signal]);
     try {
-      await upload({ path, scan, mode: 'append', targets, sign, wait: 'safe', signal, onEvent, openGate: open });
+      await upload({ ...common, path, scan, signal, onEvent, openGate: open });
     } catch (error) {
       if (enough.signal.aborted) return;
       throw stop.signal.aborted

@@ -6,6 +6,7 @@ import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import { resolveTargets } from '../../../sync/push/gate.ts';
 import type { Wait } from '../../../sync/push/outcome.ts';
 import { type ScanOptions, scanFolder } from '../../../sync/push/scan.ts';
+import { sentIndexesFolder } from '../../../sync/push/sent-indexes.ts';
 import { findSigners } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
 import { plain } from '../../../terminal/plain.ts';
@@ -46,13 +47,14 @@ export async function push(sources: readonly Source[], options: PushOptions): Pr
       throw new PushFailure('usage', 'SOURCE_DATE_EPOCH: expected a number of seconds');
     const latest = env.SOURCE_DATE_EPOCH ? Number(env.SOURCE_DATE_EPOCH) : null;
     const cacheDir = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'stellwerk', 'sync');
+    const sentIndexes = sentIndexesFolder(env);
     for (const { folder, path } of sources) {
       reporter = new Reporter(path, folder === null ? 'removed' : 'ready', json);
       const scan =
         folder === null ? null : scanFolder(resolve(folder), { owners, latest, cacheDir, onRead: reporter.onRead });
       if (scan !== null) reporter.scanned(scan);
       const mode = folder === null ? 'remove' : options.replace ? 'replace' : 'append';
-      await upload({ path, mode, scan, targets, sign, wait, signal, onEvent: reporter.onEvent });
+      await upload({ path, mode, scan, sentIndexes, targets, sign, wait, signal, onEvent: reporter.onEvent });
     }
   } catch (error) {
     const { message } = error as Error;
