@@ -26,7 +26,7 @@ export function pack({ items }: Tree, title: string, kept: Kept = 'nothing'): Pa
   const firstNames = new Map<number, string>();
   const entries = [...items.keys()].sort().map((path): Entry => {
     const item = items.get(path) as Item;
-    const entry = kept === 'all' ? withAttributes(entryOf(path, item), item) : entryOf(path, item);
+    const entry = entryOf(path, item, kept === 'all');
     const inode = kept !== 'nothing' && item.kind === 'file' ? item.attributes?.inode : undefined;
     const target = inode === undefined ? undefined : firstNames.get(inode);
     if (target !== undefined) return { kind: 'hard-link', path, uid: entry.uid, gid: entry.gid, target };
@@ -52,23 +52,23 @@ export function pack({ items }: Tree, title: string, kept: Kept = 'nothing'): Pa
   return { id: id.slice(0, idLength), scan };
 }
 
-/** Without an id-mapped mount, the users of an app have other ids than its image, so files belong to root and all users may read them. */
-function entryOf(path: string, item: Item): Entry {
-  if (item.kind === 'link') return { kind: 'link', path, uid: 0, gid: 0, target: item.target };
-  if (item.kind === 'folder') return { kind: 'folder', path, uid: 0, gid: 0, mode: 0o755, mtime: 0 };
-  const { size, digests, isExecutable } = item;
-  const mtime = item.mtime ?? timeOfContent(digests);
-  return { kind: 'file', path, uid: 0, gid: 0, mode: isExecutable ? 0o755 : 0o644, mtime, size, digests };
-}
-
-/** Set-id bits are dropped: they have no effect with no_new_privs, and must not reach the disk of a host. */
-function withAttributes(entry: Entry, { attributes }: Item): Entry {
+/**
+ * Without an id-mapped mount, the users of an app have other ids than its image, so files belong to root and all users may read
+ * them. Otherwise it `keepsAttributes`, except set-id bits: they have no effect with no_new_privs, and must not reach the
+ * disk of a host.
+ */
+function entryOf(path: string, item: Item, keepsAttributes: boolean): Entry {
   // On the disk, the owners are users of the host, who must not reach the files. The container's root has its own mode.
-  if (entry.kind === 'folder' && entry.path === '/') return { ...entry, mode: 0o700 };
-  if (attributes === undefined) return entry;
-  const { uid, gid, mode, mtime } = attributes;
-  const owned = { ...entry, uid: appId(uid), gid: appId(gid) };
-  return 'mode' in owned ? { ...owned, mode: mode & 0o1777, mtime } : owned;
+  if (keepsAttributes && path === '/') return { kind: 'folder', path, uid: 0, gid: 0, mode: 0o700, mtime: 0 };
+  const kept = keepsAttributes ? item.attributes : undefined;
+  const uid = kept ? appId(kept.uid) : 0;
+  const gid = kept ? appId(kept.gid) : 0;
+  if (item.kind === 'link') return { kind: 'link', path, uid, gid, target: item.target };
+  const mode = kept ? kept.mode & 0o1777 : item.kind === 'folder' || item.isExecutable ? 0o755 : 0o644;
+  if (item.kind === 'folder') return { kind: 'folder', path, uid, gid, mode, mtime: kept?.mtime ?? 0 };
+  const { size, digests } = item;
+  const mtime = kept?.mtime ?? item.mtime ?? timeOfContent(digests);
+  return { kind: 'file', path, uid, gid, mode, mtime, size, digests };
 }
 
 /**

@@ -22,7 +22,9 @@ function hasWritablePart(tree: Tree, home: string, writable: readonly string[]):
   if (isWritable(real) || writable.some((point) => point.startsWith(prefix))) return true;
   // Images often link a folder in the home to their volume.
   const start = toBytes(prefix);
-  return [...tree.items].some(
-    ([path, { kind }]) => kind === 'link' && path.startsWith(start) && isWritable(tree.resolve(fromBytes(path))),
-  );
+  for (const path of tree.items.keys()) {
+    const isLink = path.startsWith(start) && tree.items.get(path)?.kind === 'link';
+    if (isLink && isWritable(tree.resolve(fromBytes(path)))) return true;
+  }
+  return false;
 }

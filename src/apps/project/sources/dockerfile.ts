@@ -94,12 +94,10 @@ async function byVagga(context: BuildContext, request: DockerfileRequest): Promi
   }
 }
 
-function itemOf(entry: ImageEntry): Item {
-  const { uid, gid, mode, mtime } = entry;
-  const attributes = { uid, gid, mode, mtime };
-  if (entry.kind === 'folder') return { kind: 'folder', attributes };
-  if (entry.kind === 'link') return { kind: 'link', target: entry.target, attributes };
-  const { size, digests, content, inode } = entry;
-  const file = { kind: 'file', isExecutable: (mode & 0o111) !== 0, mtime, size, digests, content } as const;
-  return { ...file, attributes: inode === undefined ? attributes : { ...attributes, inode } };
+/** An entry has the fields of attributes. A copy for each file would slow down a large image. */
+function itemOf(attributes: ImageEntry): Item {
+  if (attributes.kind === 'folder') return { kind: 'folder', attributes };
+  if (attributes.kind === 'link') return { kind: 'link', target: attributes.target, attributes };
+  const { mode, mtime, size, digests, content } = attributes;
+  return { kind: 'file', isExecutable: (mode & 0o111) !== 0, mtime, size, digests, content, attributes };
 }

@@ -73,11 +73,12 @@ export function imageSource(
   title: string,
   mountPoints: readonly string[] | null,
 ): Source {
-  const tree = new Tree(root);
+  let tree: Tree | undefined;
+  const treeOf = (): Tree => (tree ??= new Tree(root));
   const words = [...(config.Entrypoint ?? []), ...(config.Cmd ?? [])];
   const ports = Object.keys(config.ExposedPorts ?? {}).flatMap((each) => /^(\d+)(?:\/tcp)?$/.exec(each)?.[1] ?? []);
   const data = Object.keys(config.Volumes ?? {});
-  const named = userIds(config.User ?? '', (file) => tree.read(file)?.toString() ?? '');
+  const named = userIds(config.User ?? '', (file) => treeOf().read(file)?.toString() ?? '');
   const user: Ids = [appId(named?.uid ?? 0), appId(named?.gid ?? 0)];
   const stopSignal = stopSignalOf(config);
   if (stopSignal === null)
@@ -92,7 +93,7 @@ export function imageSource(
     healthcheckShell: config.Shell,
     environ: variablesOf(config),
     userText: config.User ?? '',
-    ...(mountPoints === null ? { user } : strictGuesses(tree, user, [...mountPoints, ...data])),
+    ...(mountPoints === null ? { user } : strictGuesses(treeOf(), user, [...mountPoints, ...data])),
   };
 }
 
