@@ -9,6 +9,8 @@ import type { Sync } from '../../sync/shell.ts';
 const maxConfigBytes = 1024 * 1024;
 /** About 400 000 files. Two indexes are in memory at once. */
 const maxIndexBytes = 64 * 1024 * 1024;
+/** Each chunk takes a turn of the control loop. */
+const inflating = { maxOutputLength: maxIndexBytes, chunkSize: 1024 * 1024 };
 const indexTimeoutMs = 10_000;
 
 export interface PlacedImages extends ImageReader {
@@ -28,7 +30,7 @@ export function placedImages(sync: Pick<Sync, 'summary' | 'mover'>, folder: stri
     deflatedIndex,
     async index(image) {
       const deflated = await deflatedIndex(image);
-      return deflated && promisify(inflate)(deflated, { maxOutputLength: maxIndexBytes }).catch(() => null);
+      return deflated && promisify(inflate)(deflated, inflating).catch(() => null);
     },
     config: async (image, path) => (folder === null ? null : fileIn(join(folder, app, image), path).catch(() => null)),
   };

@@ -1,6 +1,7 @@
 // Compares the indexes of two images without parsing them, because an image may have a million files.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fromBytes } from '../../base/byte-text.ts';
+import { equalBytes } from '../../sync/image/difference.ts';
 
 export type Difference = 'added' | 'removed' | 'changed';
 
@@ -30,9 +31,16 @@ class Cursor {
     this.#end = this.#text.indexOf(0x0a, this.#start);
   }
 
-  isAtSameLine(other: Cursor): boolean {
+  /** Moves both behind the lines that are equal. False: there are none. */
+  skipEqual(other: Cursor): boolean {
     if (this.isOver || other.isOver) return false;
-    return this.#text.compare(other.#text, other.#start, other.#end, this.#start, this.#end) === 0;
+    if (this.#text.compare(other.#text, other.#start, other.#end, this.#start, this.#end) !== 0) return false;
+    const bytes = equalBytes(this.#text, this.#start, other.#text, other.#start);
+    for (const cursor of [this, other]) {
+      cursor.#end = cursor.#start + bytes - 1;
+      cursor.advance();
+    }
+    return true;
   }
 
   /** `content` is empty for a folder. */
@@ -53,11 +61,7 @@ export async function compareIndexes(
   const [left, right] = [new Cursor(before), new Cursor(after)];
   for (let count = 1; !left.isOver || !right.isOver; count++) {
     if (count % batchLines === 0) await nextTurn();
-    if (left.isAtSameLine(right)) {
-      left.advance();
-      right.advance();
-      continue;
-    }
+    if (left.skipEqual(right)) continue;
     const [a, b] = [left.entry(), right.entry()];
     const path = a === null || (b !== null && b.path < a.path) ? (b?.path ?? '') : a.path;
     const [was, is] = [a?.path === path ? a.content : '', b?.path === path ? b.content : ''];

@@ -48,7 +48,7 @@ function pathOf(line: string): string {
 }
 
 /** The length of the equal lines at these positions. */
-function equalBytes(base: Buffer, inBase: number, text: Buffer, inText: number): number {
+export function equalBytes(base: Buffer, inBase: number, text: Buffer, inText: number): number {
   const max = Math.min(base.length - inBase, text.length - inText);
   let length = 0;
   for (let step = maxStepBytes; step >= 1; step /= 4) {
