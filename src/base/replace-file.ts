@@ -8,6 +8,7 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  unlinkSync,
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
@@ -90,9 +91,15 @@ export function replaceLink(path: string, target: string, temporary = `${path}.n
   renameSync(temporary, path);
 }
 
-/** Does nothing if the file is missing. In that case rmSync() alone would create an Error, which takes ten times as long. */
+/** Does nothing if the file is missing. It looks first, because creating the Error would take ten times as long. */
 export function removeFile(path: string): void {
-  if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) rmSync(path, { force: true });
+  if (lstatSync(path, { throwIfNoEntry: false }) === undefined) return;
+  try {
+    // The rmSync() of some versions of Node.js refuses a link to a folder.
+    unlinkSync(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+  }
 }
 
 /** A created, removed or renamed entry is durable only after its folder was synced. */

@@ -87,11 +87,14 @@ export function nodeWakeMs(state: NodeState): number {
 /** Longer than the pause between scans, each of which causes a step anyway. */
 const lonelyPauseMs = 5_000;
 
+export function isLoneLeader({ gossip, election }: Pick<NodeState, 'gossip' | 'election'>): boolean {
+  return election.role.kind === 'leader' && gossip.peers.size + election.peers.size === 0;
+}
+
 /** Like `nodeWakeMs`. But the only node of a cluster has nobody to probe or to ping, so only its joins must be on time. */
 export function nodeSleepsUntilMs(state: NodeState, nowMs: number): number {
-  const { gossip, election } = state;
-  if (election.role.kind !== 'leader' || gossip.peers.size + election.peers.size > 0) return nodeWakeMs(state);
-  return Math.min(nowMs + lonelyPauseMs, ...[...gossip.joins.values()].map(({ nextMs }) => nextMs));
+  if (!isLoneLeader(state)) return nodeWakeMs(state);
+  return Math.min(nowMs + lonelyPauseMs, ...[...state.gossip.joins.values()].map(({ nextMs }) => nextMs));
 }
 
 export function stepNode(state: NodeState, event: NodeEvent, env: Env): NodeStep {

@@ -6,7 +6,7 @@ import { mayRest } from './gossip/rest.ts';
 import type { GossipState, Peer } from './gossip/state.ts';
 import { type Leadership, leadershipOf } from './leadership.ts';
 import type { Liveness, NodeRecord, ScheduleStamp, Trouble } from './member.ts';
-import type { NodeState } from './node.ts';
+import { isLoneLeader, type NodeState } from './node.ts';
 
 /** The state of a node for the API. Times are durations in milliseconds unless stated otherwise. */
 
@@ -205,12 +205,17 @@ export interface ElectionView {
   readonly debug_force_leader: boolean;
 }
 
-export function electionView({ election }: NodeState, nowMs: number, wallMs: number): ElectionView {
+export function electionView({ election, gossip }: NodeState, nowMs: number, wallMs: number): ElectionView {
   const { role, id, config } = election;
   const voted = votedFor(role, id);
   const leadership = leadershipOf(election);
   const leaderId = leadership.role === 'leader' ? id : leadership.role === 'follower' ? leadership.leaderId : null;
-  const ends = role.kind === 'leader' ? role.nextPingMs : role.deadlineMs;
+  // A lone leader sleeps through its timers.
+  const isAlone = isLoneLeader({ election, gossip });
+  const ends = Math.max(
+    isAlone ? nowMs : Number.NEGATIVE_INFINITY,
+    role.kind === 'leader' ? role.nextPingMs : role.deadlineMs,
+  );
   return {
     leadership,
     leaderId,
@@ -222,7 +227,7 @@ export function electionView({ election }: NodeState, nowMs: number, wallMs: num
     needed: neededVotes(election, nowMs),
     known: knownSize(election, nowMs),
     visible: visibleSize(election),
-    peersAreFresh: peersAreFresh(election, nowMs),
+    peersAreFresh: isAlone || peersAreFresh(election, nowMs),
     allowMinority: election.config.allowMinority,
     minCluster: config.minCluster,
     expectedPeers: config.expectedPeers,

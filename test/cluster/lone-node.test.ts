@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { election } from '../../src/cluster/election/config.ts';
 import { lan } from '../../src/cluster/gossip/config.ts';
 import { type NodeEvent, nodeSleepsUntilMs, nodeWakeMs, startNode, stepNode } from '../../src/cluster/node.ts';
+import { electionView } from '../../src/cluster/views.ts';
 
 /** A node that sleeps as long as the shell lets it. */
 function loneNode() {
@@ -23,7 +24,7 @@ function loneNode() {
     expect(nodeSleepsUntilMs(state, nowMs)).toBe(nodeWakeMs(state));
     sleep();
   }
-  return { step, sleep, election: () => state.election };
+  return { step, sleep, election: () => state.election, viewIn: (ms: number) => electionView(state, nowMs + ms, 0) };
 }
 
 describe('the only node of a cluster', () => {
@@ -32,6 +33,10 @@ describe('the only node of a cluster', () => {
     const { epoch } = node.election();
     for (let turn = 0; turn < 5; turn++) expect(node.sleep()).toEqual({ ms: 5_000, effects: [] });
     expect(node.election()).toMatchObject({ epoch, role: { kind: 'leader' } });
+  });
+
+  it('does not look stale meanwhile', () => {
+    expect(loneNode().viewIn(4_000)).toMatchObject({ peersAreFresh: true, endsInMs: 0 });
   });
 
   it('wakes in time to contact a new host', () => {

@@ -1,4 +1,4 @@
-import { type AppState, type AppsState, appsOf, appsStateOf } from '../../apps/model/state.ts';
+import { type AppState, appsOf, appsStateOf } from '../../apps/model/state.ts';
 import { heapBursts, ownHeap } from '../../base/heap-bursts.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Sync } from '../../sync/shell.ts';
@@ -50,14 +50,13 @@ export function hurryRounds(
   };
 }
 
-/** Lets the heap grow while apps change. Returns a function that stops this. */
+/** Lets the heap grow while apps are updated. Returns a function that stops this. */
 export function growHeapForUpdates(verwalter: Verwalter): () => void {
   const expectWork = heapBursts(ownHeap());
-  let known: AppsState | null = null;
   return verwalter.onChange(() => {
     const state = appsStateOf(verwalter.schedule()?.data);
-    if (state !== null && (state !== known || verwalter.pendingActions().length > 0)) expectWork();
-    known = state;
+    // Jobs and scaling change the state too often, and cause little work.
+    if (verwalter.pendingActions().length > 0 || appsOf(state).some(({ updates }) => updates.length > 0)) expectWork();
   });
 }
 

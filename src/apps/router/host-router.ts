@@ -2,6 +2,7 @@
 
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { repeater } from '../../base/repeater.ts';
+import { removeFile } from '../../base/replace-file.ts';
 import type { SiteVersions } from '../host/route-progress.ts';
 import type { HostSettings, RouterSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
@@ -71,7 +72,12 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
   const samples = { wanted: [] as readonly string[], written: null as string | null };
 
   function writeCalmMarks({ routing, paused }: RouterTarget): void {
-    writeMarks(routerPath(settings, 'calm'), calmMarks(routing.servers, Object.keys(paused), samples.wanted));
+    try {
+      writeMarks(routerPath(settings, 'calm'), calmMarks(routing.servers, Object.keys(paused), samples.wanted));
+    } catch (error) {
+      // Without a mark, requests are only slower.
+      if ((error as NodeJS.ErrnoException).syscall !== 'open') throw error;
+    }
   }
 
   function writeFiles(): void {
@@ -80,8 +86,8 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     for (const name of routerFolders) mkdirSync(routerPath(settings, name), { recursive: true, mode: 0o700 });
     logs.follow(locations);
     writePasswords(routerPath(settings, 'passwords'), wanted.routing.passwords);
-    writePauses(routerPath(settings, 'pause'), wanted, wanted.isDrained);
     writeCalmMarks(wanted);
+    writePauses(routerPath(settings, 'pause'), wanted, wanted.isDrained);
     missingImages = linkStaticFiles(settings, locations, wanted.files);
     written = wanted;
   }
@@ -182,6 +188,8 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     metrics: logs.metrics,
     stop() {
       loop.stop();
+      // The next agent may be of version 0.3.0, which would pause an app without removing its mark.
+      removeFile(routerPath(settings, 'open'));
       logs.follow([]);
     },
   };

@@ -7,7 +7,6 @@ import { type DeploymentLog, openIndexedLog, type RoleLog } from '../log/indexed
 import type { LogKeep } from '../log/retention.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import { fileDiff } from './file-diff.ts';
-import { LogTail } from './log-tail.ts';
 import {
   fingerprinter,
   fingerprintOf,
@@ -17,6 +16,7 @@ import {
   templateVariables,
 } from './plan.ts';
 import { preview } from './preview.ts';
+import { RecentLines } from './recent-lines.ts';
 import { redactor } from './redact.ts';
 import { expand, innerCommands, type RenderCommand } from './render-command.ts';
 import { loadRecords, saveRecords } from './render-records.ts';
@@ -304,11 +304,11 @@ type LogEffect = Extract<
 /** Logs of deployments in files, and the newest lines of each role in memory. */
 function renderLogs({ logDir, logKeep }: RendererOptions, deploymentId: () => string | null) {
   const indexed = openIndexedLog({ dir: logDir, keep: logKeep, nowMs: Date.now });
-  const kept = new Map<string, LogTail>();
+  const kept = new Map<string, RecentLines>();
   let deployment: DeploymentLog | null = null;
   let role: RoleLog | null = null;
   const note = (name: string, line: string): void => {
-    const tail = kept.get(name) ?? new LogTail();
+    const tail = kept.get(name) ?? new RecentLines();
     tail.add(`${new Date().toISOString()} ${deploymentId() ?? '-'} ${line}`);
     kept.set(name, tail);
     role?.line(line);

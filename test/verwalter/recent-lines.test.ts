@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LogTail } from '../../src/verwalter/render/log-tail.ts';
+import { RecentLines } from '../../src/verwalter/render/recent-lines.ts';
 
 describe('the log of a role in memory', () => {
   it.each([
@@ -8,7 +8,7 @@ describe('the log of a role in memory', () => {
     [100_000, 20],
   ])('keeps the newest lines of %d characters, %d in all', (length, count) => {
     const all = Array.from({ length: count + 50 }, (_, index) => `${index}`.padEnd(length));
-    const tail = new LogTail();
+    const tail = new RecentLines();
     for (const line of all) tail.add(line);
     expect(tail.lines).toEqual(all.slice(-count));
   });

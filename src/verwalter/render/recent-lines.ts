@@ -5,7 +5,7 @@ const maxCharacters = 256 * 1024;
 const minLines = 20;
 
 /** The newest lines of the log of a role. The files of the log have all of them. */
-export class LogTail {
+export class RecentLines {
   readonly lines: string[] = [];
   #characters = 0;
 
