@@ -2,9 +2,8 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 #include <set>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 
 namespace stellwerk {
@@ -123,16 +122,15 @@ public:
   }
 
 private:
-  std::unordered_map<std::string, std::string> lastNames_;
+  // An uploader chooses the keys, and could make them collide in a hash table.
+  std::map<std::string, std::string> lastNames_;
   std::string parent_;
 };
 
 // Gives each distinct chunk to a piece.
 class PieceFiller {
 public:
-  PieceFiller(IndexTable& table, std::string_view hole, std::size_t expected) : table_(table), hole_(hole) {
-    chunks_.reserve(expected);
-  }
+  PieceFiller(IndexTable& table, std::string_view hole) : table_(table), hole_(hole) {}
 
   // False: the digest has another size elsewhere.
   bool add(std::string_view digest, std::uint64_t size) {
@@ -168,13 +166,13 @@ private:
   };
   IndexTable& table_;
   std::string_view hole_;
-  std::unordered_map<std::string_view, Known> chunks_;
+  std::map<std::string_view, Known> chunks_;
   std::uint64_t filled_ = kPieceBytes;
 };
 
 // Whether each hard link of these valid lines follows its file.
-bool linksFollowFiles(std::string_view lines, const std::unordered_set<std::string>& targets) {
-  std::unordered_set<std::string> seen;
+bool linksFollowFiles(std::string_view lines, const std::set<std::string>& targets) {
+  std::set<std::string> seen;
   for (IndexLine line; takeIndexLine(lines, line);) {
     if (line.kind == 'f' && targets.contains(line.path)) {
       seen.insert(line.path);
@@ -206,9 +204,9 @@ std::optional<IndexTable> tableOfIndex(std::string_view text, std::string_view h
   }
   IndexTable table;
   IndexOrder order;
-  PieceFiller pieces(table, hole, text.size() / (2 * kDigestLetters));
+  PieceFiller pieces(table, hole);
   std::set<std::pair<std::uint64_t, std::uint64_t>> owners;
-  std::unordered_set<std::string> targets;
+  std::set<std::string> targets;
   IndexLine line;
   for (std::string_view rest = text.substr(kIndexHeader.size());;) {
     const auto entry = static_cast<std::uint32_t>(table.lineOfEntry.size());

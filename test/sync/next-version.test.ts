@@ -104,6 +104,13 @@ describe('the next version of a large image', () => {
     await node.survey(node.ticket('/s/f', { mode: 'remove' }));
     expect(incomingOf(node)).toEqual([]);
 
+    // A crash has left a draft.
+    await node.push(root, '/s/draft');
+    await spareInode(node);
+    renameSync(incomingOf(node)[0]!, incomingOf(node)[0]!.replace(/spare-\d+$/, 'draft'));
+    await node.survey();
+    expect(incomingOf(node)).toEqual([]);
+
     // No spare is made of a damaged image.
     await node.push(root, '/s/g');
     damage(node.at('g/lib/4/999'), 'bad');

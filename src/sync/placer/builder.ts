@@ -82,7 +82,11 @@ export class Builder {
       return await work();
     } catch (error) {
       const reason = (error as Error).message;
-      if (isDiskFull(error)) return { kind: 'disk', reason };
+      if (isDiskFull(error)) {
+        // The next attempt gets their space.
+        if (this.spares.dropAll()) await this.keeper.store.old.sweep(this.keeper.nowMs());
+        return { kind: 'disk', reason };
+      }
       if (!(error instanceof Refused || error instanceof InvalidIndex)) throw error;
       record.refusal = { id: ticket.id, time: ticket.time, reason, atMs: this.keeper.nowMs() };
       this.apply('recent');

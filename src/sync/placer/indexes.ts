@@ -34,6 +34,7 @@ export class Indexes {
 
   /** False: the difference does not turn the index `baseId` into the one that the ticket names. */
   storeDifference({ id, indexBytes }: Ticket, baseId: string, difference: Buffer): boolean {
+    if (this.#texts.has(id) && this.#unwritten.has(id)) return true;
     const base = this.text(baseId);
     const text = base && verified(id, () => applyDifference(base, difference, indexBytes));
     if (base === null || text === null) return false;

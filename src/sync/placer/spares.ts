@@ -1,7 +1,9 @@
 // A spare is a second tree of a placed image, with the same files. The next version takes it and applies only its changes.
+
 import { closeSync, existsSync, fchmodSync, fstatSync, readdirSync, renameSync, rmdirSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { syncFolder } from '../../base/replace-file.ts';
 import { fileStates, makeImageFolders, statesOfFiles } from '../../native/sync.ts';
 import { type Edit, editsBetween } from '../image/difference.ts';
 import { openFolder, pathIn } from '../image/files.ts';
@@ -64,6 +66,14 @@ export class Spares {
     return this.#working;
   }
 
+  /** Frees their space. Returns whether there were any. */
+  dropAll(): boolean {
+    const parents = new Set([...this.#keeper.judged.keys()].map((path) => dirname(path)));
+    const all = [...parents].flatMap((parent) => this.#sparesIn(parent));
+    for (const { folder } of all) this.#drop(folder);
+    return all.length > 0;
+  }
+
   async #workOn(parent: string, wanted: readonly ImageRef[]): Promise<void> {
     const { store, nowMs } = this.#keeper;
     if (wanted.length === 0 && this.#sparesIn(parent).length === 0) return;
@@ -113,12 +123,14 @@ export class Spares {
     const draft = new Incoming(draftName(tree), layout, () => authority.share);
     try {
       this.#drop(draft.tree);
+      store.drafts.add(draft.tree);
       await draft.mirror(store.folderOf(image.path));
       await flushTree(draft.tree, draft.unflushed());
       renameSync(draft.tree, spareName(tree, await hashAll(draft.tree, layout)));
     } catch {
       this.#drop(draft.tree);
     } finally {
+      store.drafts.delete(draft.tree);
       draft.close();
     }
   }
@@ -152,13 +164,18 @@ export class Spares {
     const draft = draftName(store.incomingOf(spare.image));
     const removedLines = Buffer.concat(edits.map(({ removed }) => removed));
     try {
+      store.drafts.add(draft);
       renameSync(spare.folder, draft);
+      // After a power cut, a changed tree must not have the name of a spare.
+      syncFolder(dirname(draft));
       const work = await clear(draft, layout, removedLines, addedEntries(layout, edits), this.#countsSince(spare));
       moveIntoPlace(draft, store.incomingOf(image), false);
       return { ...work, folder: store.folderOf(spare.image.path), removedLines, indexBytes };
     } catch {
       this.#drop(draft);
       return null;
+    } finally {
+      store.drafts.delete(draft);
     }
   }
 }
@@ -223,18 +240,21 @@ function hashAll(folder: string, layout: IndexTable): Promise<number> {
   });
 }
 
-/** Returns numbers of entries. */
+/** Returns numbers of entries. The paths of `ignored` ones are not looked up, because they may lead through a former link. */
 async function doubtfulFiles(
   root: number,
   layout: IndexTable,
   sinceMs: number,
   threadCount: number,
+  ignored: ReadonlySet<number> = new Set(),
 ): Promise<{ readonly unusable: readonly number[]; readonly touched: readonly number[] }> {
   const [unusable, touched]: [number[], number[]] = [[], []];
   const count = inodesAtOnce * threadCount;
-  for (let first = 0; first < layout.entryCount; first += count) {
+  for (let first = 0, end = 0; first < layout.entryCount; first = Math.max(first + 1, end)) {
+    for (end = first; end < Math.min(layout.entryCount, first + count) && !ignored.has(end); ) end++;
+    if (end === first) continue;
     await letOthersRun();
-    statesOfFiles(root, layout.lines(first, first + count), sinceMs, threadCount).forEach((state, index) => {
+    statesOfFiles(root, layout.lines(first, end), sinceMs, threadCount).forEach((state, index) => {
       if (state !== fileStates.untouched) (state === fileStates.touched ? touched : unusable).push(first + index);
     });
   }
@@ -249,9 +269,8 @@ async function damagedFiles(
   threadCount: number,
   ignored: ReadonlySet<number> = new Set(),
 ): Promise<readonly number[]> {
-  const { unusable, touched } = await doubtfulFiles(root, layout, sinceMs, threadCount);
-  const counts = (number: number): boolean => !ignored.has(number);
+  const { unusable, touched } = await doubtfulFiles(root, layout, sinceMs, threadCount, ignored);
   const fileOf = (number: number): FileEntry => layout.entry(number) as FileEntry;
-  const wrong = await wrongChunks(() => root, touched.filter(counts).map(fileOf), threadCount);
-  return [...unusable.filter(counts), ...touched.filter((number) => wrong.has(fileOf(number)))];
+  const wrong = await wrongChunks(() => root, touched.map(fileOf), threadCount);
+  return [...unusable, ...touched.filter((number) => wrong.has(fileOf(number)))];
 }

@@ -25,6 +25,8 @@ export class Store {
   readonly stateDir: string;
   readonly ledger: Ledger;
   readonly indexes: Indexes;
+  /** The drafts of spares that this process works on. Any other one was interrupted. */
+  readonly drafts = new Set<string>();
   readonly old: OldTrees;
   readonly #directory: string;
   readonly #inode: string | null;
@@ -110,7 +112,8 @@ export class Store {
     for (const path of readdirSync(folder).map((name) => join(folder, name))) {
       const spare = readSpareName(path);
       if (spare !== null) ofPlaced ??= new Set(placed.map((image) => this.incomingOf(image)));
-      if (!(spare === null ? trees.has(path) : ofPlaced?.has(spare.tree))) this.old.take(path);
+      const isAbandoned = spare?.hashedMs === null && !this.drafts.has(path);
+      if (isAbandoned || !(spare === null ? trees.has(path) : ofPlaced?.has(spare.tree))) this.old.take(path);
     }
     this.indexes.keepOnly(new Set([...images, ...placed].map(({ id }) => id)));
   }

@@ -35,9 +35,12 @@ function isCompressible(plain: Buffer): boolean {
   return deflateSync(probe, fast).length < 0.9 * probe.length;
 }
 
+/** Each one costs a hash, and the list comes from a host. */
+const maxBases = 8;
+
 /** Null: this machine has no similar one of these indexes. */
 function differenceOf(text: Buffer, bases: readonly string[], folder: string): IndexData | null {
-  for (const base of bases) {
+  for (const base of bases.slice(0, maxBases)) {
     const earlier = recallIndex(folder, base);
     const edits = earlier && editsBetween(earlier, text);
     if (edits) return { data: writeDifference(edits), base };

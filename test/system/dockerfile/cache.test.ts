@@ -166,10 +166,19 @@ describe.skipIf(skipped(missing === null, 'the cache of Dockerfile builds', miss
   it('after a power cut makes a damaged layer again', async () => {
     write({ Dockerfile: 'FROM base\nRUN echo whole > /file' });
     const [layer = ''] = (await build()).layers;
-    writeFileSync(join(layer, 'fs/file'), '');
-    const facts = JSON.parse(readFileSync(join(layer, 'layer'), 'utf8'));
-    writeFileSync(join(layer, 'layer'), JSON.stringify({ ...facts, state: 'an earlier boot' }));
-    expect((await build()).read('/file')).toBe('whole\n');
+    const afterBoot = async (folder: string, change = () => {}) => {
+      await expect.poll(() => existsSync(join(folder, 'unflushed'))).toBe(false);
+      change();
+      const facts = JSON.parse(readFileSync(join(folder, 'layer'), 'utf8'));
+      writeFileSync(join(folder, 'layer'), JSON.stringify({ ...facts, state: 'an earlier boot' }));
+      return build();
+    };
+    expect((await afterBoot(layer)).ran).toEqual([]);
+    const second = await afterBoot(layer, () => writeFileSync(join(layer, 'fs/file'), ''));
+    expect(second.read('/file')).toBe('whole\n');
+    // Without a flush, its size and time prove nothing.
+    const [next = ''] = second.layers;
+    expect((await afterBoot(next, () => writeFileSync(join(next, 'unflushed'), ''))).ran).toHaveLength(1);
   });
 
   it('removes other layers and cache mounts beyond the size limit', async () => {

@@ -1,6 +1,7 @@
 // The layers of a build: finds them in the cache, or has the worker make them.
 
-import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { entriesOf } from '../../../base/folder-entries.ts';
 import { type CollectPolicy, collectLayers } from '../../build/layers/collect.ts';
@@ -29,11 +30,15 @@ const format = 1;
 /** The options of an overlay have room for 150. Docker allows 127. */
 const maxLayers = 148;
 
+/** In the folder of a layer, until its files are on the disk. */
+const unflushedMark = 'unflushed';
+
 export class Layers {
   readonly session: LayerSession;
   readonly #maps: IdMaps;
   readonly #env: NodeJS.ProcessEnv;
   readonly #boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  readonly #marks = new Set<string>();
   #worker: Worker | null = null;
   #isClosed = false;
   #count = 0;
@@ -80,9 +85,17 @@ export class Layers {
     const { store } = this.session;
     const name = await useLayerOfKey(this.session, key);
     const layer = name === null ? null : readLayer(store, name);
-    if (name === null || layer === null || layer.state === this.#boot) return name;
-    // Layers are not flushed to the disk, so a power cut may have damaged this one.
-    const { fingerprint } = await this.worker.ask('measure', { folder: this.folderOf(name) });
+    if (name === null || layer === null) return name;
+    const mark = join(this.folderOf(name), unflushedMark);
+    const isUnflushed = existsSync(mark);
+    if (layer.state === this.#boot) {
+      if (isUnflushed) this.#marks.add(mark);
+      return name;
+    }
+    // After a power cut, a file that was not flushed can have its size and time, but not its content.
+    const { fingerprint } = isUnflushed
+      ? { fingerprint: null }
+      : await this.worker.ask('measure', { folder: this.folderOf(name) });
     if (fingerprint === layer.fingerprint) updateLayer(store, name, { state: this.#boot });
     else await forgetKeys(store, [key]);
     return fingerprint === layer.fingerprint ? name : null;
@@ -109,7 +122,10 @@ export class Layers {
       bytes,
       fingerprint,
     };
-    return keepLayer(this.session, folder, layer, replace);
+    writeFileSync(join(folder, unflushedMark), '');
+    const name = await keepLayer(this.session, folder, layer, replace);
+    this.#marks.add(join(this.folderOf(name), unflushedMark));
+    return name;
   }
 
   alias(key: string, name: string): Promise<void> {
@@ -151,6 +167,17 @@ export class Layers {
     } finally {
       await worker?.end();
       this.session.end();
+      this.#flush();
     }
+  }
+
+  /** Nobody waits for the disk. After a failure the marks stay, and the next build tries again. */
+  #flush(): void {
+    if (this.#marks.size === 0) return;
+    const words = ['-c', 'sync -f "$0" && rm -f "$@"', this.session.store.folder, ...this.#marks];
+    const env = { PATH: '/usr/bin:/bin' };
+    spawn('/bin/sh', words, { cwd: '/', env, stdio: 'ignore', detached: true })
+      .on('error', () => {})
+      .unref();
   }
 }

@@ -35,7 +35,7 @@ export class Overlays {
       const upper = join(folder, 'fs');
       const [work, root, empty] = [join(scratch, 'work'), join(scratch, 'root'), join(scratch, 'empty')];
       for (const each of [upper, work, root, empty]) mkdirSync(each, { recursive: true });
-      // Each step would otherwise wait for the writes of all programs. Layers are checked after a reboot.
+      // Each step would otherwise wait for the writes of all programs. `Layers` flushes once, after the build.
       const mounted = addon.mountOverlay(lowers.length > 0 ? lowers : [empty], upper, work, root, true);
       if (isFailure(mounted)) throw new Error(`${mounted.message}. ${advice}`);
       try {
