@@ -104,6 +104,20 @@ describe('the next version of a large image', () => {
     await node.survey(node.ticket('/s/f', { mode: 'remove' }));
     expect(incomingOf(node)).toEqual([]);
 
+    for (const [name, edit] of Object.entries({
+      stray: (spare: string) => writeFileSync(join(spare, 'lib/2/stray'), ''),
+      top: (spare: string) => writeFileSync(join(spare, 'stray'), ''),
+      mode: (spare: string) => chmodSync(join(spare, 'lib/3'), 0o777),
+    })) {
+      await node.push(root, `/s/before-${name}`);
+      await spareInode(node);
+      edit(incomingOf(node)[0]!);
+      await node.push(root, `/s/${name}`);
+      expect(describeTree(node.at(name)), name).toEqual(describeTree(node.at(`before-${name}`)));
+    }
+    await node.restart();
+    await node.survey(node.ticket('/s/mode', { mode: 'remove' }));
+
     // A crash has left a draft.
     await node.push(root, '/s/draft');
     await spareInode(node);

@@ -23,12 +23,14 @@ function addressFindings(ip: string, routers: readonly RouterView[]): readonly F
   const holders = holdersOf(routers, ip);
   const common = { host: null, subject: ip };
   if (holders.length > 1) {
-    const message = `${holders.join(', ')} all have the floating address ${ip}, because they do not hear each other. Connections of visitors can break.`;
+    const message = `Several hosts have the floating address ${ip}: ${holders.join(', ')}. They do not hear each other. Connections of visitors can break.`;
     return [{ ...declared('address-split'), ...common, message }];
   }
   // A router whose agent is silent may have it.
   if (holders.length === 0 && routers.every(({ holds, readiness }) => holds !== null || readiness === 'down'))
-    return [{ ...declared('address-unheld'), ...common, message: `No host has the floating address ${ip}.` }];
+    return [
+      { ...declared('address-unheld'), ...common, message: `No host of the cluster has the floating address ${ip}.` },
+    ];
   return routers.flatMap(({ hostname, floating }) => {
     const failure = holders.includes(hostname) ? floating?.hookResults[ip] : null;
     const message = `This host has the floating address ${ip}, but the provider may route it elsewhere. The hook fails: ${failure}`;

@@ -18,7 +18,9 @@ export function checkedVariables(text: string): Variables {
     throw new Error('the credentials are missing; expected lines such as CF_DNS_API_TOKEN=VALUE');
   for (const [name, value] of Object.entries(variables)) {
     if (!/^[A-Z][A-Z\d]*(?:_[A-Z\d]+)+$/.test(name) || typeof value !== 'string' || value.includes('\0'))
-      throw new Error('the credentials have an invalid variable; expected names such as CF_DNS_API_TOKEN');
+      throw new Error(
+        'the credentials have an invalid variable; a name needs capitals and an underscore, as in CF_DNS_API_TOKEN',
+      );
     if (refusedName.test(name))
       throw new Error(`${name} is not allowed: it would give the provider's program access to the host`);
   }

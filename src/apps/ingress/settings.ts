@@ -15,7 +15,7 @@ export const kinds = {
   given: 'ingress-router',
   /** By address: the hostname of its router. It is written before the address enters DNS, and removed after it has left. */
   owned: 'ingress-owned',
-  /** `until`: when the records expire that had a longer TTL before the cluster took them over. */
+  /** By address: when a record expires that had a longer TTL before the cluster took it over. */
   cached: 'ingress-cached',
 } as const;
 
@@ -29,7 +29,7 @@ export interface IngressSettings {
   readonly providers: readonly Provider[];
   readonly given: ReadonlyMap<string, readonly string[]>;
   readonly owned: ReadonlyMap<string, string>;
-  readonly cachedUntil: number;
+  readonly cachedUntil: ReadonlyMap<string, number>;
 }
 
 /** A drill has the records of its original, but must not take its visitors. */
@@ -40,7 +40,7 @@ export function readSettings(all: Pick<Records, 'all'>): IngressSettings {
     providers: [...records.all(kinds.provider).values()] as unknown as Provider[],
     given: records.all(kinds.given) as IngressSettings['given'],
     owned: records.all(kinds.owned) as IngressSettings['owned'],
-    cachedUntil: Number(records.all(kinds.cached).get('until') ?? 0),
+    cachedUntil: records.all(kinds.cached) as IngressSettings['cachedUntil'],
   };
 }
 

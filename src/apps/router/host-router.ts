@@ -66,6 +66,8 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
   let missingImages: readonly MissingImage[] = [];
   let answered: string | null = null;
   let cleaned: string | null = null;
+  /** The pauses of removed apps. They last until nginx has lost their sites, which it would otherwise serve again. */
+  let leaving: RouterTarget['paused'] = {};
   let omitted: readonly string[] = [];
   let probedAtMs = 0;
   let changedAtMs = 0;
@@ -80,6 +82,14 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     }
   }
 
+  function writeAllPauses(target: RouterTarget): void {
+    writePauses(
+      routerPath(settings, 'pause'),
+      { ...target, paused: { ...leaving, ...target.paused } },
+      target.isDrained,
+    );
+  }
+
   function writeFiles(): void {
     if (wanted === null || (wanted === written && !missingImages.some(({ folder }) => existsSync(folder)))) return;
     const locations = locationsOf(wanted.routing);
@@ -87,7 +97,11 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     logs.follow(locations);
     writePasswords(routerPath(settings, 'passwords'), wanted.routing.passwords);
     writeCalmMarks(wanted);
-    writePauses(routerPath(settings, 'pause'), wanted, wanted.isDrained);
+    const served = new Set(locations.map(({ app }) => app));
+    leaving = Object.fromEntries(
+      Object.entries({ ...leaving, ...written?.paused }).filter(([app]) => !served.has(app)),
+    );
+    writeAllPauses(wanted);
     missingImages = linkStaticFiles(settings, locations, wanted.files);
     written = wanted;
   }
@@ -126,6 +140,8 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
       unlinkOthers(settings, locationsOf(written.routing));
       removeOtherPasswords(routerPath(settings, 'passwords'), written.routing.passwords);
       logs.removeOthers();
+      leaving = {};
+      writeAllPauses(written);
       omitted = omittedApps(written.routing);
       cleaned = written.routing.version;
     }

@@ -1,6 +1,16 @@
 // A spare is a second tree of a placed image, with the same files. The next version takes it and applies only its changes.
 
-import { closeSync, existsSync, fchmodSync, fstatSync, readdirSync, renameSync, rmdirSync, unlinkSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fchmodSync,
+  fstatSync,
+  lstatSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  unlinkSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { syncFolder } from '../../base/replace-file.ts';
@@ -8,7 +18,7 @@ import { fileStates, makeImageFolders, statesOfFiles } from '../../native/sync.t
 import { type Edit, editsBetween } from '../image/difference.ts';
 import { openFolder, pathIn } from '../image/files.ts';
 import type { IndexTable } from '../image/index-table.ts';
-import { type FileEntry, readLines } from '../image/index-text.ts';
+import { type Entry, type FileEntry, readLines } from '../image/index-text.ts';
 import type { ImageRef } from '../protocols.ts';
 import { flushTree, letOthersRun, moveIntoPlace } from './folders.ts';
 import { type HeadStart, Incoming, threads, wrongChunks } from './incoming.ts';
@@ -139,6 +149,7 @@ export class Spares {
     const { store } = this.#keeper;
     const layout = store.indexes.layout(image.id);
     if (layout === null) throw new Error('the index of the image is missing');
+    await expectUntouched(folder, structureOf(layout), hashedMs);
     const doubtful = await inFolder(folder, (root) => doubtfulFiles(root, layout, hashedMs, backgroundThreads));
     if (doubtful.touched.length + doubtful.unusable.length > 0)
       renameSync(folder, spareName(store.incomingOf(image), await hashAll(folder, layout)));
@@ -168,7 +179,10 @@ export class Spares {
       renameSync(spare.folder, draft);
       // After a power cut, a changed tree must not have the name of a spare.
       syncFolder(dirname(draft));
-      const work = await clear(draft, layout, removedLines, addedEntries(layout, edits), this.#countsSince(spare));
+      const added = addedEntries(layout, edits);
+      const former = readLines(removedLines).filter(({ kind }) => kind === 'folder');
+      await expectUntouched(draft, [...structureOf(layout, added), ...former], spare.hashedMs);
+      const work = await clear(draft, layout, removedLines, added, this.#countsSince(spare));
       moveIntoPlace(draft, store.incomingOf(image), false);
       return { ...work, folder: store.folderOf(spare.image.path), removedLines, indexBytes };
     } catch {
@@ -199,6 +213,21 @@ function addedEntries(layout: IndexTable, edits: readonly Edit[]): ReadonlySet<n
     for (let number = layout.numberAt(offset) - 1; number >= first; number--) numbers.add(number);
   }
   return numbers;
+}
+
+/** Its folders and symbolic links. */
+function structureOf(layout: IndexTable, ignored: ReadonlySet<number> = new Set()): readonly Entry[] {
+  return layout.entries((number, letter) => (letter === 'd' || letter === 'l') && !ignored.has(number));
+}
+
+/** No other tree shares these inodes, so only somebody's edit changes them. That includes a further entry in a folder. */
+async function expectUntouched(folder: string, entries: readonly Entry[], sinceMs: number): Promise<void> {
+  for (const [index, { path }] of entries.entries()) {
+    if (index % inodesAtOnce === 0) await letOthersRun();
+    const { ctimeMs, mtimeMs } = lstatSync(pathIn(folder, path));
+    // Each rename changes the inode of the root.
+    if ((path === '/' ? mtimeMs : ctimeMs) >= sinceMs) throw new Error('the spare was changed');
+  }
 }
 
 /** Removes what the new index lacks and what is damaged. Returns the work that remains. */

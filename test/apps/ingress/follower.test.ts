@@ -102,6 +102,7 @@ it('remembers that the records had a longer TTL before', async () => {
   const { lead } = world([{ address: '192.0.2.2', ttl: 3600 }]);
   await lead()(one, two);
   expect((await lead()(one, router(2, { readiness: 'drained' }))).cachedMs).toEqual({ web2: 3_597_000 });
+  expect((await lead()(router(1, { readiness: 'drained' }), two)).cachedMs).toEqual({ web1: 60_000 });
 });
 
 it('reports a provider that accepts a change without making it', async () => {

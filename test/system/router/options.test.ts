@@ -454,6 +454,16 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
     await until(async () => (await statusOf('http://locked.test/')) === 401);
   });
 
+  it('does not serve a paused app again while its site is removed', async () => {
+    await host.serve({ sites, paused: { plain: '' } });
+    const removal = host.serve({ sites: app('raw', {}), paused: {} });
+    const statuses = new Set<number | null>();
+    // The reload may close a connection.
+    await until(async () => statuses.add(await statusOf('http://plain.test/').catch(() => null)).has(421));
+    await removal;
+    expect([...statuses].filter((status) => status !== null).sort()).toEqual([421, 503]);
+  });
+
   it('reports a restricted app that an older template does not serve', async () => {
     host.put(
       'config/templates/stellwerk/router/server.hbs',

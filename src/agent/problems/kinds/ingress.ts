@@ -11,7 +11,7 @@ export const ingressKinds = {
     severity: 'error',
     afterMs,
     page: 'peers',
-    advice: advice`${stellwerk('ingress')} shows the state of each router. The log of keepalived is in ${command('journalctl', '--identifier', 'Keepalived_vrrp')}`,
+    advice: advice`A router takes it only while it serves. If a removed host still has it, switch that host off. The log of keepalived is in ${command('journalctl', '--identifier', 'Keepalived_vrrp')}`,
     manual: 'no host has a [floating address](ingress.md#a-floating-address)',
   }),
   'address-split': kind({

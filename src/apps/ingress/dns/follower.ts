@@ -98,8 +98,10 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     entry.records = listed;
     // The next host on duty cannot see that the TTL was longer.
     const formerExpiry = expiryOf(before ?? []);
-    if (formerExpiry > Math.max(expiryOf(listed) + 1000, shared().cachedUntil))
-      await records.setWithoutMajority({ [`${kinds.cached}/until`]: formerExpiry });
+    const longer = (formerExpiry > expiryOf(listed) + 1000 ? (before ?? []) : [])
+      .filter(({ address }) => formerExpiry > (shared().cachedUntil.get(address) ?? 0))
+      .map(({ address }) => [`${kinds.cached}/${address}`, formerExpiry]);
+    if (longer.length > 0) await records.setWithoutMajority(Object.fromEntries(longer));
     return listed;
   }
 
@@ -180,7 +182,7 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     const ends = names.flatMap(({ cachedUntil, earlierUntil }) =>
       addresses.map((ip) => Math.max(cachedUntil.get(ip) ?? 0, earlierUntil)),
     );
-    return Math.max(nowMs(), shared().cachedUntil, ...ends) - nowMs();
+    return Math.max(nowMs(), ...addresses.map((ip) => shared().cachedUntil.get(ip) ?? 0), ...ends) - nowMs();
   }
 
   return {

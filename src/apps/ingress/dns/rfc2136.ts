@@ -86,7 +86,9 @@ export function rfc2136Zones(variables: Variables): Zones {
   async function recordsOf(name: string, type: number): Promise<readonly DnsRecord[]> {
     const { code, isAuthoritative, records } = await query(name, type);
     if (!isAuthoritative || (code !== noError && code !== noSuchName))
-      throw new Error(`the name server ${named} is not responsible for ${name} (${codeName(code)})`);
+      throw new Error(
+        `the name server ${named} is not responsible for ${name}${code === noError ? '' : ` (${codeName(code)})`}`,
+      );
     if (records.some((each) => each.type === types.CNAME)) throw aliasError(name);
     return records.filter((each) => each.type === type).map(({ data, ttl }) => ({ address: addressText(data), ttl }));
   }

@@ -11,7 +11,7 @@ const askEveryMs = 1_000;
 const doubtMs = 5_000;
 
 /** Null: the cluster has neither floating addresses nor names. */
-async function usedView({ cluster }: Session): Promise<IngressView | null> {
+async function usedView({ cluster }: Pick<Session, 'cluster'>): Promise<IngressView | null> {
   const reply = await cluster.get(`${ingressPath}?if-used`);
   const view = lackIn(reply, 'ingress') === null ? (accepted(reply) as IngressView) : null;
   return view?.routers.length ? view : null;
@@ -35,6 +35,16 @@ async function follow(
     if (next === null) return { ...view, addresses: [], providers: [] };
     view = next;
   }
+}
+
+/** For a host that is removed while it may still run. Without its agent, it does not learn of that. */
+export async function keptAddressLines(session: Pick<Session, 'cluster'>): Promise<readonly string[]> {
+  const addresses = (await usedView(session).catch(() => null))?.addresses ?? [];
+  return addresses.length === 0
+    ? []
+    : [
+        `Until it is switched off or its agent runs, it can keep or take ${addresses.join(', ')}, and with that the visitors.`,
+      ];
 }
 
 /** Returns whether the cluster uses ingress. */

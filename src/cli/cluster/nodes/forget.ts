@@ -18,6 +18,7 @@ import {
 import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
+import { keptAddressLines } from '../ingress/drain.ts';
 
 interface ForgetOptions extends RemoteOptions {
   readonly force: boolean;
@@ -103,7 +104,10 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   const answer = reply.value as Answer;
   if (answer?.danger === undefined) {
     const host = answer?.removed?.hostname ?? '';
-    const runsOn = answer?.isRunning || mayRun(state?.hosts[host]) ? [runsOnText(doubledOn(state, host))] : [];
+    const runsOn =
+      answer?.isRunning || mayRun(state?.hosts[host])
+        ? [runsOnText(doubledOn(state, host)), ...(await keptAddressLines({ cluster }))]
+        : [];
     const failovers = answer?.before ? [] : failoverLines(held);
     print(answer, ...doneText(node, accepted(reply) as Answer), ...runsOn, ...failovers, ...ways('removed'));
     return exits.fine;
