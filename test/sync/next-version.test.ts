@@ -114,9 +114,9 @@ describe('the next version of a large image', () => {
       edit(incomingOf(node)[0]!);
       await node.push(root, `/s/${name}`);
       expect(describeTree(node.at(name)), name).toEqual(describeTree(node.at(`before-${name}`)));
+      await node.restart();
+      await node.survey(node.ticket(`/s/${name}`, { mode: 'remove' }));
     }
-    await node.restart();
-    await node.survey(node.ticket('/s/mode', { mode: 'remove' }));
 
     // A crash has left a draft.
     await node.push(root, '/s/draft');

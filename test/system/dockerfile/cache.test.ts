@@ -163,6 +163,13 @@ describe.skipIf(skipped(missing === null, 'the cache of Dockerfile builds', miss
     expect([next.ran.length, next.paths, readdirSync(store('building'))]).toEqual([1, ['/half', '/kept'], []]);
   });
 
+  it('repeats no step after a build without the cache, if stages begin alike', async () => {
+    const start = 'FROM base\nRUN date > /start\n';
+    write({ Dockerfile: `${start}RUN touch /one\n${start}RUN touch /two\nCOPY --from=1 /one /` });
+    await build({ force: true });
+    expect((await build()).ran).toEqual([]);
+  });
+
   it('after a power cut makes a damaged layer again', async () => {
     write({ Dockerfile: 'FROM base\nRUN echo whole > /file' });
     const [layer = ''] = (await build()).layers;

@@ -71,7 +71,7 @@ function dnsCommand(): Command {
       "lines NAME=VALUE with the provider's variables (default: standard input; none for hook)",
     )
     .option('--ttl <duration>', `how long resolvers keep the records (default: "${usualTtl} s")`, duration)
-    .option('--plan', 'show what would change in DNS, and change nothing', false)
+    .option('--dry-run, --plan', 'show what would change in DNS, and change nothing', false)
     .option('--remove', 'delete the provider and its credentials; the records stay as they are', false);
   withDeadline(command).action((code: ProviderCode, names: readonly string[], options: DnsOptions) => {
     if (options.remove && (names.length > 0 || options.plan))

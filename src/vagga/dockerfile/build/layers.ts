@@ -38,6 +38,7 @@ export class Layers {
   readonly #maps: IdMaps;
   readonly #env: NodeJS.ProcessEnv;
   readonly #boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  readonly #steps = new Map<string, Promise<string>>();
   readonly #marks = new Set<string>();
   #worker: Worker | null = null;
   #isClosed = false;
@@ -126,6 +127,13 @@ export class Layers {
     const name = await keepLayer(this.session, folder, layer, replace);
     this.#marks.add(join(this.folderOf(name), unflushedMark));
     return name;
+  }
+
+  /** Stages may begin with equal steps. A second layer would take the key, and the next build would repeat all above the first. */
+  once(key: string, make: () => Promise<string>): Promise<string> {
+    const made = this.#steps.get(key) ?? make();
+    this.#steps.set(key, made);
+    return made;
   }
 
   alias(key: string, name: string): Promise<void> {

@@ -60,9 +60,11 @@ async function layerOf(
       if (output.push(line) > lastLines) output.shift();
       onEvent({ kind: 'output', step, line });
     };
-    const name = await withOpen(inputs, (opened) =>
-      layers.make(key, below, force, (place) =>
-        layers.worker.ask('perform', { ...place, action, inputs: opened }, onLine),
+    const name = await layers.once(key, () =>
+      withOpen(inputs, (opened) =>
+        layers.make(key, below, force, (place) =>
+          layers.worker.ask('perform', { ...place, action, inputs: opened }, onLine),
+        ),
       ),
     );
     onEvent({ kind: 'done', step, title, ms: performance.now() - startMs });
