@@ -1,7 +1,7 @@
 // Makes daemons and their threads load modules of Node.js and optional libraries at their first use. Most agents never
 // use most of them, and V8 keeps the text and the functions of every loaded module in memory.
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { root } from './run.mjs';
 
 /** Libraries that a node or a thread may never use. A use at the top level of a module loads them at the start. */
@@ -38,7 +38,7 @@ export async function onDemand(build, options) {
     ),
   );
   const texts = built.map(({ outputFiles }) => outputFiles[0].contents);
-  const file = join(root, options.outdir, 'libraries.txt');
+  const file = resolve(root, options.outdir, 'libraries.txt');
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, Buffer.concat(texts));
   // package/licences.mjs finds the included packages in source maps.
