@@ -4,6 +4,9 @@ import { deflateSync, inflateSync } from 'node:zlib';
 /** A smaller index is always sent whole. */
 export const minDifferingBytes = 64 * 1024;
 
+/** How many bases a host offers and a sender tries. An app may have several images in each release; each costs a hash. */
+export const maxBases = 8;
+
 /** After `kept` equal bytes, the lines `added` replace the lines `removed`. */
 export interface Edit {
   readonly kept: number;

@@ -1,7 +1,7 @@
 import { existsSync, lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { closing } from '../../base/closing.ts';
-import { minDifferingBytes } from '../image/difference.ts';
+import { maxBases, minDifferingBytes } from '../image/difference.ts';
 import { openFolder, readChunks } from '../image/files.ts';
 import type { IndexTable } from '../image/index-table.ts';
 import { InvalidIndex } from '../image/index-text.ts';
@@ -17,8 +17,6 @@ import { layoutProblem, mayUploadTo } from './rules.ts';
 import { minSpareFiles, Spares } from './spares.ts';
 
 const maxDonors = 32;
-/** An app may have several images in each release. */
-const maxBases = 8;
 
 /** This node will not place the image unless a newer ticket asks for it. */
 class Refused extends Error {}

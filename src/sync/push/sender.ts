@@ -4,7 +4,7 @@ import { closing } from '../../base/closing.ts';
 import { hasAddon } from '../../native/load.ts';
 import { giveBack } from '../buffers.ts';
 import type { Handlers } from '../channel.ts';
-import { editsBetween, minDifferingBytes, writeDifference } from '../image/difference.ts';
+import { editsBetween, maxBases, minDifferingBytes, writeDifference } from '../image/difference.ts';
 import { Excerpts } from '../image/excerpts.ts';
 import { areChunks, openFolder, readChunks } from '../image/files.ts';
 import { IndexTable } from '../image/index-table.ts';
@@ -34,9 +34,6 @@ function isCompressible(plain: Buffer): boolean {
   const probe = plain.subarray(plain.length >> 1, (plain.length >> 1) + 8_192);
   return deflateSync(probe, fast).length < 0.9 * probe.length;
 }
-
-/** Each one costs a hash, and the list comes from a host. */
-const maxBases = 8;
 
 /** Null: this machine has no similar one of these indexes. */
 function differenceOf(text: Buffer, bases: readonly string[], folder: string): IndexData | null {
