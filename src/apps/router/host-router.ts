@@ -140,7 +140,8 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
       unlinkOthers(settings, locationsOf(written.routing));
       removeOtherPasswords(routerPath(settings, 'passwords'), written.routing.passwords);
       logs.removeOthers();
-      leaving = {};
+      // An idle router stops nginx, which serves its former sites until then.
+      if (!isIdle()) leaving = {};
       writeAllPauses(written);
       omitted = omittedApps(written.routing);
       cleaned = written.routing.version;

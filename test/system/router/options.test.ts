@@ -464,6 +464,17 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
     expect([...statuses].filter((status) => status !== null).sort()).toEqual([421, 503]);
   });
 
+  it('does not serve a paused app again while the last site is removed', async () => {
+    await host.serve({ sites: app('plain', {}), paused: { plain: '' } });
+    const removal = host.serve({ sites: {}, paused: {} });
+    const statuses = new Set<number | null>();
+    await until(async () => statuses.add(await statusOf('http://plain.test/').catch(() => null)).has(null));
+    await removal;
+    expect([...statuses]).not.toContain(200);
+    await host.serve({ sites, paused: {} });
+    expect(await statusOf('http://plain.test/')).toBe(200);
+  });
+
   it('reports a restricted app that an older template does not serve', async () => {
     host.put(
       'config/templates/stellwerk/router/server.hbs',
