@@ -20,6 +20,8 @@ export interface Cluster extends AgentClient {
   targets(): readonly string[];
   link(): Promise<Link>;
   /** Ends the connection. A later request opens a new one. */
+  disconnect(): void;
+  /** Ends the connection, and refuses later requests. A new login would keep the process alive. */
   close(): void;
 }
 
@@ -38,17 +40,24 @@ export async function connectCluster(
   let current: Link | null = null;
   let opening: Promise<Link> | null = null;
   let name: string | null = null;
-  const close = (): void => {
+  let isClosed = false;
+  const disconnect = (): void => {
     current?.tunnel?.close();
     current = null;
   };
+  // The error is not AgentUnreachable, because callers repeat a request after that one.
+  const requireOpen = (): void => {
+    if (isClosed) throw new Error('the connection to the cluster is closed');
+  };
   const skip = (): void => {
-    close();
+    disconnect();
     targets = [...targets.slice(1), ...targets.slice(0, 1)];
   };
   const logIn = async (target: string): Promise<Link> => {
+    requireOpen();
     const opened = await openLink(target, () => secretTo(target, options), options.identity);
     current = opened;
+    requireOpen();
     const { status, value } = await opened.get('/v1/session', probeMs);
     if (status === 401 && opened.tunnel !== null)
       throw new Error(
@@ -76,6 +85,7 @@ export async function connectCluster(
         skip();
       }
       if (spare === undefined) throw new AgentUnreachable(unreachableText(failures));
+      requireOpen();
       targets = [...new Set([spare.target, ...targets])];
       current = spare;
       return spare;
@@ -104,7 +114,11 @@ export async function connectCluster(
     get: (...words) => ask((to) => to.get(...words)),
     post: (...words) => ask((to) => to.post(...words)),
     link,
-    close,
+    disconnect,
+    close() {
+      isClosed = true;
+      disconnect();
+    },
   };
 }
 

@@ -103,6 +103,29 @@ describe('the connection to a cluster', () => {
     );
   });
 
+  // With ssh, such a login would keep the process alive after the command has printed its error.
+  it('is not opened again by a request that outlives the command', async () => {
+    let asked = 0;
+    const { addr } = await server(
+      route('GET', '/v1/apps/shop', () => (asked++ === 0 ? problem(503, 'no leader') : json({ revision: 1 }))),
+    );
+    const cluster = await connectCluster({ to: addr }, []);
+    const view = appView(cluster, 'shop');
+    await vi.waitUntil(() => asked === 1, { interval: 1 });
+    cluster.close();
+    await expect(view).rejects.toThrow('is closed');
+    expect(asked).toBe(1);
+  });
+
+  it('gives up a login that is running when the command ends', async () => {
+    const { addr } = await server();
+    const cluster = await connectCluster({ to: addr }, []);
+    cluster.disconnect();
+    const link = cluster.link();
+    cluster.close();
+    await expect(link).rejects.toThrow('is closed');
+  });
+
   it.each(['ssh://-V', 'ftp://x', 'a b'])('refuses the target %s', async (to) => {
     await expect(connectCluster({ to }, [])).rejects.toThrow(UsageError);
   });

@@ -46,7 +46,7 @@ export async function followLogs({ cluster, queryOf, print, warn }: FollowOption
     if (!isOpen && !wasOpen) throw new AgentUnreachable(`${link.target}: ${reason}`);
     if (isOpen) warn(`${link.target}: ${reason}; connecting again`);
     wasOpen = true;
-    cluster.close();
+    cluster.disconnect();
     // After a connection without lines, the next one repeats the same ones.
     if (isOpen) printed.again();
     await sleep(againMs);
