@@ -1,11 +1,14 @@
 // What the tunnel costs a connection from one host to an instance on another.
+
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { doorAddress } from '../src/lithos/doors/api.ts';
 import { DeployCluster, tunnelObstacle } from '../test/support/cluster/deploy-cluster.ts';
 import { succeed } from '../test/support/running.ts';
+import { chosenParts } from './parts.ts';
 import { need } from './programs.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
+import { measureLoad } from './tunnel-load.ts';
 import { runWrk, type WrkResult } from './wrk.ts';
 
 const rounds = 5;
@@ -28,10 +31,18 @@ const figures = [
   },
 ] as const;
 
-/** Two clusters run side by side, so that their rounds can alternate. */
 export async function measure(): Promise<readonly BenchRow[]> {
   const obstacle = tunnelObstacle();
   if (obstacle !== null) throw new Error(obstacle);
+  const parts = chosenParts('TUNNEL_PART', ['speed', 'load']);
+  return [
+    ...(parts.includes('speed') ? await measureSpeed() : []),
+    ...(parts.includes('load') ? await measureLoad() : []),
+  ];
+}
+
+/** Two clusters run side by side, so that their rounds can alternate. */
+async function measureSpeed(): Promise<readonly BenchRow[]> {
   const clusters = [new DeployCluster(2), new DeployCluster(2)] as const;
   try {
     const [tunnel, plain] = await Promise.all([clientOf(clusters[0], true), clientOf(clusters[1], false)]);

@@ -6,6 +6,17 @@ export interface WrkResult {
   readonly perSecond: number;
 }
 
+export const postScript = "wrk.method = 'POST'\nwrk.body = string.rep('a', 200)\n";
+
+/** Reads the output of wrk, which counts error statuses and errors of sockets separately. */
+export function totalsOf(output: string): { readonly requests: number; readonly failed: number } {
+  const lines = output.match(/(?<=Socket errors:|3xx responses:).*/g) ?? [];
+  return {
+    requests: Number(/(\d+) requests in/.exec(output)?.[1]),
+    failed: (lines.join(' ').match(/\d+/g) ?? []).reduce((sum, each) => sum + Number(each), 0),
+  };
+}
+
 /** Runs wrk for two seconds. Throws if an answer is an error. */
 export async function runWrk(
   exec: (words: readonly string[]) => Running,

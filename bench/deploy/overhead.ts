@@ -5,7 +5,7 @@ import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts
 import type { Host } from '../../test/support/cluster/host.ts';
 import { Peers } from '../peers.ts';
 import { type Aim, type BenchRow, median } from '../row.ts';
-import { runWrk } from '../wrk.ts';
+import { postScript, runWrk } from '../wrk.ts';
 import { statusOf } from './doors.ts';
 import { roundsOr } from './failures.ts';
 import { type StartFixedProxy, startCaddy, startTraefik } from './fixed-proxies.ts';
@@ -80,7 +80,7 @@ export async function overhead(cluster: DeployCluster): Promise<readonly BenchRo
 async function speedOf(cluster: DeployCluster, { ip }: Host, url: string): Promise<Speed> {
   const { hostname, port } = new URL(url);
   const script = join(cluster.dir, 'post.lua');
-  ensureText(script, `wrk.method = 'POST'\nwrk.body = string.rep('a', 200)\n`);
+  ensureText(script, postScript);
   const wrk = (connections: number, ...more: readonly string[]) =>
     runWrk(
       (words) => cluster.exec(words),
