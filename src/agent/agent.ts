@@ -54,7 +54,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const datacenters = startDatacenters(node, ends);
   const verwalter = startScheduling(node, { sync, datacenters, apps: () => apps }, ends);
   const audit = openAuditLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
-  const apps: Apps = startApps({ ...options, ...node, verwalter, sync, audit }, ends);
+  const apps: Apps = startApps({ ...options, ...node, verwalter, sync, audit, links: datacenters.view }, ends);
   const scheduling = serveScheduling(node, verwalter, apps.routes, ends);
   const alerting = startAlerting(
     {
@@ -76,6 +76,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     ends,
   );
   datacenters.reportProblems(alerting.firing);
+  datacenters.reportRouters(apps.dnsAddresses);
   const overview = startOverview(node, verwalter, alerting.problems, ends);
   const ownAlerts = alerting.problems.alerts;
   const events = startEvents(node, { verwalter, apps, ownAlerts, overview: overview.collect }, ends);

@@ -35,6 +35,8 @@ export interface SiteFigures {
   readonly errors: number;
   /** The message of the most serious one. Version 0.2.0 omits it. */
   readonly first_error?: string;
+  /** The addresses that it keeps in DNS. Absent: it has none, or version 0.3.0. */
+  readonly routers?: readonly string[];
   readonly roles: ByName<RoleFigures>;
 }
 
@@ -64,6 +66,7 @@ const leaseMs = { min: 15_000, usual: 60_000, max: 3_600_000 } as const;
 const maxInstances = 1_000_000;
 const maxDataBytes = 4 * 1024;
 export const maxErrorLength = 200;
+export const maxRouters = 64;
 export const maxReportBytes = 16 * 1024;
 
 /** Gets the path of an invalid value and what was expected there. The value is then left out. */
@@ -144,6 +147,10 @@ export function readOutput(given: unknown): { readonly output: Output; readonly 
   return { output, problems };
 }
 
+function isAddress(value: unknown): value is string {
+  return typeof value === 'string' && /^[\da-f.:]{2,45}$/.test(value);
+}
+
 function readUsage(given: unknown): Usage | null {
   const { total, used } = isData(given) ? given : {};
   return isAmount(total) && isAmount(used) ? { total, used } : null;
@@ -160,6 +167,7 @@ export function readReport(given: Data): Report {
     memory: readUsage(given.memory),
     errors: isAmount(given.errors) ? given.errors : 0,
     ...(typeof given.first_error === 'string' && { first_error: given.first_error.slice(0, maxErrorLength) }),
+    ...(Array.isArray(given.routers) && { routers: given.routers.filter(isAddress).slice(0, maxRouters) }),
     roles: readRoles(given.roles, ignore),
     stale: given.stale === true,
     requests: byName(given.requests, '', ignore, (value) => readRequest(value, '', ignore)),

@@ -22,8 +22,17 @@ export function dealKey({ lender, borrower, role }: Pick<DealView, 'lender' | 'b
   return `${lender} ${borrower} ${role}`;
 }
 
-function figuresOf({ leader, nodes, cpu, memory, errors, first_error, roles }: SiteFigures): SiteFigures {
-  return { leader, nodes, cpu, memory, errors, ...(first_error !== undefined && { first_error }), roles };
+function figuresOf({ leader, nodes, cpu, memory, errors, first_error, routers, roles }: SiteFigures): SiteFigures {
+  return {
+    leader,
+    nodes,
+    cpu,
+    memory,
+    errors,
+    ...(first_error !== undefined && { first_error }),
+    ...(routers && { routers }),
+    roles,
+  };
 }
 
 export function linksView(sources: ViewSources): Omit<DatacentersView, 'refused'> {

@@ -10,7 +10,7 @@ import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
 import { PeerPaths } from '../../apps/host/paths/peer-paths.ts';
 import { type Absence, deadHosts } from '../../apps/host/silence/decide.ts';
 import { Witness } from '../../apps/host/silence/witness.ts';
-import { startIngress } from '../../apps/ingress/start.ts';
+import { type IngressOptions, startIngress } from '../../apps/ingress/start.ts';
 import { type HostSettings, hostSettingsOf } from '../../apps/model/host-settings.ts';
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
@@ -49,7 +49,7 @@ import { betterLeaders, growHeapForUpdates, hurryRounds } from './rounds.ts';
 import { type AppRoutesOptions, appRoutes } from './routes.ts';
 import { saltingOf, secretRoutes } from './secrets.ts';
 
-export interface AppsOptions extends StorageOptions, AgentPorts {
+export interface AppsOptions extends StorageOptions, AgentPorts, Pick<IngressOptions, 'links'> {
   readonly tree: TreeAccess;
   readonly records: RecordStore;
   readonly remote: Remote;
@@ -67,6 +67,8 @@ export interface Apps {
   routes(scheduling: readonly Route[]): readonly Route[];
   metrics(): readonly OwnMetric[];
   facts(): AppsFacts;
+  /** Those that the routers have in DNS, or may get there. */
+  dnsAddresses(): readonly string[];
   /** By the name of a host with apps that gossip does not hear. */
   absences(): ReadonlyMap<string, Absence>;
   readonly compare: Releases['compare'];
@@ -105,6 +107,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     isDrained: (id) => records.get(`${drainedKind}/${id}`) !== null,
     isRemoved: isRemovedHost,
     isServing: (hostname) => witness.absences().get(hostname) === 'serving',
+    links: options.links,
     configDir: options.configDir,
     onChange: verwalter.onChange,
     log: warn,
@@ -236,6 +239,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       changesOf = given;
     },
     hosts: () => exchange.all(),
+    dnsAddresses: ingress.addresses,
     absences: () => witness.absences(),
     machine: (name) => (name === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [

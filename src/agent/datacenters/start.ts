@@ -37,6 +37,7 @@ export interface DatacenterPart extends Datacenters {
   serve(verwalter: OwnSite['verwalter']): void;
   /** Sets the source of the errors that other sites are told. */
   reportProblems(problems: OwnSite['problems']): void;
+  reportRouters(routers: OwnSite['routers']): void;
   /** Lists no site unless this node keeps the links. */
   ownView(): DatacentersView;
   /** Asks the node that keeps the links. */
@@ -163,6 +164,9 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
     },
     reportProblems(problems) {
       site.problems = problems;
+    },
+    reportRouters(routers) {
+      site.routers = routers;
     },
     input() {
       chooseKeeper();

@@ -26,8 +26,6 @@ export interface IngressView {
 
 export interface RouterView {
   readonly hostname: string;
-  /** Its HTTP port. */
-  readonly port: number;
   /** A router without sites does not run, but is `ready`. */
   readonly readiness: Readiness;
   /** Where visitors reach it. Empty: it has only private addresses, and other routers have public ones. */
@@ -63,6 +61,8 @@ export interface NameStatus {
   readonly provider: ProviderCode;
   /** The addresses of routers that the provider lists. Null: it has not answered yet. */
   readonly listed: readonly string[] | null;
+  /** Those of linked sites. They are removed if their site is lost. */
+  readonly ofSites?: readonly { readonly address: string; readonly site: string }[];
   /** The other addresses of the name. They are never changed. */
   readonly foreign: readonly string[];
   /** The provider lists what it should, and that follows from the present settings. */

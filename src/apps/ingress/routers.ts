@@ -36,11 +36,10 @@ export function routerViews(
   });
   // A private address belongs in DNS only if the whole cluster serves a private network.
   const isPublic = found.some(({ chosen }) => chosen.some((ip) => scopeOf(ip) === 'public'));
-  return all.map(({ hostname, address, port, isDrained, report, readiness }, index) => {
+  return all.map(({ hostname, address, isDrained, report, readiness }, index) => {
     const { known = [], chosen = [] } = found[index] ?? {};
     return {
       hostname,
-      port,
       // The router itself learns of a drain only from the next schedule.
       readiness: isDrained && readiness === 'ready' ? 'drained' : readiness,
       addresses: chosen.length > 0 || isPublic ? chosen : [address],

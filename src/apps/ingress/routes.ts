@@ -119,13 +119,17 @@ async function setAddress(body: JsonObject, options: RouteOptions): Promise<unde
 async function setProvider(body: JsonObject, options: RouteOptions): Promise<DnsPlan> {
   const code = providerCodes.find((each) => each === body.code);
   if (code === undefined) throw new RequestFailure(400, `code: expected one of ${providerCodes.join(', ')}`);
-  const { providers, owned } = options.shared();
+  const { providers, owned, ofSites } = options.shared();
   const [key, before] = [`${kinds.provider}/${code}`, providers.find((each) => each.code === code)];
   const others = providers.filter((each) => each !== before);
   if (body.remove === true) {
     if (before === undefined) throw new RequestFailure(404, `${code} is not configured`);
     // By the time of the next provider, these addresses may belong to somebody else.
-    const released = others.length > 0 ? [] : [...owned.keys()].map((ip) => [`${kinds.owned}/${ip}`, null]);
+    const keys = [
+      ...[...owned.keys()].map((ip) => `${kinds.owned}/${ip}`),
+      ...[...ofSites.keys()].map((ip) => `${kinds.ofSite}/${ip}`),
+    ];
+    const released = others.length > 0 ? [] : keys.map((each) => [each, null]);
     await options.records.set({ [key]: null, ...Object.fromEntries(released) });
     return { changes: [], dropped: before.names };
   }

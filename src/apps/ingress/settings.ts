@@ -15,6 +15,8 @@ export const kinds = {
   given: 'ingress-router',
   /** By address: the hostname of its router. It is written before the address enters DNS, and removed after it has left. */
   owned: 'ingress-owned',
+  /** By address: the linked site whose router has answered there. */
+  ofSite: 'ingress-site',
   /** By address: when a record expires that had a longer TTL before the cluster took it over. */
   cached: 'ingress-cached',
 } as const;
@@ -29,6 +31,7 @@ export interface IngressSettings {
   readonly providers: readonly Provider[];
   readonly given: ReadonlyMap<string, readonly string[]>;
   readonly owned: ReadonlyMap<string, string>;
+  readonly ofSites: ReadonlyMap<string, string>;
   readonly cachedUntil: ReadonlyMap<string, number>;
 }
 
@@ -40,6 +43,7 @@ export function readSettings(all: Pick<Records, 'all'>): IngressSettings {
     providers: [...records.all(kinds.provider).values()] as unknown as Provider[],
     given: records.all(kinds.given) as IngressSettings['given'],
     owned: records.all(kinds.owned) as IngressSettings['owned'],
+    ofSites: records.all(kinds.ofSite) as IngressSettings['ofSites'],
     cachedUntil: records.all(kinds.cached) as IngressSettings['cachedUntil'],
   };
 }

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { repeater } from '../../base/repeater.ts';
+import type { DatacentersView } from '../../datacenters/api.ts';
 import type { Route } from '../../http/route.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { Records } from '../certificates/catalog.ts';
@@ -13,6 +14,8 @@ import { type Readiness, readinessAt } from '../router/readiness.ts';
 import type { DnsStatus, RouterView } from './api.ts';
 import { type DnsFollower, dnsFollower } from './dns/follower.ts';
 import { dnsHookOf, providerOpener } from './dns/open.ts';
+import { linksOf } from './dns/other-sites.ts';
+import { siteWatch } from './dns/site-watch.ts';
 import { isOnDuty } from './duty.ts';
 import { tableFeeder } from './floating-table.ts';
 import { interfaceAddresses, probeMs, type RouterReport } from './report.ts';
@@ -33,6 +36,7 @@ export interface IngressOptions extends Pick<SurveyOptions, 'peers' | 'http'> {
   readonly isRemoved: (id: string) => boolean;
   /** Whether the doors of a host answer whose agent is silent. */
   readonly isServing: (hostname: string) => boolean;
+  readonly links: () => Promise<DatacentersView>;
   readonly configDir: string;
   /** Reports a new schedule and new settings. Returns a function that unsubscribes. */
   readonly onChange: (listener: () => void) => () => void;
@@ -49,6 +53,8 @@ export interface IngressFacts {
 export interface Ingress {
   readonly routes: readonly Route[];
   facts(): IngressFacts | null;
+  /** Those that the routers have in DNS, or may get there. */
+  addresses(): readonly string[];
   stop(): void;
 }
 
@@ -62,6 +68,7 @@ export function startIngress(options: IngressOptions): Ingress {
   /** A removed address stays on the host until the tree has taken it off. */
   const floated = new Set(shared.floating.map(({ ip }) => ip));
   let follower: DnsFollower | null = null;
+  let watchSites = newSiteWatch();
   let seen: Omit<IngressFacts, 'dns'> | null = null;
   let ledAtMs = performance.now();
 
@@ -116,7 +123,16 @@ export function startIngress(options: IngressOptions): Ingress {
     return isOnDuty({ id: peers.self.id, role, leaderlessMs: performance.now() - ledAtMs, members, scheduled });
   }
 
+  function newSiteWatch(): ReturnType<typeof siteWatch> {
+    return siteWatch({
+      ...{ records, log, shared: () => shared },
+      links: async () => linksOf(await options.links()),
+      ask: (ip) => readinessAt(ip, routers()[0]?.port ?? 80, probeMs),
+    });
+  }
+
   function rest(): void {
+    if (follower !== null) watchSites = newSiteWatch();
     follower?.stop();
     follower = null;
   }
@@ -128,13 +144,16 @@ export function startIngress(options: IngressOptions): Ingress {
       seen = null;
       return isUsed(shared) ? 1_000 : null;
     }
-    const observed = await survey(asking, routers());
+    const [observed, others] = await Promise.all([
+      survey(asking, routers()),
+      follower ? watchSites(follower.otherAddresses()) : undefined,
+    ]);
     seen = { routers: routerViews(observed, shared), addresses: shared.floating.map(({ ip }) => ip) };
     if (shared.providers.length === 0) rest();
     else follower ??= dnsFollower({ ...options, hostname: peers.self.hostname, shared: () => shared, open, hasDuty });
     const heard = [peers.self, ...peers.members().filter(({ liveness }) => liveness !== 'dead')];
     const lost = observed.filter(({ id }) => !heard.some((each) => each.id === id)).map(({ hostname }) => hostname);
-    follower?.see(seen.routers, lost);
+    follower?.see(seen.routers, lost, others);
     return Math.max(0, startMs + surveyMs - performance.now());
   }, log);
 
@@ -159,6 +178,7 @@ export function startIngress(options: IngressOptions): Ingress {
       publicKey: () => settings()?.secrets_key ?? null,
     }),
     facts: () => seen && { ...seen, dns: follower?.status() ?? null },
+    addresses: () => (shared.providers.length === 0 ? [] : [...shared.owned.keys()].sort()),
     stop() {
       for (const unsubscribe of unsubscribers) unsubscribe();
       feeder.stop();

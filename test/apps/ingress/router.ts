@@ -6,7 +6,6 @@ export function router(number: number, changed: Partial<RouterView> = {}): Route
   const floating = { obstacle: null, hasHook: false, routed: [], hookResults: {} };
   return {
     hostname: `web${number}`,
-    port: 80,
     readiness: 'ready',
     addresses,
     known: addresses,

@@ -1,4 +1,5 @@
 // Keeps the records of all names on the ready routers. Only the host on duty has a follower.
+
 import { isDeepStrictEqual } from 'node:util';
 import { backoffMs } from '../../../base/backoff.ts';
 import { errorText } from '../../../base/error-text.ts';
@@ -17,6 +18,7 @@ import {
   ownedAddresses,
 } from './plan.ts';
 import type { OpenProvider, Zones } from './provider.ts';
+import { noOtherSites, type OtherSites } from './site-watch.ts';
 import { noStanding, remainingHoldMs, type Standing, standingAfter } from './standing.ts';
 
 export interface FollowerOptions {
@@ -31,7 +33,9 @@ export interface FollowerOptions {
 
 export interface DnsFollower {
   /** Takes the result of a survey, and the routers that gossip has lost. */
-  see(routers: readonly RouterView[], lost: readonly string[]): void;
+  see(routers: readonly RouterView[], lost: readonly string[], others?: OtherSites): void;
+  /** The addresses in all names that no router of this cluster has. Null: none has been read yet. */
+  otherAddresses(): readonly string[] | null;
   status(): DnsStatus;
   stop(): void;
 }
@@ -45,6 +49,8 @@ interface Name {
   readonly cachedUntil: Map<string, number>;
   /** The same for an address that the last host on duty may have removed. */
   earlierUntil: number;
+  /** A site that is not heard has changed the name, so it is alive. Its addresses stay until then. */
+  sparedUntil: number;
   dueAtMs: number;
   failures: number;
   problem: string | null;
@@ -53,6 +59,9 @@ interface Name {
 
 /** Somebody may change the records by hand. */
 const auditMs = 60_000;
+/** A site that is cut off from this one may remove its addresses. Cloudflare allows four requests a second. */
+const doubtfulAuditMs = 15_000;
+const sparedMs = 600_000;
 const retries = { firstMs: 2_000, maxMs: 30_000 };
 
 export function dnsFollower(options: FollowerOptions): DnsFollower {
@@ -61,14 +70,27 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
   let standings = new Map<string, Standing>();
   let routers: readonly RouterView[] = [];
   let names: readonly Name[] = [];
+  let others = noOtherSites;
   let isStopped = false;
 
   function choice(): Choice {
     return choiceOf(routers.map((each) => ({ ...each, ...(standings.get(each.hostname) ?? noStanding) })));
   }
 
-  function changeFor({ provider }: Name, listed: readonly DnsRecord[]): Change {
-    return changeOf(listed, { choice: choice(), owned: ownedAddresses(routers, shared().owned), ttl: provider.ttl });
+  function changeFor({ provider, sparedUntil }: Name, listed: readonly DnsRecord[]): Change {
+    const { owned: recorded, ofSites } = shared();
+    const lost = nowMs() < sparedUntil ? [] : others.lost.map((ip) => [ip, ''] as const);
+    const owned = new Map([...lost, ...ownedAddresses(routers, recorded)]);
+    return changeOf(listed, { choice: choice(), owned, ofSites, ttl: provider.ttl });
+  }
+
+  /** Whether a site that is not heard has put its address back, or has removed one that serves here. */
+  function isContested(before: readonly DnsRecord[], listed: readonly DnsRecord[]): boolean {
+    const has = (all: readonly DnsRecord[], ip: string): boolean => all.some(({ address }) => address === ip);
+    return (
+      others.unheard.some((ip) => !has(before, ip) && has(listed, ip)) ||
+      (others.isDoubtful && choice().serving.some((ip) => has(before, ip) && !has(listed, ip)))
+    );
   }
 
   function isCurrent(entry: Name): boolean {
@@ -80,7 +102,15 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     names = shared().providers.flatMap((provider) =>
       provider.names.map((name) => {
         const known = names.find((each) => each.name === name && isDeepStrictEqual(each.provider, provider));
-        const fresh = { records: null, earlierUntil: 0, dueAtMs: 0, failures: 0, problem: null, isBusy: false };
+        const fresh = {
+          records: null,
+          earlierUntil: 0,
+          sparedUntil: 0,
+          dueAtMs: 0,
+          failures: 0,
+          problem: null,
+          isBusy: false,
+        };
         return known ?? { name, provider, cachedUntil: new Map(), ...fresh };
       }),
     );
@@ -92,6 +122,7 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     const expiryOf = (all: readonly DnsRecord[]): number =>
       nowMs() + 1000 * Math.max(0, ...all.map(({ ttl }) => ttl ?? 0));
     if (before === null) entry.earlierUntil = expiryOf(listed);
+    else if (isContested(before, listed)) entry.sparedUntil = nowMs() + sparedMs;
     for (const { address } of before ?? []) {
       if (!listed.some((each) => each.address === address)) entry.cachedUntil.set(address, expiryOf(before ?? []));
     }
@@ -128,7 +159,8 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     const problem = await follow(entry).then(() => null, errorText);
     if (problem !== null && problem !== entry.problem) log(`DNS: ${entry.name}: ${problem}`);
     entry.failures = problem === null ? 0 : entry.failures + 1;
-    entry.dueAtMs = nowMs() + (problem === null ? auditMs : backoffMs(retries, entry.failures));
+    const pauseMs = others.isDoubtful ? doubtfulAuditMs : auditMs;
+    entry.dueAtMs = nowMs() + (problem === null ? pauseMs : backoffMs(retries, entry.failures));
     Object.assign(entry, { problem, isBusy: false });
   }
 
@@ -166,11 +198,17 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
   function nameStatus(entry: Name): NameStatus {
     const owned = ownedAddresses(routers, shared().owned);
     const addresses = entry.records?.map(({ address }) => address).sort();
+    const rest = addresses?.filter((ip) => !owned.has(ip)) ?? [];
+    const ofSites = rest.flatMap((address) => {
+      const site = shared().ofSites.get(address);
+      return site === undefined ? [] : { address, site };
+    });
     return {
       name: entry.name,
       provider: entry.provider.code,
       listed: addresses?.filter((ip) => owned.has(ip)) ?? null,
-      foreign: addresses?.filter((ip) => !owned.has(ip)) ?? [],
+      foreign: rest.filter((ip) => !shared().ofSites.has(ip)),
+      ...(ofSites.length > 0 && { ofSites }),
       isCurrent: isCurrent(entry),
       problem: entry.problem,
     };
@@ -186,8 +224,13 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
   }
 
   return {
-    see(given, lost) {
-      routers = given;
+    see(given, lost, sites = noOtherSites) {
+      const hasNews = sites.isDoubtful !== others.isDoubtful || sites.reported.join() !== others.reported.join();
+      for (const entry of names) {
+        if (hasNews && entry.problem === null) entry.dueAtMs = 0;
+        if (!sites.isDoubtful) entry.sparedUntil = 0;
+      }
+      [routers, others] = [given, sites];
       standings = new Map(
         given.map(({ hostname, readiness }) => [
           hostname,
@@ -195,6 +238,13 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
         ]),
       );
       loop.wake();
+    },
+    otherAddresses() {
+      const owned = ownedAddresses(routers, shared().owned);
+      const listed = currentNames().flatMap((each) => each.records?.map(({ address }) => address) ?? []);
+      // A name that cannot be read must not keep a lost site in the other names.
+      const isKnown = listed.length > 0 || names.every((each) => each.records !== null);
+      return isKnown ? [...new Set(listed)].filter((ip) => !owned.has(ip)) : null;
     },
     status() {
       const damped = [...standings].filter(([, each]) => each.state === 'out' && each.readySinceMs !== null);

@@ -77,14 +77,16 @@ export function checkScope(name: string, records: readonly DnsRecord[], { servin
   );
 }
 
-export function changeOf(
-  records: readonly DnsRecord[],
-  {
-    choice,
-    owned,
-    ttl,
-  }: { readonly choice: Choice; readonly owned: ReadonlyMap<string, unknown>; readonly ttl: number },
-): Change {
+export interface Aim {
+  readonly choice: Choice;
+  /** The addresses that may be removed. */
+  readonly owned: ReadonlyMap<string, unknown>;
+  /** Those of linked sites. */
+  readonly ofSites?: ReadonlyMap<string, unknown>;
+  readonly ttl: number;
+}
+
+export function changeOf(records: readonly DnsRecord[], { choice, owned, ofSites, ttl }: Aim): Change {
   const own = records.filter(({ address }) => owned.has(address));
   const foreign = records.filter((record) => !own.includes(record));
   // Without any AAAA record, most visitors use IPv4. Without any A record, many have no address.
@@ -93,9 +95,12 @@ export function changeOf(
   const wanted = [...new Set([...choice.serving, ...staying])].map((address): DnsRecord => {
     const listed = own.find((record) => record.address === address);
     // All records of one type share their TTL, so that of a foreign one must stay.
-    const shared = foreign.find((record) => isIPv4(record.address) === isIPv4(address));
+    const alike = foreign.filter((record) => isIPv4(record.address) === isIPv4(address));
+    const shared = alike.find((record) => !ofSites?.has(record.address));
+    // Sites agree on the shortest one. Otherwise each would keep that of the other.
+    const agreed = Math.min(ttl, ...alike.map((record) => record.ttl ?? ttl));
     const isProxied = (listed === undefined ? records : [listed]).some((record) => record.ttl === null);
-    return { ...listed, address, ttl: isProxied ? null : (shared?.ttl ?? ttl) };
+    return { ...listed, address, ttl: isProxied ? null : (shared?.ttl ?? agreed) };
   });
   const listedOf = ({ address }: DnsRecord): DnsRecord | undefined => own.find((record) => record.address === address);
   return {

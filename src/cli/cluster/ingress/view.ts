@@ -8,6 +8,7 @@ import {
   type NameStatus,
   type RouterView,
 } from '../../../apps/ingress/api.ts';
+import { groupBy } from '../../../base/group-by.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
@@ -36,9 +37,12 @@ export function troubleLines(view: IngressView): readonly string[] {
   ];
 }
 
-export function nameText({ name, provider, listed, isCurrent }: NameStatus): string {
+export function nameText({ name, provider, listed, ofSites = [], isCurrent }: NameStatus): string {
   const addresses = listed === null ? 'not read yet' : listed.join(', ') || 'no router';
-  return `${name} (${provider}): ${addresses}${isCurrent || listed === null ? '' : '; a change is pending'}`;
+  const others = [...groupBy(ofSites, ({ site }) => site)].map(
+    ([site, all]) => `; site ${site}: ${all.map(({ address }) => address).join(', ')}`,
+  );
+  return `${name} (${provider}): ${addresses}${others.join('')}${isCurrent || listed === null ? '' : '; a change is pending'}`;
 }
 
 function routerRow({ hostname, readiness, addresses, holds }: RouterView, { dns }: IngressView): readonly string[] {
