@@ -38,6 +38,7 @@ export const capabilities = {
   'test-door': { level: 2, what: 'the door for tests of paths' },
   tunnel: { level: 2, what: 'the tunnel' },
   ui: { level: 2, what: 'the web UI through this command' },
+  'app-sites': { level: 3, what: 'apps in several sites' },
   'app-stops': { level: 3, what: 'the stop of an app' },
   'app-variables': { level: 3, what: 'the variables with the address of the app' },
   'backup-stops': { level: 3, what: 'stops for backups that the scheduler orders' },

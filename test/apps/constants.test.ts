@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { AppAction } from '../../src/apps/model/api.ts';
+import { maxSites } from '../../src/apps/model/app-sites.ts';
 import { appNamePattern, parseInstance, reservedAppNames, reservedProcessNames } from '../../src/apps/model/names.ts';
 import { maxInstances, releaseFile, usualStopMs } from '../../src/apps/model/release.ts';
 import { appsStateOf, containerName, type UpdateState } from '../../src/apps/model/state.ts';
@@ -17,6 +18,7 @@ function members<Union extends string>(all: Readonly<Record<Union, 1>>): readonl
 const actions = members<AppAction['action']>({
   deploy: 1,
   expire: 1,
+  sites: 1,
   switch: 1,
   'run-isolated': 1,
   'run-bare': 1,
@@ -69,6 +71,7 @@ describe('Lua and TypeScript agree on', () => {
     ['the address of doors', 'apps/doors', 'doors.address', doorAddress],
     ['the ports of doors', 'apps/doors', '{ first = first_port, last = last_port }', doorPorts],
     ['the maximum number of instances', 'apps/shape', 'shape.most_instances', maxInstances],
+    ['the maximum number of data centres', 'apps/sites', 'most', maxSites],
     ['the site for all names', 'apps/domains', 'domains.all_names', anyDomain],
     ['the actions of an app', 'apps/actions', 'func.keys(of_app)', actions],
     ['the phases of an update', 'apps/update', 'func.keys(phases)', phases],

@@ -432,6 +432,7 @@ const app = record<AppState>({
   detached: optional(list(endedRun)),
   paused: optional(record<At<AppState, 'paused'>>({ message: text, since: number })),
   lock: optional(record<At<AppState, 'lock'>>({ by: text, reason: text, since: number })),
+  sites: optional(record<At<AppState, 'sites'>>({ names: list(text), here: text })),
   history: optional(text),
   expiry: optional(record<At<AppState, 'expiry'>>({ at: number, afterMs: number })),
   removing: flag,

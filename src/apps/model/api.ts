@@ -1,5 +1,6 @@
 // The HTTP API of apps. Times are milliseconds since the epoch.
 
+import type { AppSites } from './app-sites.ts';
 import type { ScalingView } from './autoscale.ts';
 import type { EndedRun, JobState, QueuedRun, RunOutcome } from './job-state.ts';
 import type { Release } from './release.ts';
@@ -15,7 +16,11 @@ export type AppAction = { readonly by?: string } & (
         readonly takeFrom?: readonly string[];
         /** An entry of `databases` may start on the volume of another version. */
         readonly allowVersionChange?: boolean;
+        /** Absent: the app keeps its list. */
+        readonly sites?: AppSites;
       })
+  /** Without `sites`, the app is in no other site. */
+  | { readonly action: 'sites'; readonly sites?: AppSites }
   /** Renews, changes or ends the expiry of a stage, as a deployment does. */
   | ({ readonly action: 'expire' } & Pick<StageWishes, 'expiresAfterMs'>)
   /**
@@ -185,6 +190,8 @@ export type ActionAnswer =
       readonly order?: string;
       /** Of `promote`, by the name of the volume. */
       readonly generations?: Readonly<Record<string, number>>;
+      /** Before the action, which concerns only this cluster. */
+      readonly sites?: AppSites;
       /** For the user. */
       readonly note?: string;
       /** A sentence for each volume that the release leaves unused. */
@@ -264,6 +271,8 @@ export interface AppView {
   readonly starting?: true;
   /** Present while deployments are refused. */
   readonly lock?: { readonly by: string; readonly reason: string; readonly since: number };
+  /** Present if it also serves from other data centres. */
+  readonly sites?: AppSites;
   readonly urls: readonly string[];
   readonly certificates: readonly CertificateView[];
   readonly processes: readonly ProcessView[];
@@ -396,7 +405,9 @@ export interface JobView {
   readonly at: string;
   /** Of `at`. Absent: UTC. */
   readonly timezone?: string;
-  /** Null while it is suspended or its app is stopped. It is in the past only while no leader can start the job. */
+  /** The other site in which it runs. */
+  readonly site?: string;
+  /** Null while it is suspended, runs in another site, or its app is stopped. It is in the past only while no leader can start the job. */
   readonly next: number | null;
   /** The time of a start that waits for the previous run or for a host. */
   readonly due?: number;

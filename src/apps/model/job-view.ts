@@ -1,10 +1,13 @@
 // What people see of jobs and their runs.
+
 import type { AppView, InstanceView, JobRunView, JobView } from './api.ts';
+import { siteOfJobs } from './app-sites.ts';
 import { detachedJob, type EndedRun, type JobState } from './job-state.ts';
 import { jobTimesOf } from './job-times.ts';
 import { type AppState, type InstanceState, specOf } from './state.ts';
 
 export function jobViews(app: AppState): readonly JobView[] {
+  const site = siteOfJobs(app.sites);
   return Object.entries(app.jobs).map(([name, job]) => {
     const { timer, last, upcoming, suspended, queued } = job;
     const { timeoutMs, retries } = specOf(app, app.release)?.jobs[name] ?? {};
@@ -16,6 +19,7 @@ export function jobViews(app: AppState): readonly JobView[] {
       ...(upcoming !== undefined && timer.next !== undefined && timer.next < upcoming && { due: timer.next }),
       running: Object.values(app.instances).some(({ process, leaving }) => process === name && !leaving),
       last: last === undefined ? null : { ...last, ...(isCancelled && { cancelled: true }) },
+      ...(site !== undefined && { site }),
       ...(suspended && { suspended }),
       ...(queued && { queued }),
       ...(timeoutMs !== undefined && { timeoutMs }),

@@ -1,4 +1,5 @@
 // Decides when a job needs attention.
+import { siteOfJobs } from './app-sites.ts';
 import { isFailure, type JobState } from './job-state.ts';
 import { jobTimesOf } from './job-times.ts';
 import { historyOf } from './job-view.ts';
@@ -30,7 +31,7 @@ const rareGapMs = 55 * 60_000;
 
 /** The warnings of a stopped app return when it starts. */
 export function jobWarnings(app: AppState): readonly JobWarning[] {
-  return Object.entries(app.halt ? {} : app.jobs).flatMap(([name, job]) => {
+  return Object.entries(app.halt || siteOfJobs(app.sites) ? {} : app.jobs).flatMap(([name, job]) => {
     const title = `The job ${app.name}/${name}`;
     const active = Object.values(app.instances).find(({ kind, process }) => kind && process === name);
     const found = [

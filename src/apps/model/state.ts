@@ -5,6 +5,7 @@ import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Removal, VolumeOrder } from '../storage/model/orders.ts';
 import type { BackupStop, VolumeState } from '../storage/model/state.ts';
 import type { AppView, JobAction, UpdateView } from './api.ts';
+import type { AppSites } from './app-sites.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
 import type { FeedbackState, RegressionState } from './feedback.ts';
 import type { ActiveRun, EndedRun, JobState } from './job-state.ts';
@@ -132,6 +133,7 @@ export interface AppState {
   readonly since?: number;
   readonly paused?: NonNullable<AppView['paused']>;
   readonly lock?: NonNullable<AppView['lock']>;
+  readonly sites?: AppSites;
   /** The first commits of the repository from which it was last deployed, separated by spaces. */
   readonly history?: string;
   /** Only a stage can have one. */

@@ -70,6 +70,7 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     ...(app.halt && { stopped: app.halt }),
     ...(app.starting && { starting: true }),
     ...(app.lock && { lock: app.lock }),
+    ...(app.sites && { sites: app.sites }),
     urls,
     certificates,
     processes: processViews(state, app, details),

@@ -50,6 +50,7 @@ import secrets from './apps/secrets.lua';
 import shape from './apps/shape.lua';
 import sharing from './apps/sharing.lua';
 import silence from './apps/silence.lua';
+import sites from './apps/sites.lua';
 import sizes from './apps/sizes.lua';
 import sleep from './apps/sleep.lua';
 import stages from './apps/stages.lua';
@@ -118,6 +119,7 @@ const steps = {
   shape,
   sharing,
   silence,
+  sites,
   sizes,
   sleep,
   stages,

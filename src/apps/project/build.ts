@@ -26,7 +26,7 @@ import type { BuildContext, Source } from './sources/source.ts';
 import { openSources, staticSource } from './sources/sources.ts';
 import { storageOf } from './storage.ts';
 
-export interface Built {
+export interface Built extends Pick<BuildContext, 'buildOutput'> {
   /** The part of a release that follows from the project. */
   readonly content: Omit<Release, 'app' | 'by' | 'commit' | 'note' | 'secrets'>;
   readonly images: readonly PackedImage[];
@@ -110,13 +110,14 @@ export async function buildVariants(
     files,
     images,
     sources,
+    ...(context.buildOutput && { buildOutput: context.buildOutput }),
   }));
 }
 
 async function withBuildOutput(context: BuildContext, settings: Settings): Promise<BuildContext> {
   const { keys, originOf } = context.project.manifest;
   const command = chooser(appKeys, keys, originOf, settings)('build-command');
-  if (command === null) return context;
+  if (command === null || context.buildOutput !== undefined) return context;
   const { runBuildCommand } = await import('./sources/build-command.ts');
   return { ...context, buildOutput: await runBuildCommand(context, command) };
 }

@@ -59,6 +59,7 @@ function namesProgram({ run, args, prepare, volumes, processes }: ManifestKeys):
 
 export interface AppIdentity extends ClusterKeys {
   readonly name: string;
+  readonly sites: readonly string[] | null;
   /** The key `secrets` of the app. */
   readonly secrets: readonly string[] | null;
 }
@@ -70,5 +71,13 @@ export async function appIn(from: string): Promise<AppIdentity | null> {
   if (candidate?.otherName === null && candidate.stack.mistakes.length > 0) throw errorOf(candidate.stack.mistakes);
   if (candidate?.isPreferred) return { ...candidate.stack, secrets: null };
   const project = projectIn(from);
-  return project && { ...project, secrets: project.manifest.keys.secrets, stages: project.manifest.keys.stages };
+  if (project === null) return null;
+  const { secrets, sites, stages } = project.manifest.keys;
+  return { ...project, secrets, sites, stages };
+}
+
+/** The key `sites`, which `deploy` needs before it asks a cluster. Mistakes are reported when the project is opened. */
+export async function sitesIn(from: string, options: ComposeOptions): Promise<readonly string[] | null> {
+  const candidate = await composeCandidate(from, options);
+  return candidate === null ? ownKeys(projectFolder(from) ?? resolve(from)).value.sites : candidate.stack.sites;
 }

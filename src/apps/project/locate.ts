@@ -67,7 +67,7 @@ export function projectAt(folder: string): Project {
   return {
     folder,
     name: manifest.keys.name ?? nameOfFolder(folder),
-    cluster: manifest.keys.cluster ?? [],
+    cluster: manifest.keys.cluster ?? manifest.keys.sites?.slice(0, 1) ?? [],
     manifest,
     kind: kindOf(folder, manifest),
   };

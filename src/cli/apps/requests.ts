@@ -11,6 +11,7 @@ import type {
   HostsAction,
   UsageView,
 } from '../../apps/model/api.ts';
+import { oneSiteText } from '../../apps/model/app-sites.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import { workOn } from '../../base/at-once.ts';
 import { backoffMs } from '../../base/backoff.ts';
@@ -19,6 +20,7 @@ import { lackIn } from '../../client/capabilities.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
+import { plainText } from '../../terminal/plain.ts';
 import { sayOnInterrupt } from '../remote/interrupt.ts';
 
 export type ActionResult = Exclude<ActionAnswer, { readonly error: string }>;
@@ -57,6 +59,8 @@ export async function sendAction(
   const before = sayOnInterrupt(`The cluster may have accepted the change, and then completes it. ${see}`);
   try {
     const answer = await answerTo(cluster, role, action, patienceMs);
+    if (answer.sites !== undefined && ofOneSite.has(action.action))
+      process.stderr.write(plainText([`note: ${oneSiteText(answer.sites)}`]));
     sayOnInterrupt(`The cluster has accepted the change, and continues without this command. ${see}`);
     return answer;
   } catch (error) {
@@ -67,6 +71,20 @@ export async function sendAction(
 
 /** Actions whose effect ends with the command. */
 const passing: ReadonlySet<string> = new Set(['survey', 'run', 'run-isolated', 'keep-run', 'end-run', 'keep-stopped']);
+
+/** Actions that the user may expect to reach all sites of an app. */
+const ofOneSite: ReadonlySet<string> = new Set<AppAction['action']>([
+  'rollback',
+  'scale',
+  'restart',
+  'pause',
+  'resume',
+  'stop',
+  'start',
+  'lock',
+  'unlock',
+  'remove',
+]);
 
 async function answerTo(
   cluster: Pick<Cluster, 'get' | 'post' | 'user'>,

@@ -8,6 +8,7 @@ import type {
   UsageView,
 } from '../../apps/model/api.ts';
 import { idleVolumeLabels } from '../../apps/model/api.ts';
+import { otherSites } from '../../apps/model/app-sites.ts';
 import { instancesText } from '../../apps/model/autoscale.ts';
 import { readyText, reservationText, shownTraffic } from '../../apps/model/process-text.ts';
 import { scalingNotes } from '../../apps/model/scaling-view.ts';
@@ -61,7 +62,7 @@ function changeLines({ release, releases }: AppView): readonly string[] {
 
 /** Everything about an app that is unusual, apart from its instances. */
 export function notesOf(app: AppView, now: number): readonly string[] {
-  const { paused, stopped, lock, processes, updates } = app;
+  const { paused, stopped, lock, sites, processes, updates } = app;
   const [update] = updates;
   const step = update?.steps.at(-1);
   return [
@@ -72,6 +73,10 @@ export function notesOf(app: AppView, now: number): readonly string[] {
     paused &&
       `paused since ${clockText(paused.since, now)}${paused.message && ` ("${paused.message}")`}, so requests get status 503. To end it:  stellwerk apps resume ${app.name}`,
     lock && `locked by ${lock.by} since ${clockText(lock.since, now)}: ${lock.reason}`,
+    sites &&
+      `this is the site ${sites.here}. See also:  ${otherSites(sites)
+        .map((name) => `stellwerk status ${app.name} --to ${name}`)
+        .join('; ')}`,
     update?.outcome === 'running' &&
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
     update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,

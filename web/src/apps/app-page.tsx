@@ -1,3 +1,4 @@
+import { otherSites } from '../../../src/apps/model/app-sites.ts';
 import '../cantal/cantal.css';
 import '../verwalter/roles/roles.css';
 import './apps.css';
@@ -85,6 +86,7 @@ function Sections({ app, overview, now }: { app: AppView; overview: Overview; no
         <Stop app={app} now={now} />
         {app.urls.length > 0 && !app.stopped && <Pause app={app} now={now} />}
         <Lock app={app} now={now} />
+        <Sites app={app} />
         <Warnings app={app} />
       </section>
       {app.processes
@@ -136,6 +138,16 @@ function Stop({ app: { name, stopped, release }, now }: { app: AppView; now: num
         </>
       )}
     </div>
+  );
+}
+
+function Sites({ app: { name, sites } }: { app: AppView }) {
+  if (sites === undefined) return null;
+  return (
+    <p class="muted">
+      This page and its buttons concern only the site {sites.here}. {name} is also deployed to{' '}
+      {otherSites(sites).join(' and ')}.
+    </p>
   );
 }
 

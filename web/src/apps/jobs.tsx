@@ -110,6 +110,7 @@ function toneOf({ outcome }: JobRunView): Tone {
 
 export function NextRun({ job, now }: { job: JobView; now: number }) {
   if (job.running) return <b>running now</b>;
+  if (job.site !== undefined) return <span>runs in the site {job.site}</span>;
   const next = job.queued?.at ?? job.due ?? job.next;
   if (next === null) return <span>{job.suspended ? `suspended by ${job.suspended.by}` : 'none'}</span>;
   return next <= now + 1000 ? <span>due</span> : <Moment ms={next} now={now} />;

@@ -19,6 +19,7 @@ local regression = require 'stellwerk/apps/regression'
 local releases = require 'stellwerk/apps/releases'
 local saving = require 'stellwerk/apps/saving'
 local shape = require 'stellwerk/apps/shape'
+local sites = require 'stellwerk/apps/sites'
 local sizes = require 'stellwerk/apps/sizes'
 local stages = require 'stellwerk/apps/stages'
 local toolbox = require 'stellwerk/toolbox'
@@ -61,6 +62,7 @@ end
 --- Returns a refusal, or nil and the addresses that the release takes from other apps.
 local function admit(round, app, spec, sender)
   if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end
+  if sites.refusal(app, spec) then return sites.refusal(app, spec) end
   local planned = plan.of(round, app, spec, 0, sender)
   if planned.refusal then return { error = planned.refusal, retry = planned.retry } end
   for _, image in ipairs(releases.images(spec)) do
@@ -229,7 +231,7 @@ function of_app.remove(round, app, button)
   updates.cancel(round, app, nil)
   app.removed, app.release, app.previous, app.since, app.paused, app.old_files = nil, nil, nil, nil, nil, nil
   app.removing, app.wipe, app.scaled, app.delegated = true, button.volumes == true or nil, {}, nil
-  app.lock, app.halt, app.starting, app.parked = nil, nil, nil, nil
+  app.lock, app.halt, app.starting, app.parked, app.sites = nil, nil, nil, nil, nil
   connections.forget(round, app)
   return {}
 end
@@ -238,7 +240,8 @@ function of_app.connection(round, app, button) return connections.decide(round, 
 
 of_app.delegate = domains.delegate
 of_app.lock, of_app.unlock, of_app.distrust = guards.lock, guards.unlock, guards.distrust(updates)
-of_app.deploy, of_app.expire = stages.with_wishes(of_app.deploy), stages.expire
+of_app.deploy, of_app.expire = stages.with_wishes(sites.with_list(of_app.deploy)), stages.expire
+of_app.sites = sites.set
 of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
 of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
 of_app['unremove-volume'], of_app['discard-snapshot'] = naming.unremove, naming.discard
@@ -379,8 +382,10 @@ local function on_app(round, name, button, roles)
     return planned
   end
   if not of_app[action or ''] then return refusal('An app has no action %s.', tostring(action)) end
+  local former_sites = app.sites
   local answer = of_app[action](round, app, button, sender)
   if not answer.error then
+    answer.sites = former_sites and func.copy(former_sites)
     round.apps[name], app.revision, app.changed = app, app.revision + 1, math.max(round.now, app.changed + 1)
     answer.revision = app.revision
     if of_timeline[action] and not answer.repeated then keep_action(app, button) end

@@ -33,6 +33,7 @@ local capabilities = {}
 ---| 'test-door'
 ---| 'tunnel'
 ---| 'ui'
+---| 'app-sites'
 ---| 'app-stops'
 ---| 'app-variables'
 ---| 'backup-stops'
@@ -85,6 +86,7 @@ local levels = {
   ['test-door'] = 2,
   ['tunnel'] = 2,
   ['ui'] = 2,
+  ['app-sites'] = 3,
   ['app-stops'] = 3,
   ['app-variables'] = 3,
   ['backup-stops'] = 3,

@@ -10,6 +10,7 @@ local place = require 'stellwerk/apps/place'
 local plan = require 'stellwerk/apps/plan'
 local releases = require 'stellwerk/apps/releases'
 local runs = require 'stellwerk/apps/runs'
+local sites = require 'stellwerk/apps/sites'
 local transfer = require 'stellwerk/apps/transfer'
 local controls = {}
 
@@ -77,6 +78,8 @@ function controls.run(round, app, button)
   if not job then return no_job(app, button) end
   local answer = earlier_answer(app, name, job.history, button.token) or older_hosts(round) or halt.refusal(app)
   if answer then return answer end
+  local site = sites.of_jobs(app)
+  if site then return { error = ('The jobs of %s run in the site %s. Run: stellwerk jobs run %s/%s --to %s'):format(app.name, site, app.name, name, site) } end
   if drill.is_on(round) then return { error = 'This cluster is a drill, which runs no jobs.' } end
   local active, title = runs.active(app, name), app.name .. '/' .. name
   if active and (active.result or active.cancel) then

@@ -4,6 +4,7 @@ local drill = require 'stellwerk/apps/drill'
 local jobs = require 'stellwerk/apps/jobs'
 local releases = require 'stellwerk/apps/releases'
 local runs = require 'stellwerk/apps/runs'
+local sites = require 'stellwerk/apps/sites'
 local transfer = require 'stellwerk/apps/transfer'
 local timetable = {}
 
@@ -74,13 +75,13 @@ end
 ---@param job JobState
 ---@param at string
 local function step(round, app, name, job, at)
-  local active, is_off, is_due = runs.active(app, name), job.suspended or app.halt, false
+  local active, is_off, is_due = runs.active(app, name), job.suspended or app.halt or sites.of_jobs(app), false
   local is_moving = transfer.closed_volume(app, releases.spec(app, app.release).jobs[name])
   local hindrance = active and 'the previous run had not ended' or is_moving and 'its volume was being moved' or nil
   -- Without a time, the job causes no rounds, and makes up no start when it is switched on again.
   if is_off then job.timer = { at = at } else is_due = advance(round, job, at, hindrance) end
   -- A regular start takes the place of the remaining retries.
-  if job.queued and (app.halt or job.queued.attempt and (is_off or is_due)) then runs.give_up(job) end
+  if job.queued and (app.halt or sites.of_jobs(app) or job.queued.attempt and (is_off or is_due)) then runs.give_up(job) end
   -- A leader of version 0.3.0 ends the failures, but leaves their time.
   job.unplaced, job.upcoming, job.failing = nil, nil, job.failures and job.failing
   -- After `apps start`, a job would not find its database yet.

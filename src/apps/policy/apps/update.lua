@@ -13,6 +13,7 @@ local router = require 'stellwerk/apps/router'
 local saving = require 'stellwerk/apps/saving'
 local sharing = require 'stellwerk/apps/sharing'
 local silence = require 'stellwerk/apps/silence'
+local sites = require 'stellwerk/apps/sites'
 local variables = require 'stellwerk/apps/variables'
 local verdict = require 'stellwerk/apps/verdict'
 local wanted = require 'stellwerk/apps/wanted'
@@ -222,7 +223,7 @@ function updates.begin(round, app, number, spec, by, careful, snapshots)
   variables.load_release(round, app, number, spec)
   local update = { id = app.revision + 1, release = number, from = app.release, careful = careful, since = round.now }
   update.outcome, update.steps, update.once = 'running', json.array {}, careful and once.runs(spec) or nil
-  enter(round, update, careful and spec.prepare and 'backing' or after_prepare(update))
+  enter(round, update, careful and spec.prepare and not sites.of_jobs(app) and 'backing' or after_prepare(update))
   table.insert(app.updates, 1, update)
   app.updates[kept_updates + 1] = nil
   if snapshots then saving.restore(round, app, update, snapshots) else saving.begin(round, app, update) end

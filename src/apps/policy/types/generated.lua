@@ -105,6 +105,12 @@
 --- Those of these ports on which programs of the host listen, as `53/udp`.
 ---@field used string[]
 
+---@class AppSites
+--- The first one runs the jobs and `prepare`.
+---@field names string[]
+--- The name of this cluster.
+---@field here string
+
 ---@class AppState
 ---@field name string
 ---@field revision number
@@ -128,6 +134,7 @@
 ---@field since? number
 ---@field paused? AppState.paused
 ---@field lock? AppState.lock
+---@field sites? AppSites
 --- The first commits of the repository from which it was last deployed, separated by spaces.
 ---@field history? string
 --- Only a stage can have one.

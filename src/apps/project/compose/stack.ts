@@ -15,6 +15,7 @@ export interface Stack extends ClusterKeys {
   /** The project folder, which may have a stellwerk.yaml. */
   readonly folder: string;
   readonly name: string;
+  readonly sites: readonly string[] | null;
   readonly loaded: LoadedCompose;
   /** The keys of stellwerk.yaml. */
   readonly own: Layer;
@@ -51,8 +52,9 @@ export function readStack(folder: string, own: Layer, options: ComposeOptions): 
   const overlay = new Overlay([...extensionLayers(conversion), own]);
   const mistakes = [...loaded.problems.filter(({ key }) => !key.startsWith('services.')), ...conversion.problems];
   const name = overlay.appValue('name') ?? nameOfFolder(loaded.hasName ? loaded.model.name : folder);
-  const [cluster, stages] = [overlay.appValue('cluster') ?? [], overlay.appValue('stages') ?? null];
-  return { folder, name, cluster, stages, loaded, own, without: request.without, mistakes };
+  const [sites, stages] = [overlay.appValue('sites'), overlay.appValue('stages')];
+  const cluster = overlay.appValue('cluster') ?? sites?.slice(0, 1) ?? [];
+  return { folder, name, cluster, sites, stages, loaded, own, without: request.without, mistakes };
 }
 
 /** False if the files only start the databases and tools that a developer needs beside the project. */

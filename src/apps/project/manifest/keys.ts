@@ -380,6 +380,13 @@ export const appKeys = {
       'The [name of a cluster](commands.md#remembered-clusters), or a list of `ssh://USER@HOST` or `HOST:PORT`. The first that answers is used.',
     example: 'ssh://deploy@example.com',
   }),
+  sites: key({
+    type: values.siteNames,
+    default: null,
+    description:
+      'The [data centres](deploy-sites.md) that all serve the app, in place of `cluster`. The first runs the jobs and `prepare`.',
+    example: '[fra, ams]',
+  }),
   files: key({
     type: values.filePatterns,
     default: null,

@@ -82,7 +82,7 @@ function pathBetween(
   return null;
 }
 
-/** Between programs. */
+/** Between programs, and between the keys of the app. */
 function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
   const mistakes: Mistake[] = [];
   const owners = new Map<string, string>();
@@ -97,6 +97,8 @@ function conflicts({ keys, processes, jobs }: Manifest): readonly Mistake[] {
     for (const route of routesOf(process)) claim(`the address ${routeText(route)}`, pathOf('http'));
   }
   for (const name of keys.databases?.keys() ?? []) claim(`the name ${name}`, `databases.${name}`);
+  if (keys.sites && keys.cluster)
+    mistakes.push(['sites', 'cluster names another place for the app; remove one of both']);
   for (const domain of keys.redirects ?? []) claim(`the address ${domain}`, 'redirects');
   for (const { name, keys } of jobs) {
     claim(`the name ${name}`, `jobs.${name}`);

@@ -12,6 +12,7 @@ export const sameImages = 'all stages run the same images, so that they can be p
 
 const reasons: Readonly<Record<string, string>> = {
   ...Object.fromEntries([...imageKeys, 'static', 'build-command'].map((name) => [name, sameImages])),
+  sites: 'a stage runs in one site; name it with cluster',
   name: 'the name of a stage follows from that of the app; remove this key',
 };
 

@@ -1,4 +1,5 @@
 // The types of single values in stellwerk.yaml, and the functions that print them.
+
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { domainToASCII } from 'node:url';
@@ -8,8 +9,10 @@ import { parseInteger } from '../../../config/number-text.ts';
 import { normalPath, plainAbsolutePath } from '../../../config/paths.ts';
 import { list } from '../../../config/record.ts';
 import { checked, decimal, invalid, matching, path, type Schema, scalar, text } from '../../../config/schema.ts';
+import { siteNamePattern } from '../../../datacenters/report.ts';
 import { parseReference } from '../../../oci/reference.ts';
 import type { Run } from '../../../vagga/config/common.ts';
+import { maxSites } from '../../model/app-sites.ts';
 import { appNamePattern, plainNamePattern, reservedAppNames, reservedProcessNames } from '../../model/names.ts';
 import type { ReleaseRoute } from '../../model/release.ts';
 import { isDomain, isSitePath } from '../../router/names.ts';
@@ -139,6 +142,12 @@ export const mountSource = checked(path, (value) =>
 );
 
 export const user = matching(/^[\w][\w.-]*(?::[\w][\w.-]*)?$/, 'USER or USER:GROUP, such as postgres or 1000:1000');
+
+export const siteNames = checked(list(matching(siteNamePattern, 'the name of a site, such as fra')), (value) => {
+  if (new Set(value).size < value.length) return { problem: 'a site is listed twice' };
+  if (value.length > maxSites) return { problem: `expected at most ${maxSites} sites` };
+  return value.length < 2 ? { problem: 'expected at least two sites; for one, use cluster' } : { value };
+});
 
 export const filePatterns = oneOrMore(innerPath);
 

@@ -20,6 +20,8 @@ import { signerOf } from './send.ts';
 import { type Session, secretsOf, servingRelease } from './session.ts';
 
 export interface BuildWish extends Pick<BuildContext, 'upgraded'> {
+  /** Of an earlier build of the same project. */
+  readonly buildOutput?: BuildContext['buildOutput'];
   readonly project: Project;
   /** With it, `project` is a stage of this one. */
   readonly base?: Project | undefined;
@@ -41,7 +43,7 @@ export interface BuiltRelease {
 
 export async function buildRelease(session: Session, wish: BuildWish): Promise<BuiltRelease> {
   const { app, cluster, report } = session;
-  const { project, base, settings, isPlan, upgraded } = wish;
+  const { project, base, settings, isPlan, upgraded, buildOutput } = wish;
   const { builder, force, verbose, pull } = wish.source;
   const expanded = withDatabases(project);
   const { processes, jobs } = expanded.manifest;
@@ -69,6 +71,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
     // A process keeps running only if its unchanged values are sealed as before.
     seal: (text) => seal(session, known, text, true),
     ...(upgraded !== undefined && { upgraded }),
+    ...(buildOutput && { buildOutput }),
     ...(ofProduction && { ofProduction }),
     ...(builder !== 'vagga' && { builder }),
     // The output of --plan must remain a valid manifest.

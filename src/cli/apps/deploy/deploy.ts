@@ -4,14 +4,8 @@ import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { packRelease } from '../../../apps/project/build.ts';
-import { appIn } from '../../../apps/project/candidates.ts';
-import {
-  type DeployRequest,
-  deployRequest,
-  type ProjectSource,
-  type RequestOptions,
-} from '../../../apps/project/deploy-request.ts';
-import type { Project } from '../../../apps/project/locate.ts';
+import { appIn, sitesIn } from '../../../apps/project/candidates.ts';
+import { type DeployRequest, deployRequest, type RequestOptions } from '../../../apps/project/deploy-request.ts';
 import { type Setting, Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
 import { movedTags } from '../../../apps/project/sources/tags.ts';
@@ -22,7 +16,7 @@ import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
-import { buildRelease } from './build-release.ts';
+import { type BuildWish, buildRelease } from './build-release.ts';
 import { buildText, historyText } from './changes.ts';
 import { warnOfData } from './data-changes.ts';
 import { alignPasswords, requireSameDatabases } from './databases.ts';
@@ -43,6 +37,7 @@ import {
   start,
   storedRelease,
 } from './session.ts';
+import { type Checked, deployToSites } from './sites.ts';
 import { deployUnchanged, warnOfEndedConnections } from './unchanged.ts';
 
 export type DeployOptions = ReleaseOptions & RequestOptions;
@@ -54,14 +49,21 @@ const reportsMs = 15_000;
 
 export function deploy(given: string | undefined, options: DeployOptions): Promise<void> {
   const ofStage = { ...options, stage: options.stage ?? stageOf(given ?? '')?.stage };
-  return onRelease('deploy', ofStage, async (connect) => {
+  return onRelease('deploy', ofStage, async (connect, connections) => {
     const request = deployRequest(given, options);
     const { app, stage, source } = request;
     if (stage !== null) return deployStage(connect, request, stage.name);
     if (source.kind === 'kept') return deployStored(await connect(await appOr(app)), source.release, request);
-    const opened = await openProject(connect, app, source.selection);
-    await confirmName(opened, request);
-    return deployProject(opened, firstSettings(opened, app), request, source);
+    const names = await sitesIn(process.cwd(), source.selection);
+    let earlier: CheckedProject | undefined;
+    return deployToSites(connections, { ...request, names }, async (inSite) => {
+      const opened = await openProject(inSite, app, source.selection);
+      if (earlier === undefined) await confirmName(opened, request);
+      // All sites must get the same files, so the later ones take what was built for the first.
+      const wish = { source: { ...source, force: source.force && !earlier }, buildOutput: earlier?.buildOutput };
+      earlier = await checkProject(opened, firstSettings(opened, app), request, wish);
+      return earlier;
+    });
   });
 }
 
@@ -88,7 +90,8 @@ async function deployStage(connect: Connect, request: DeployRequest, stage: stri
   }
   const opened = await stages.openStagedProject(connect, app, source.selection, stage);
   const settings = firstSettings(opened, app);
-  return run(opened.session, () => deployProject(opened, settings, request, source, opened.base));
+  const wish = { source, base: opened.base };
+  return run(opened.session, async () => (await checkProject(opened, settings, request, wish)).run());
 }
 
 function firstSettings({ session, project, compose }: OpenedProject, named: string | undefined): Settings {
@@ -103,6 +106,10 @@ function firstSettings({ session, project, compose }: OpenedProject, named: stri
     ],
     '',
   );
+  if (session.sites !== undefined) {
+    settings.pick('sites', [[keys.sites, originOf('sites')]], session.sites.names);
+    return settings;
+  }
   settings.pick<unknown>(
     'cluster',
     [
@@ -130,6 +137,7 @@ async function deployStored(session: Session, number: number, request: DeployReq
   }
   await confirmWarnings(plan, request, dataChanges);
   if (plan.refusal === null) await alignPasswords(session, view, old, release);
+  if (view?.sites) report.note(`This deploys only the site ${view.sites.here}. Each site numbers its own releases.`);
   report.print({ kind: 'release', app, release: number }, [
     `${app} r${number}   made by ${view?.releases.find((each) => each.number === number)?.by ?? release.by}`,
     ...takeLines(plan),
@@ -137,21 +145,21 @@ async function deployStored(session: Session, number: number, request: DeployReq
   return start(session, release, number);
 }
 
-/** With `base`, the project is a stage of that one. */
-async function deployProject(
+type CheckedProject = Checked & Pick<BuildWish, 'buildOutput'>;
+
+async function checkProject(
   { session: connected, project, compose }: OpenedProject,
   settings: Settings,
   request: DeployRequest,
-  source: ProjectSource,
-  base?: Project,
-): Promise<number> {
+  { source, base, buildOutput }: Pick<BuildWish, 'source' | 'base' | 'buildOutput'>,
+): Promise<CheckedProject> {
   const { isPlan } = request;
   const session: Session = { ...connected, warningsFor: (view) => httpsWarnings(filesIn(project.folder), view) };
   const { app, cluster, report } = session;
   const connectedMs = performance.now();
   const wakePlacers = (): void => void (isPlan || cluster.get('/v1/sync/ticket').catch(() => {}));
   wakePlacers();
-  const wish = { project, base, settings, source, isPlan };
+  const wish = { project, base, settings, source, isPlan, buildOutput };
   const { release, built, context, sign, passwords, refusal } = await buildRelease(session, wish);
   const { cache, warn } = context;
   const packed = packRelease(release);
@@ -191,55 +199,64 @@ async function deployProject(
     !plan.takes &&
     lacking.length === 0;
   if (isUnchanged) await warnOfEndedConnections(session, plan);
+  const checked = { session, release, view, buildOutput: built.buildOutput };
   if (sign === null) {
     for (const { app: source, name } of lacking)
       report.note(`The volume "${name}" would start with the data of ${source}.`);
     const { plannedChanges } = await import('./planned-changes.ts');
     const changes =
       serving && old && (await plannedChanges(cluster, { ...serving, release: old }, release, built.images));
-    return printPlan(
-      session,
-      compose?.planned(settings.all) ?? settings.all,
-      { ...plan, refusal: refusal ?? plan.refusal },
-      serving && changes ? { from: serving.number, changes } : null,
-    );
+    const run = async (): Promise<number> =>
+      printPlan(
+        session,
+        compose?.planned(settings.all) ?? settings.all,
+        { ...plan, refusal: refusal ?? plan.refusal },
+        serving && changes ? { from: serving.number, changes } : null,
+      );
+    return { ...checked, run };
   }
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (isUnchanged) {
-    if (base) await (await import('./stage.ts')).renewExpiry(session, view);
-    return deployUnchanged(
-      session,
-      sign,
-      { release, packed, images: built.images },
-      (await appView(cluster, app)) ?? view,
-    );
+    const run = async (): Promise<number> => {
+      if (base) await (await import('./stage.ts')).renewExpiry(session, view);
+      return deployUnchanged(
+        session,
+        sign,
+        { release, packed, images: built.images },
+        (await appView(cluster, app)) ?? view,
+      );
+    };
+    return { ...checked, run };
   }
 
   await confirmWarnings(plan, request, dataChanges, doubts.length + undone.length > 0);
-  const added = await alignPasswords(session, view, old, release);
-  const number = serving?.id === packed.id ? serving.number : plan.release + added;
-  const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
-  report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
-  report.step('connect', cluster.targets()[0] ?? '', connectedMs);
-  report.step('build', buildText(cache, built, old?.image), builtMs);
-  // Before the upload, because the hosts delete images that no release has used for ten minutes.
-  const data = lacking.length === 0 ? undefined : await copies?.copyData(session, lacking, release, plan);
-  await passwords.store();
-  await send(session, sign, packed, built.images);
-  const code = await start(session, release, packed.id, { ...claim, ...(data && { data }) });
-  const hasTasks = release.prepare !== undefined || Object.values(release.processes).some(({ once }) => once);
-  const serves = (name: string): boolean => {
-    const process = old?.processes[name];
-    return process !== undefined && !process.once;
+  const run = async (): Promise<number> => {
+    const added = await alignPasswords(session, view, old, release);
+    const number = serving?.id === packed.id ? serving.number : plan.release + added;
+    const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
+    report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
+    report.step('connect', cluster.targets()[0] ?? '', connectedMs);
+    report.step('build', buildText(cache, built, old?.image), session.sites ? performance.now() : builtMs);
+    // Before the upload, because the hosts delete images that no release has used for ten minutes.
+    const data = lacking.length === 0 ? undefined : await copies?.copyData(session, lacking, release, plan);
+    await passwords.store();
+    await send(session, sign, packed, built.images);
+    const code = await start(session, release, packed.id, { ...claim, ...(data && { data }) });
+    const hasTasks = release.prepare !== undefined || Object.values(release.processes).some(({ once }) => once);
+    const serves = (name: string): boolean => {
+      const process = old?.processes[name];
+      return process !== undefined && !process.once;
+    };
+    const tracking = project.manifest.processes.filter(({ name, keys }) => keys.trackedMounts && serves(name));
+    if (code === exits.notFine && serving && hasTasks && tracking.length > 0)
+      report.note(
+        `Volumes may keep tracked files of the failed release. To return to those of r${serving.number}, if version 0.4.0 or later has deployed it:  ` +
+          tracking.map(({ name }) => `stellwerk restart ${app}/${name}`).join('; '),
+      );
+    cache.removeUnused();
+    return code;
   };
-  const tracking = project.manifest.processes.filter(({ name, keys }) => keys.trackedMounts && serves(name));
-  if (code === exits.notFine && serving && hasTasks && tracking.length > 0)
-    report.note(
-      `Volumes may keep tracked files of the failed release. To return to those of r${serving.number}, if version 0.4.0 or later has deployed it:  ` +
-        tracking.map(({ name }) => `stellwerk restart ${app}/${name}`).join('; '),
-    );
-  cache.removeUnused();
-  return code;
+  return { ...checked, run };
 }
 
 /** Notes the moved tags that the user has asked for, and returns a warning for each other one. */

@@ -4,6 +4,7 @@ import { inflateSync } from 'node:zlib';
 import { keptImagesOf } from '../../../apps/changes/contents.ts';
 import { allowOption, entriesWithOtherImages } from '../../../apps/databases/versions.ts';
 import type { ReleaseView } from '../../../apps/model/api.ts';
+import { oneSiteText } from '../../../apps/model/app-sites.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { production } from '../../../apps/model/stages.ts';
 import { packRelease } from '../../../apps/project/build.ts';
@@ -25,6 +26,7 @@ import { confirmWarnings, planOf, printPlan } from './deploy.ts';
 import { keptVolumes } from './known-volumes.ts';
 import { send, signerOf } from './send.ts';
 import {
+  type Connect,
   onRelease,
   type ReleaseOptions,
   type Session,
@@ -33,6 +35,7 @@ import {
   start,
   storedRelease,
 } from './session.ts';
+import { type Checked, deployToSites } from './sites.ts';
 import { checkStage, printExpiry, renewExpiry } from './stage.ts';
 import { deployUnchanged } from './unchanged.ts';
 
@@ -44,17 +47,35 @@ export interface PromoteOptions extends ReleaseOptions {
 }
 
 export function promote(command: string, from: string, to: string, options: PromoteOptions): Promise<void> {
-  return onRelease(command, options, async (connect) => {
+  return onRelease(command, options, async (connect, connections) => {
     if (from === to) throw new UsageError(`${from} is both the source and the target`);
     if (from === production)
       throw new UsageError(`a release of production has no settings for stages; run: stellwerk deploy --stage ${to}`);
     if (to === production && options.expires !== undefined) throw new UsageError('only a stage can expire');
-    const app = options.app ?? (await appIn(process.cwd()))?.name;
+    // A broken manifest does not block a command that names its app.
+    const project = await appIn(process.cwd()).catch((error: Error) =>
+      options.app === undefined ? Promise.reject(error) : null,
+    );
+    const app = options.app ?? project?.name;
     if (app === undefined) throw new UsageError('name the app with --app, or run this command in its project folder');
-    const [source, target] = [await connect(inStage(app, from)), await connect(inStage(app, to))];
-    if (to !== production) await checkStage(target);
-    const code = await promoteRelease(source, target, to, options);
-    if (to !== production && !options.plan) await printExpiry(target);
+    const source = await connect(inStage(app, from));
+    if (to === production) {
+      // The stage may get another release while the sites are checked.
+      const chosen = await chosenRelease(source, options.release);
+      const check = async (inSite: Connect) => checkPromotion(source, chosen, await inSite(app), to, options);
+      if (project?.name === app)
+        return deployToSites(connections, { names: project.sites, isPlan: options.plan, yes: options.yes }, check);
+      // Without the project, the app keeps its list of sites.
+      const { view, run } = await check(connect);
+      if (view?.sites) connections.report.note(oneSiteText(view.sites));
+      return run();
+    }
+    const target = await connect(inStage(app, to));
+    await checkStage(target);
+    const code = await (
+      await checkPromotion(source, await chosenRelease(source, options.release), target, to, options)
+    ).run();
+    if (!options.plan) await printExpiry(target);
     return code;
   });
 }
@@ -72,10 +93,15 @@ async function chosenRelease({ app, cluster }: Session, wanted: number | undefin
   throw new Error(`${wanted === undefined ? 'no release' : `no release r${wanted}`} of ${app} has served${others}`);
 }
 
-async function promoteRelease(source: Session, target: Session, stage: string, options: PromoteOptions) {
+async function checkPromotion(
+  source: Session,
+  { number: from, by }: ReleaseView,
+  target: Session,
+  stage: string,
+  options: PromoteOptions,
+): Promise<Checked> {
   const { app, cluster, report } = target;
   const sign = options.plan ? null : await signerOf(target);
-  const { number: from, by } = await chosenRelease(source, options.release);
   const { promotion, commit, note } = await storedRelease(source, from);
   if (promotion === undefined) throw new Error(`r${from} of ${source.app} was not built by stellwerk deploy --stage`);
   const view = await appView(cluster, app);
@@ -116,22 +142,29 @@ async function promoteRelease(source: Session, target: Session, stage: string, o
   await requireSameDatabases(target, view, old, release);
   const plan = await planOf(target, { release, bytes });
   const dataChanges = await warnOfData(target, view, old, { release, replaces: plan.replaces });
-  if (sign === null) return printPlan(target, [], plan, null);
+  const checked = { session: target, release, view };
+  if (sign === null) return { ...checked, run: async () => printPlan(target, [], plan, null) };
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   const packed = packRelease(release);
   const serving = view?.releases.find(({ number }) => number === view.release);
   if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running') {
-    await renewExpiry(target, view);
-    return deployUnchanged(target, sign, { release, packed, images }, view);
+    const run = async (): Promise<number> => {
+      await renewExpiry(target, view);
+      return deployUnchanged(target, sign, { release, packed, images }, view);
+    };
+    return { ...checked, run };
   }
   await confirmWarnings(plan, options, dataChanges, doubts.length > 0);
-  const number = plan.release + (await alignPasswords(target, view, old, release));
-  report.print({ kind: 'release', app, release: number }, [
-    `${app} r${number}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
-  ]);
-  await passwords.store();
-  await send(target, sign, packed, images);
-  return start(target, release, packed.id);
+  const run = async (): Promise<number> => {
+    const number = plan.release + (await alignPasswords(target, view, old, release));
+    report.print({ kind: 'release', app, release: number }, [
+      `${app} r${number}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
+    ]);
+    await passwords.store();
+    await send(target, sign, packed, images);
+    return start(target, release, packed.id);
+  };
+  return { ...checked, run };
 }
 
 /** The stage may have been built from other Compose files or variables than the target. */

@@ -1,4 +1,5 @@
 import type { SecretsView } from '../../../apps/model/api.ts';
+import { oneSiteText } from '../../../apps/model/app-sites.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
@@ -19,6 +20,7 @@ import { type Changes, hashOf, seal, storeSecrets } from './release-secrets.ts';
 import { readAssignments, readValue } from './secret-input.ts';
 import { send, signerOf } from './send.ts';
 import {
+  type Connections,
   onRelease,
   type ReleaseOptions,
   type Session,
@@ -27,6 +29,7 @@ import {
   start,
   storedRelease,
 } from './session.ts';
+import { inTurn, openSites } from './site-list.ts';
 
 export interface SecretOptions extends ReleaseOptions, StageOptions {
   readonly remove: boolean;
@@ -52,7 +55,7 @@ const wrongWords =
 const noApp = 'name the app, or run this command in its project folder';
 
 export function secrets(command: string, wish: Wish, options: SecretOptions): Promise<void> {
-  return onRelease(command, options, async (connect) => {
+  return onRelease(command, options, async (connect, connections) => {
     // A broken manifest does not block a command that names its app.
     const project = await appIn(process.cwd()).catch((error: Error) =>
       wish.app === undefined ? Promise.reject(error) : null,
@@ -65,6 +68,7 @@ export function secrets(command: string, wish: Wish, options: SecretOptions): Pr
       throw new UsageError('name a file with --from, or pass NAME=VALUE lines to standard input');
     const values = wish.verb === 'import' ? await readAssignments(options.from, '') : null;
     const task: Task = 'name' in wish ? wish : values === null ? { verb: 'list' } : { verb: 'import', values };
+    if (isForSites(inStage(given, options.stage), task, project, options)) return inSites(connections, task, project);
     const session = await connect(inStage(given, options.stage));
     const known = await secretsOf(session);
     // Secrets can precede the first release, so a mistyped name is no error.
@@ -76,7 +80,7 @@ export function secrets(command: string, wish: Wish, options: SecretOptions): Pr
 
 /** The former form, which tells the app from the secret and the verb from its input. */
 export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
-  return onRelease('secret', options, async (connect) => {
+  return onRelease('secret', options, async (connect, connections) => {
     const project = await appIn(process.cwd());
     // In a project folder, `api_key` is a secret, although it could be the stage of an app.
     const isVariable = options.remove || (stageOf(first ?? '') !== null && variablePattern.test(first ?? ''));
@@ -93,16 +97,59 @@ export function secret(first: string | undefined, second: string | undefined, op
       ? `"${given}" was taken as an app. For one secret, run: stellwerk secrets set ${inStage(project?.name ?? 'APP', options.stage)} ${given}`
       : `For one secret, run: stellwerk secrets set ${options.stage === undefined ? '' : `--stage ${options.stage} `}NAME`;
     const values = name === undefined ? await readAssignments(options.from, hint) : null;
+    const ofValues: Task = values === null ? { verb: 'list' } : { verb: 'import', values };
+    const task: Task = name === undefined ? ofValues : { verb: options.remove ? 'remove' : 'set', name };
+    if (isForSites(app, task, project, options)) return inSites(connections, task, project);
     const session = await connect(app);
     const known = await secretsOf(session);
-    if (name !== undefined) return perform(session, known, { verb: options.remove ? 'remove' : 'set', name }, project);
-    if (values === null) return perform(session, known, { verb: 'list' }, project);
-    if (project !== null && options.from === undefined && !(await isKnown(session, known, project)))
+    if (
+      task.verb === 'import' &&
+      project !== null &&
+      options.from === undefined &&
+      !(await isKnown(session, known, project))
+    )
       throw new UsageError(
         `nothing was set: there is no app ${app}. ${hint}\nFor NAME=VALUE lines of a new app, add: --from -`,
       );
-    return perform(session, known, { verb: 'import', values }, project);
+    return perform(session, known, task, project);
   });
+}
+
+function isForSites(
+  app: string,
+  { verb }: Task,
+  project: AppIdentity | null,
+  { to }: SecretOptions,
+): project is AppIdentity {
+  return verb !== 'list' && to === undefined && project?.name === app && project.sites !== null;
+}
+
+/** Each site seals the value with its own key. */
+async function inSites(connections: Connections, task: Task, project: AppIdentity): Promise<number> {
+  const opened = await openSites(connections, project.sites);
+  const sessions = await Promise.all(opened.map(({ connect }) => connect(project.name)));
+  for (const { cluster, app, sites } of sessions) {
+    const view = await appView(cluster, app);
+    try {
+      if (view !== null) requireIdle(view);
+    } catch (error) {
+      throw new Error(`site ${sites?.here}: ${(error as Error).message}\nNothing was changed.`);
+    }
+  }
+  const read: Task =
+    task.verb === 'set' ? { verb: 'import', values: new Map([[task.name, await readValue(task.name)]]) } : task;
+  // Only a deployment changes the list of sites, because it hands the jobs over.
+  const turns = sessions.map(({ sites, ...session }) => ({
+    site: sites?.here ?? '',
+    run: async () => perform(session, await secretsOf(session), read, project, true),
+  }));
+  return inTurn(connections, turns, (done, rest) =>
+    done.length === 0
+      ? []
+      : [
+          `The secrets of the sites differ now. Repeat the command with ${rest.map((site) => `--to ${site}`).join(', then ')}.`,
+        ],
+  );
 }
 
 async function isKnown({ app, cluster }: Session, known: SecretsView, project: AppIdentity | null): Promise<boolean> {
@@ -110,7 +157,15 @@ async function isKnown({ app, cluster }: Session, known: SecretsView, project: A
   return (await appView(cluster, app)) !== null;
 }
 
-async function perform(session: Session, known: SecretsView, task: Task, project: AppIdentity | null): Promise<number> {
+async function perform(
+  session: Session,
+  known: SecretsView,
+  task: Task,
+  project: AppIdentity | null,
+  isOneOfAll = false,
+): Promise<number> {
+  const sites = isOneOfAll ? undefined : (await appView(session.cluster, session.app, ''))?.sites;
+  if (sites !== undefined) session.report.note(oneSiteText(sites));
   if (task.verb === 'list') return list(session, known);
   const changes = await changesOf(session, known, task);
   const isRemoval = task.verb === 'remove';

@@ -1,6 +1,7 @@
 // What `deploy` and `secret` have in common.
 
 import type { AppView, HistoryClaim, SecretsView } from '../../../apps/model/api.ts';
+import type { AppSites } from '../../../apps/model/app-sites.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { type StageWishes, stageOf } from '../../../apps/model/stages.ts';
 import { ManifestError } from '../../../apps/project/failure.ts';
@@ -13,7 +14,7 @@ import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
 import { connectTo } from '../../remote/connect.ts';
 import { withInterruptMessage } from '../../remote/interrupt.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
-import { destinationOf } from '../../remote/targets.ts';
+import { type Destination, destinationOf } from '../../remote/targets.ts';
 import { keptRelease } from '../kept-release.ts';
 import { appView, patiently } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
@@ -39,29 +40,52 @@ export interface Session {
   readonly report: Report;
   readonly options: ReleaseOptions;
   readonly warningsFor?: WarningsFor;
+  /** Set if the project lists this cluster in `sites`. */
+  readonly sites?: AppSites;
 }
 
 /** `listed` is the cluster of the project, if options have selected other files than the usual ones. */
 export type Connect = (app: string, listed?: readonly string[]) => Promise<Session>;
 
+/** What the commands need to reach several clusters. */
+export interface Connections {
+  /** To the cluster of --to, or else of the project. */
+  readonly connect: Connect;
+  /** `to` is the name of a remembered cluster, or the value of --to. */
+  clusterAt(to: string): Promise<Cluster>;
+  readonly report: Report;
+  readonly options: ReleaseOptions;
+}
+
 /** Like `onCluster`, but the command connects after it has checked its input, and errors are events of the report. */
 export function onRelease(
   name: string,
   options: ReleaseOptions & StageOptions & { readonly plan?: boolean },
-  run: (connect: Connect) => Promise<number>,
+  run: (connect: Connect, connections: Connections) => Promise<number>,
 ): Promise<void> {
   const report = new Report(options.json);
   // A stage can have a cluster of its own, so a promotion may need two.
   const byStage = new Map<string | undefined, Cluster>();
   const byTargets = new Map<string, Cluster>();
   const announces = !options.plan && !name.endsWith(' list');
-  const clusterFor = async (stage: string | undefined, listed: readonly string[]): Promise<Cluster> => {
-    const destination = await destinationOf({ to: options.to, stage }, 'project', listed);
+  const clusterOf = async (destination: Destination, isAnnounced: boolean): Promise<Cluster> => {
     const key = [...destination.targets].sort().join(' ');
-    const cluster = byTargets.get(key) ?? (await connectTo(options, destination, announces));
+    const cluster = byTargets.get(key) ?? (await connectTo(options, destination, isAnnounced));
     byTargets.set(key, cluster);
+    return cluster;
+  };
+  const clusterFor = async (stage: string | undefined, listed: readonly string[]): Promise<Cluster> => {
+    const cluster = await clusterOf(await destinationOf({ to: options.to, stage }, 'project', listed), announces);
     byStage.set(stage, cluster);
     return cluster;
+  };
+  const clusterAt = async (to: string): Promise<Cluster> => {
+    const destination = await destinationOf({ to }, 'project');
+    if (to === options.to) return clusterOf(destination, announces);
+    // The command names each site when it gets to it.
+    const { detour: _detour, ...silent } = destination;
+    if (silent.known !== undefined) return clusterOf(silent, false);
+    throw new UsageError(`this computer knows no cluster ${to}. Add it:  stellwerk clusters add ${to} HOST…`);
   };
   const open: Connect = async (app, listed = []) => {
     const own = stageOf(app);
@@ -73,7 +97,7 @@ export function onRelease(
   };
   return attempt(name, async () => {
     try {
-      return await withInterruptMessage(() => run(open));
+      return await withInterruptMessage(() => run(open, { connect: open, clusterAt, report, options }));
     } catch (error) {
       const { message } = error as Error;
       const code = error instanceof PushFailure ? error.exitCode : null;
@@ -103,7 +127,7 @@ export async function servingRelease(session: Session, view?: AppView | null): P
 
 /** Deploys a release that the cluster has, by its id or number. Returns the exit code. */
 export async function start(
-  { app, cluster, report, options, warningsFor }: Session,
+  { app, cluster, report, options, warningsFor, sites }: Session,
   { processes, prepare, prepareWithinMs = 0 }: Release,
   release: string | number,
   more: HistoryClaim & Pick<StageWishes, 'data'> = {},
@@ -112,7 +136,12 @@ export async function start(
     ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
   );
   const { takeFrom, expires, allowVersionChange } = options;
-  const wishes = { ...(takeFrom && { takeFrom }), ...(expires && { expiresAfterMs: expires }), ...more };
+  const wishes = {
+    ...(takeFrom && { takeFrom }),
+    ...(expires && { expiresAfterMs: expires }),
+    ...(sites && { sites }),
+    ...more,
+  };
   const action = { action: 'deploy', release, ...wishes, ...(allowVersionChange && { allowVersionChange }) } as const;
   const code = await rollOut({
     client: cluster,

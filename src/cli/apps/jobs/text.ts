@@ -33,9 +33,10 @@ function activeText({ start, host, text, attempt }: JobRunView, now: number): st
 }
 
 /** A time that has passed is never called the next one. */
-export function nextText({ next, due, queued, suspended, timezone }: JobView, now: number): string {
+export function nextText({ next, due, queued, suspended, timezone, site }: JobView, now: number): string {
   const waiting = due ?? (next !== null && next <= now ? next : undefined);
   return [
+    site && `runs in the site ${site}`,
     suspended && `suspended by ${suspended.by} since ${momentText(suspended.since, now)}`,
     queued?.attempt !== undefined &&
       `attempt ${queued.attempt} ${queued.at > now ? `in ${formatDuration(queued.at - now)}` : 'is due'}`,

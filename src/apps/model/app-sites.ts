@@ -1,0 +1,26 @@
+// An app that serves from several data centres. Each of them has its own releases, and knows only the list.
+
+export type AppSites = {
+  /** The first one runs the jobs and `prepare`. */
+  readonly names: readonly string[];
+  /** The name of this cluster. */
+  readonly here: string;
+};
+
+/** `most` of apps/sites.lua. */
+export const maxSites = 8;
+
+/** The other site that runs the jobs and `prepare`. Undefined: this cluster does. */
+export function siteOfJobs(sites: AppSites | undefined): string | undefined {
+  return sites?.names[0] === sites?.here ? undefined : sites?.names[0];
+}
+
+export function otherSites({ names, here }: AppSites): readonly string[] {
+  return names.filter((name) => name !== here);
+}
+
+/** For a command that has read or changed only one site. */
+export function oneSiteText(sites: AppSites): string {
+  const others = otherSites(sites);
+  return `This concerns only the site ${sites.here}. For ${others.join(' and ')}, repeat the command with ${others.map((name) => `--to ${name}`).join(', then ')}.`;
+}

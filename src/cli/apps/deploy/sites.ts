@@ -1,0 +1,147 @@
+// Deploys a project to its cluster, or to each of its sites.
+import { isDeepStrictEqual } from 'node:util';
+import { type AcmeView, acmePath } from '../../../apps/certificates/acme-api.ts';
+import { keptImagesOf } from '../../../apps/changes/contents.ts';
+import type { AppView } from '../../../apps/model/api.ts';
+import { otherSites, siteOfJobs } from '../../../apps/model/app-sites.ts';
+import type { Release } from '../../../apps/model/release.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { appView, sendAction } from '../requests.ts';
+import type { Connect, Connections, Session } from './session.ts';
+import { siteDoubts } from './site-doubts.ts';
+import { inTurn, openSites } from './site-list.ts';
+
+/** A release that is built, and that its cluster would accept. Nothing has changed yet. */
+export interface Checked {
+  readonly session: Session;
+  readonly release: Release;
+  /** Null: the cluster does not have the app. */
+  readonly view: AppView | null;
+  /** Deploys it, or prints the plan. Returns the exit code. */
+  run(): Promise<number>;
+}
+
+export interface SitesWish {
+  /** The key `sites`. */
+  readonly names: readonly string[] | null;
+  readonly isPlan: boolean;
+  readonly yes: boolean;
+}
+
+/** No site changes unless all accept their release. */
+export async function deployToSites(
+  connections: Connections,
+  { names, isPlan, yes }: SitesWish,
+  check: (connect: Connect) => Promise<Checked>,
+): Promise<number> {
+  const { report } = connections;
+  const opened = await openSites(connections, names);
+  const isAlone = opened.length === 1;
+  const all: Checked[] = [];
+  for (const { sites, connect } of opened) {
+    if (!isAlone) report.print({ kind: 'check', site: sites?.here }, [`Checking the site ${sites?.here}`]);
+    const checked = await check(connect).catch((error: Error) => {
+      if (!isAlone) error.message += `\nThat concerns the site ${sites?.here}. No site was changed.`;
+      throw error;
+    });
+    refuseVolumes(checked);
+    all.push(checked);
+  }
+  const doubts = [...all.flatMap((each) => doubtsOf(each, isAlone)), ...imageDoubts(all)];
+  for (const doubt of doubts) report.warn(doubt);
+  if (isPlan) return printPlans(connections, all);
+  if (doubts.length > 0 && !yes && canAsk()) await confirm('Deploy anyway?');
+  await handOverJobs(all);
+  const [first] = all;
+  if (isAlone && first !== undefined) return deployAlone(first);
+  const turns = all.map(({ session, run }) => ({ site: session.sites?.here ?? '', run }));
+  const code = await inTurn(connections, turns, (done) => remedy(all, done));
+  if (code === exits.fine) for (const text of await certificateWarnings(all)) report.warn(text);
+  return code;
+}
+
+function refuseVolumes({ session, release: { processes, jobs } }: Checked): void {
+  const [volume] = [...Object.values(processes), ...Object.values(jobs)].flatMap(({ volumes }) => volumes ?? []);
+  if (session.sites !== undefined && volume !== undefined)
+    throw new UsageError(
+      `sites: ${session.app} has the volume "${volume}", so each site would have other data. Keep the data outside the app, or use cluster.`,
+    );
+}
+
+function doubtsOf({ session: { app, sites }, view, release }: Checked, isAlone: boolean): readonly string[] {
+  return siteDoubts({ app, before: view?.sites, after: sites, isAlone, release });
+}
+
+function imageDoubts([first, ...others]: readonly Checked[]): readonly string[] {
+  const imagesOf = ({ release }: Checked): string => [...keptImagesOf(release)].sort().join();
+  return others
+    .filter((each) => first !== undefined && imagesOf(each) !== imagesOf(first))
+    .map(
+      ({ session: { sites } }) =>
+        `${sites?.here} gets other images than ${sites?.names[0]}. The causes are another architecture, "pull: missing", or a file or tag that has just changed.`,
+    );
+}
+
+async function printPlans({ report }: Connections, all: readonly Checked[]): Promise<number> {
+  let worst: number = exits.fine;
+  for (const { session, run } of all) {
+    if (all.length > 1) report.print({ kind: 'site', site: session.sites?.here }, [`# site ${session.sites?.here}`]);
+    worst = Math.max(worst, await run());
+  }
+  return worst;
+}
+
+/** The first site comes last, so that it takes the jobs only after the others have given them up. */
+async function handOverJobs(all: readonly Checked[]): Promise<void> {
+  for (const { session, view } of all.toReversed()) {
+    const { cluster, app, sites } = session;
+    if (view === null || view.removing || isDeepStrictEqual(view.sites, sites)) continue;
+    await sendAction(cluster, app, { action: 'sites', ...(sites && { sites }) }).catch((error: Error) => {
+      const isHalfway = all.some((each) => each.session !== session && siteOfJobs(each.session.sites) !== undefined);
+      if (all.length > 1) error.message = `site ${sites?.here}: ${error.message}\nNo release was sent.`;
+      if (isHalfway) error.message += ' Until this command succeeds, it is possible that no site runs the jobs.';
+      throw error;
+    });
+  }
+}
+
+async function deployAlone({ session: { sites, report }, run }: Checked): Promise<number> {
+  if (sites !== undefined)
+    report.note(`This deploys only the site ${sites.here}, not ${otherSites(sites).join(' and ')}.`);
+  return run();
+}
+
+function remedy([first, ...others]: readonly Checked[], done: readonly string[]): readonly string[] {
+  if (done.length > 0)
+    return [
+      `The project as it is now serves from ${done.join(' and ')}. Deploy again when the cause is gone, or undo a new release there with "stellwerk rollback --to SITE".`,
+    ];
+  const hadJobs = others.some(({ view }) => view?.jobs.some(({ site }) => site === undefined));
+  const lacksJobs = hadJobs && (first?.view?.jobs.length ?? 0) === 0;
+  return lacksJobs
+    ? [`The jobs have moved to ${first?.session.sites?.here}, and do not run until this release serves there.`]
+    : [];
+}
+
+/** The authority would send the challenge of one site to the routers of another. */
+async function certificateWarnings(all: readonly Checked[]): Promise<readonly string[]> {
+  const found = await Promise.all(
+    all.map(async ({ session: { app, cluster, sites } }) => {
+      const [view, reply] = await Promise.all([appView(cluster, app, ''), cluster.get(acmePath)]);
+      const acme = reply.status === 200 ? (reply.value as AcmeView) : null;
+      const byHttp = acme?.authority ? acme.certificates.filter(({ provider }) => provider === null) : [];
+      return { site: sites?.here, domains: view?.certificates.map(({ domain }) => domain) ?? [], byHttp };
+    }),
+    // The deployment has succeeded, whatever happens here.
+  ).catch(() => []);
+  return found.flatMap(({ site, domains, byHttp }) =>
+    domains
+      .filter((name) => byHttp.some(({ domain }) => domain === name))
+      .filter((name) => found.some((other) => other.site !== site && other.domains.includes(name)))
+      .map(
+        (name) =>
+          `${site} proves ${name} by HTTP, which fails while that name also leads to another site. Use DNS instead:  stellwerk acme dns PROVIDER ${name} --credentials FILE --to ${site}`,
+      ),
+  );
+}
