@@ -76,7 +76,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     ends,
   );
   datacenters.reportProblems(alerting.firing);
-  datacenters.reportRouters(apps.dnsAddresses);
+  datacenters.reportDns(apps.dns);
   const overview = startOverview(node, verwalter, alerting.problems, ends);
   const ownAlerts = alerting.problems.alerts;
   const events = startEvents(node, { verwalter, apps, ownAlerts, overview: overview.collect }, ends);

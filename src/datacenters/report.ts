@@ -23,6 +23,13 @@ export interface Usage {
   readonly used: number;
 }
 
+/** The names that a site keeps on its routers. */
+export interface SiteDns {
+  readonly names: readonly string[];
+  /** Those that the routers have in DNS, or may get there. */
+  readonly addresses: readonly string[];
+}
+
 /** What an agent knows about its site without the scheduler. */
 export interface SiteFigures {
   /** Host name. */
@@ -35,8 +42,8 @@ export interface SiteFigures {
   readonly errors: number;
   /** The message of the most serious one. Version 0.2.0 omits it. */
   readonly first_error?: string;
-  /** The addresses that it keeps in DNS. Absent: it has none, or version 0.3.0. */
-  readonly routers?: readonly string[];
+  /** Absent: it keeps no name, or has version 0.3.0. */
+  readonly dns?: SiteDns;
   readonly roles: ByName<RoleFigures>;
 }
 
@@ -66,7 +73,7 @@ const leaseMs = { min: 15_000, usual: 60_000, max: 3_600_000 } as const;
 const maxInstances = 1_000_000;
 const maxDataBytes = 4 * 1024;
 export const maxErrorLength = 200;
-export const maxRouters = 64;
+const maxListBytes = 2 * 1024;
 export const maxReportBytes = 16 * 1024;
 
 /** Gets the path of an invalid value and what was expected there. The value is then left out. */
@@ -147,8 +154,22 @@ export function readOutput(given: unknown): { readonly output: Output; readonly 
   return { output, problems };
 }
 
-function isAddress(value: unknown): value is string {
-  return typeof value === 'string' && /^[\da-f.:]{2,45}$/.test(value);
+/** As many as fit into a part of a report. */
+function wordsOf(given: unknown): readonly string[] {
+  const words = (Array.isArray(given) ? given : []).filter(
+    (each) => typeof each === 'string' && /^[\w*.:-]+$/.test(each),
+  );
+  let bytes = 0;
+  return words.filter(({ length }) => {
+    bytes += length + 3;
+    return bytes <= maxListBytes;
+  });
+}
+
+export function readDns(given: unknown): Pick<SiteFigures, 'dns'> {
+  const { names, addresses } = isData(given) ? given : {};
+  const dns = { names: wordsOf(names), addresses: wordsOf(addresses) };
+  return dns.names.length === 0 ? {} : { dns };
 }
 
 function readUsage(given: unknown): Usage | null {
@@ -167,7 +188,7 @@ export function readReport(given: Data): Report {
     memory: readUsage(given.memory),
     errors: isAmount(given.errors) ? given.errors : 0,
     ...(typeof given.first_error === 'string' && { first_error: given.first_error.slice(0, maxErrorLength) }),
-    ...(Array.isArray(given.routers) && { routers: given.routers.filter(isAddress).slice(0, maxRouters) }),
+    ...readDns(given.dns),
     roles: readRoles(given.roles, ignore),
     stale: given.stale === true,
     requests: byName(given.requests, '', ignore, (value) => readRequest(value, '', ignore)),

@@ -22,7 +22,7 @@ export function dealKey({ lender, borrower, role }: Pick<DealView, 'lender' | 'b
   return `${lender} ${borrower} ${role}`;
 }
 
-function figuresOf({ leader, nodes, cpu, memory, errors, first_error, routers, roles }: SiteFigures): SiteFigures {
+function figuresOf({ leader, nodes, cpu, memory, errors, first_error, dns, roles }: SiteFigures): SiteFigures {
   return {
     leader,
     nodes,
@@ -30,7 +30,7 @@ function figuresOf({ leader, nodes, cpu, memory, errors, first_error, routers, r
     memory,
     errors,
     ...(first_error !== undefined && { first_error }),
-    ...(routers && { routers }),
+    ...(dns && { dns }),
     roles,
   };
 }

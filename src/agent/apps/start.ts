@@ -10,7 +10,7 @@ import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
 import { PeerPaths } from '../../apps/host/paths/peer-paths.ts';
 import { type Absence, deadHosts } from '../../apps/host/silence/decide.ts';
 import { Witness } from '../../apps/host/silence/witness.ts';
-import { type IngressOptions, startIngress } from '../../apps/ingress/start.ts';
+import { type Ingress, type IngressOptions, startIngress } from '../../apps/ingress/start.ts';
 import { type HostSettings, hostSettingsOf } from '../../apps/model/host-settings.ts';
 import type { RouterRole } from '../../apps/model/sites.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
@@ -67,8 +67,7 @@ export interface Apps {
   routes(scheduling: readonly Route[]): readonly Route[];
   metrics(): readonly OwnMetric[];
   facts(): AppsFacts;
-  /** Those that the routers have in DNS, or may get there. */
-  dnsAddresses(): readonly string[];
+  readonly dns: Ingress['dns'];
   /** By the name of a host with apps that gossip does not hear. */
   absences(): ReadonlyMap<string, Absence>;
   readonly compare: Releases['compare'];
@@ -239,7 +238,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       changesOf = given;
     },
     hosts: () => exchange.all(),
-    dnsAddresses: ingress.addresses,
+    dns: ingress.dns,
     absences: () => witness.absences(),
     machine: (name) => (name === 'router' && settings() !== null ? { router: router.machine() } : {}),
     routes: (scheduling) => [

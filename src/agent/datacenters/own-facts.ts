@@ -1,6 +1,6 @@
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cluster } from '../../cluster/shell.ts';
-import { maxErrorLength, maxRouters, type SiteFigures } from '../../datacenters/report.ts';
+import { maxErrorLength, readDns, type SiteDns, type SiteFigures } from '../../datacenters/report.ts';
 import type { OwnFacts } from '../../datacenters/state.ts';
 import { verdictsOf } from '../../datacenters/verdicts.ts';
 import { instancesByRole } from '../../verwalter/decide/guard.ts';
@@ -16,8 +16,8 @@ export class OwnSite {
   verwalter: Pick<Verwalter, 'schedule' | 'status' | 'hurry'> | null = null;
   /** The problems of all hosts, most serious first. Null until the alerts have started. */
   problems: (() => Promise<readonly Pick<Problem, 'severity' | 'host' | 'message'>[]>) | null = null;
-  /** The addresses that this site keeps in DNS. */
-  routers: () => readonly string[] = () => [];
+  /** Null until the apps have started. */
+  dns: (() => SiteDns) | null = null;
   #errors: readonly string[] = [];
   readonly #cluster: Cluster;
   #usage: Pick<SiteFigures, 'cpu' | 'memory'> = { cpu: null, memory: null };
@@ -59,7 +59,6 @@ export class OwnSite {
       Object.keys(errors).length + failedRoles.length,
     );
     const [first] = this.#errors;
-    const routers = this.routers().slice(0, maxRouters);
     return {
       leads,
       members: new Set(members.map(({ id }) => id)),
@@ -69,7 +68,7 @@ export class OwnSite {
         ...this.#usage,
         errors: this.#errors.length || gossiped,
         ...(first !== undefined && { first_error: first }),
-        ...(routers.length > 0 && { routers }),
+        ...readDns(this.dns?.()),
         roles: this.#counted.roles,
       },
       expected: verdictsOf(schedule?.data).expected,

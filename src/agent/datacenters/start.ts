@@ -37,7 +37,7 @@ export interface DatacenterPart extends Datacenters {
   serve(verwalter: OwnSite['verwalter']): void;
   /** Sets the source of the errors that other sites are told. */
   reportProblems(problems: OwnSite['problems']): void;
-  reportRouters(routers: OwnSite['routers']): void;
+  reportDns(dns: OwnSite['dns']): void;
   /** Lists no site unless this node keeps the links. */
   ownView(): DatacentersView;
   /** Asks the node that keeps the links. */
@@ -165,8 +165,8 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
     reportProblems(problems) {
       site.problems = problems;
     },
-    reportRouters(routers) {
-      site.routers = routers;
+    reportDns(dns) {
+      site.dns = dns;
     },
     input() {
       chooseKeeper();

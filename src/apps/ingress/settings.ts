@@ -15,7 +15,7 @@ export const kinds = {
   given: 'ingress-router',
   /** By address: the hostname of its router. It is written before the address enters DNS, and removed after it has left. */
   owned: 'ingress-owned',
-  /** By address: the linked site whose router has answered there. */
+  /** By address: a SiteAddress. */
   ofSite: 'ingress-site',
   /** By address: when a record expires that had a longer TTL before the cluster took it over. */
   cached: 'ingress-cached',
@@ -26,12 +26,19 @@ export interface Provider extends ProviderView {
   readonly sealed: string;
 }
 
+/** A router of a linked site has answered at this address. */
+export type SiteAddress = {
+  readonly site: string;
+  /** The site puts the address back into these names when it returns. */
+  readonly names: readonly string[];
+};
+
 export interface IngressSettings {
   readonly floating: readonly FloatingAddress[];
   readonly providers: readonly Provider[];
   readonly given: ReadonlyMap<string, readonly string[]>;
   readonly owned: ReadonlyMap<string, string>;
-  readonly ofSites: ReadonlyMap<string, string>;
+  readonly ofSites: ReadonlyMap<string, SiteAddress>;
   readonly cachedUntil: ReadonlyMap<string, number>;
 }
 

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { repeater } from '../../base/repeater.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
+import type { SiteDns } from '../../datacenters/report.ts';
 import type { Route } from '../../http/route.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { Records } from '../certificates/catalog.ts';
@@ -53,8 +54,8 @@ export interface IngressFacts {
 export interface Ingress {
   readonly routes: readonly Route[];
   facts(): IngressFacts | null;
-  /** Those that the routers have in DNS, or may get there. */
-  addresses(): readonly string[];
+  /** For linked sites. */
+  dns(): SiteDns;
   stop(): void;
 }
 
@@ -178,7 +179,10 @@ export function startIngress(options: IngressOptions): Ingress {
       publicKey: () => settings()?.secrets_key ?? null,
     }),
     facts: () => seen && { ...seen, dns: follower?.status() ?? null },
-    addresses: () => (shared.providers.length === 0 ? [] : [...shared.owned.keys()].sort()),
+    dns: () => ({
+      addresses: [...shared.owned.keys()].sort(),
+      names: shared.providers.flatMap(({ names }) => names).sort(),
+    }),
     stop() {
       for (const unsubscribe of unsubscribers) unsubscribe();
       feeder.stop();

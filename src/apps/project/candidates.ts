@@ -77,7 +77,6 @@ export async function appIn(from: string): Promise<AppIdentity | null> {
 }
 
 /** The key `sites`, which `deploy` needs before it asks a cluster. Mistakes are reported when the project is opened. */
-export async function sitesIn(from: string, options: ComposeOptions): Promise<readonly string[] | null> {
-  const candidate = await composeCandidate(from, options);
+export function sitesIn(from: string, candidate: ComposeCandidate | null): readonly string[] | null {
   return candidate === null ? ownKeys(projectFolder(from) ?? resolve(from)).value.sites : candidate.stack.sites;
 }

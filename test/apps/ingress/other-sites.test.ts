@@ -13,14 +13,16 @@ const [ams, fra, stranger] = ['192.0.2.1', '192.0.2.2', '192.0.2.9'];
 
 /** Two sites with one router each keep one name. Like Cloudflare, the provider adds and removes in separate steps. */
 function world(listed: readonly DnsRecord[] = []) {
-  const state = { nowMs: 1e9, listed, isLinkCut: false, isPathCut: false, asked: new Set<string>() };
+  const state = { nowMs: 1e9, listed, isLinkCut: false, isPathCut: false, asked: new Set<string>(), wasEmpty: false };
   const addresses = () => state.listed.map(({ address }) => address).sort();
   const zones: Zones = {
     read: async () => state.listed,
     async write(_, { added, removed, retimed }) {
       const [ttl] = [...retimed, ...added].map((each) => each.ttl);
       state.listed = [...state.listed, ...added].map((each) => ({ ...each, ttl: ttl ?? each.ttl }));
+      await turn();
       state.listed = state.listed.filter(({ address }) => !removed.some((each) => each.address === address));
+      state.wasEmpty ||= state.listed.length === 0;
     },
   };
   function site(name: string, number: number, ttl: number) {
@@ -49,7 +51,10 @@ function world(listed: readonly DnsRecord[] = []) {
           const other = sites.find((each) => each !== self)!;
           const isHeard = other.isOn && !state.isLinkCut;
           if (isHeard) known = other.claims;
-          return { self: name, sites: known === null ? [] : [{ name: other.name, isHeard, addresses: known }] };
+          return {
+            self: name,
+            sites: known === null ? [] : [{ name: other.name, isHeard, addresses: known, names: other.names }],
+          };
         },
         async ask(ip) {
           state.asked.add(ip);
@@ -60,18 +65,25 @@ function world(listed: readonly DnsRecord[] = []) {
     }
     const ip = `192.0.2.${number}`;
     const self = {
-      ...{ name, ip, isOn: true, claims: [ip], leader: lead() },
+      ...{ name, ip, isOn: true, isReady: true, claims: [ip], names: ['shop.test'], leader: lead() },
       elect: () => void Object.assign(self, { leader: lead() }),
       status: () => self.leader.follower.status().names[0],
       async step() {
         const { follower, watch } = self.leader;
-        if (self.isOn) follower.see([router(number)], [], await watch(follower.otherAddresses()));
-        await sleep(1).then(() => turn());
+        if (self.isOn)
+          follower.see(
+            [router(number, self.isReady ? {} : { readiness: 'down' })],
+            [],
+            await watch(follower.otherAddresses()),
+          );
+        await sleep(1);
+        for (let count = 0; count < 3; count++) await turn();
       },
     };
     return self;
   }
-  const sites: { name: string; ip: string; isOn: boolean; claims: string[]; step(): Promise<void> }[] = [];
+  const sites: { name: string; ip: string; isOn: boolean; claims: string[]; names: string[]; step(): Promise<void> }[] =
+    [];
   const [first, second] = [site('ams', 1, 60), site('fra', 2, 30)];
   sites.push(first, second);
   /** Returns the addresses after each survey. */
@@ -79,7 +91,7 @@ function world(listed: readonly DnsRecord[] = []) {
     const seen: string[] = [];
     for (let passed = 0; passed < seconds; passed += 3) {
       state.nowMs += 3_000;
-      for (const each of sites) await each.step();
+      await Promise.all(sites.map((each) => each.step()));
       seen.push(addresses().join());
     }
     return seen;
@@ -109,7 +121,7 @@ it.each(['ams', 'fra'] as const)(
     for (const hasElection of [false, true]) {
       lost.isOn = false;
       if (hasElection) other.elect();
-      await both.pass(21);
+      await both.pass(hasElection ? 24 : 21);
       expect(both.addresses()).toEqual([other.ip]);
       lost.isOn = true;
       lost.elect();
@@ -131,8 +143,33 @@ it('keeps both sites for all but moments while they are cut off from each other'
   await pass(75);
   Object.assign(state, { isLinkCut: true, isPathCut: true });
   const seen = await pass(1_500);
-  expect(seen).not.toContain('');
+  expect(state.wasEmpty).toBe(false);
   expect(seen.filter((each) => each !== `${ams},${fra}`).length * 3).toBeLessThanOrEqual(3 * 18);
+});
+
+it('removes a site that is lost again just after its return', async () => {
+  const { pass, addresses, ...sites } = world();
+  await pass(75);
+  sites.fra.isOn = false;
+  await pass(21);
+  // The link returns before the address does, so ams has not read the address when fra is lost again.
+  Object.assign(sites.fra, { isOn: true, isReady: false }).elect();
+  await pass(6);
+  sites.fra.isReady = true;
+  await pass(15);
+  expect(addresses()).toEqual([ams, fra]);
+  sites.fra.isOn = false;
+  await pass(21);
+  expect(addresses()).toEqual([ams]);
+});
+
+it('leaves an address in a name to which its site would not add it again', async () => {
+  const { pass, addresses, ...sites } = world();
+  sites.fra.names = ['other.test'];
+  await pass(75);
+  sites.fra.isOn = false;
+  await pass(60);
+  expect([addresses(), sites.ams.status()?.foreign]).toEqual([[ams, fra], [fra]]);
 });
 
 it('neither asks nor removes the addresses that a site only claims', async () => {
@@ -157,7 +194,8 @@ it('never leaves the name empty, and lists both sites after any faults', async (
       else if (fault === 'path') state.isPathCut = !state.isPathCut;
       else site.elect();
       if (fault === site.name) site.isOn = !site.isOn;
-      expect(await pass(seconds)).not.toContain('');
+      await pass(seconds);
+      expect(state.wasEmpty).toBe(false);
     }
     Object.assign(state, { isLinkCut: false, isPathCut: false });
     sites.ams.isOn = sites.fra.isOn = true;

@@ -103,6 +103,13 @@ describe.skipIf(noCluster)('on one host', slow, () => {
       });
     });
 
+    it('reads an env file that is a pipe only once', async () => {
+      const line =
+        'printf "POSTGRES_PASSWORD=a\\nUPLOAD_TOKEN=b\\n" | "$@" deploy --plan --env-file /dev/stdin --to "$0"';
+      const piped = cluster.exec(['sh', '-c', line, cluster.entry.addr, ...stellwerk], { cwd: path('words'), env });
+      expect((await succeed(piped)).stdout).toContain('Nothing was sent.');
+    });
+
     it('starts, and passes an upload through all its services', async () => {
       writeFileSync(path('words', '.env'), `POSTGRES_PASSWORD=${password}\nUPLOAD_TOKEN=first\n`);
       const text = await output('words', 'deploy');

@@ -108,6 +108,16 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     expect(await pages()).toEqual([expect.stringContaining('v2'), expect.stringContaining('v1')]);
   });
 
+  it('promotes a stage of the first site to the second, and removes a secret that only one site has', async () => {
+    cluster.sample('shop', { version: 'staged', manifest: manifest() });
+    await cluster.act('hosts', { action: 'domain', name: 'fra.test' });
+    await succeed(run('deploy --stage staging'));
+    await succeed(run('releases promote staging --to ams'));
+    expect(await pages()).toEqual([expect.stringContaining('v2'), expect.stringContaining('staged')]);
+    await succeed(run('secrets set EXTRA --to ams', 'x'));
+    expect((await succeed(run('secrets remove EXTRA'))).stdout).toContain('Done in ams.');
+  });
+
   it('refuses a volume', async () => {
     cluster.sample('shop', { manifest: manifest('fra, ams', 'volumes: {/data: data}') });
     expect(await run('deploy')).toMatchObject({ code: 2, stderr: expect.stringContaining('the volume "data"') });

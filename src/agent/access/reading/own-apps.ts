@@ -1,4 +1,5 @@
 // Reduces the answers about all apps to those that a reader sees.
+
 import type { AllUsageView, AppsView } from '../../../apps/model/api.ts';
 import { type ConnectionsView, targetAppOf } from '../../../apps/model/connections.ts';
 import type { PlacedImages } from '../../../apps/model/missing-images.ts';
@@ -6,6 +7,7 @@ import { appOfSandbox } from '../../../apps/model/names.ts';
 import { appsStateOf } from '../../../apps/model/state.ts';
 import type { VolumesView } from '../../../apps/storage/model/view.ts';
 import { isObject, type JsonObject } from '../../../base/json.ts';
+import type { DatacentersView } from '../../../datacenters/api.ts';
 import { namesOf } from '../../../sync/image/path.ts';
 import type { AlertsAnswer } from '../../alerts/api.ts';
 import type { EventsAnswer } from '../../events/api.ts';
@@ -102,4 +104,9 @@ export function connections({ connections }: ConnectionsView, sees: Sees): Conne
 /** The slowest request may have the name of any app. */
 export function status({ http: _, ...rest }: { readonly http?: unknown }): object {
   return rest;
+}
+
+/** A deployment to several sites needs the name. The figures of the sites name all apps. */
+export function datacenters({ self }: DatacentersView): DatacentersView {
+  return { self, sites: [], deals: [], problems: [], refused: 0 };
 }

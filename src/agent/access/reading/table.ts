@@ -42,6 +42,7 @@ const groups: readonly (readonly [Disclosure, readonly string[]])[] = [
   [{ confined: own.usage }, ['/v1/usage']],
   [{ confined: own.volumes }, ['/v1/volumes']],
   [{ confined: own.images }, ['/v1/sync/ready']],
+  [{ confined: own.datacenters }, ['/v1/datacenters']],
   [{ confined: own.connections }, ['/v1/connections']],
   [
     { hasValues: true },
@@ -62,7 +63,7 @@ const groups: readonly (readonly [Disclosure, readonly string[]])[] = [
       ...prometheus.flatMap((path) => [`/api/v1/${path}`, `/v1/cluster/api/v1/${path}`]),
       ...explorer.flatMap((path) => [`/graphiql${path}`, `/v1/graphiql${path}`]),
       // Hosts and scheduling.
-      ...['/all_peers', '/peers_with_remote', '/v1/gossip', '/v1/forgotten', '/v1/datacenters', '/v1/status'],
+      ...['/all_peers', '/peers_with_remote', '/v1/gossip', '/v1/forgotten', '/v1/status'],
       ...['/v1/leader-redirect-by-node-name', '/v1/scheduler_debug_info', '/v1/recordings', '/v1/backups'],
       ...['/v1/render_logs', '/v1/render_log', '/v1/log', '/v1/log/changes'],
       ...logs.flatMap((path) => [`/v1/log/${path}`, `/v1/log/${path}/*file`]),

@@ -51,6 +51,8 @@ interface Name {
   earlierUntil: number;
   /** A site that is not heard has changed the name, so it is alive. Its addresses stay until then. */
   sparedUntil: number;
+  /** The addresses of the sites that were not heard when `records` were read. */
+  unheard: readonly string[];
   dueAtMs: number;
   failures: number;
   problem: string | null;
@@ -77,18 +79,25 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     return choiceOf(routers.map((each) => ({ ...each, ...(standings.get(each.hostname) ?? noStanding) })));
   }
 
-  function changeFor({ provider, sparedUntil }: Name, listed: readonly DnsRecord[]): Change {
-    const { owned: recorded, ofSites } = shared();
-    const lost = nowMs() < sparedUntil ? [] : others.lost.map((ip) => [ip, ''] as const);
-    const owned = new Map([...lost, ...ownedAddresses(routers, recorded)]);
+  /** By address: the linked site that keeps it in this name. */
+  function sitesIn(name: string): ReadonlyMap<string, string> {
+    return new Map(
+      [...shared().ofSites].flatMap(([ip, { site, names }]) => (names.includes(name) ? [[ip, site] as const] : [])),
+    );
+  }
+
+  function changeFor({ name, provider, sparedUntil }: Name, listed: readonly DnsRecord[]): Change {
+    const ofSites = sitesIn(name);
+    const lost = [...ofSites].filter(([ip]) => nowMs() >= sparedUntil && others.lost.includes(ip));
+    const owned = new Map([...lost, ...ownedAddresses(routers, shared().owned)]);
     return changeOf(listed, { choice: choice(), owned, ofSites, ttl: provider.ttl });
   }
 
   /** Whether a site that is not heard has put its address back, or has removed one that serves here. */
-  function isContested(before: readonly DnsRecord[], listed: readonly DnsRecord[]): boolean {
+  function isContested({ unheard }: Name, before: readonly DnsRecord[], listed: readonly DnsRecord[]): boolean {
     const has = (all: readonly DnsRecord[], ip: string): boolean => all.some(({ address }) => address === ip);
     return (
-      others.unheard.some((ip) => !has(before, ip) && has(listed, ip)) ||
+      others.unheard.some((ip) => unheard.includes(ip) && !has(before, ip) && has(listed, ip)) ||
       (others.isDoubtful && choice().serving.some((ip) => has(before, ip) && !has(listed, ip)))
     );
   }
@@ -111,7 +120,7 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
           problem: null,
           isBusy: false,
         };
-        return known ?? { name, provider, cachedUntil: new Map(), ...fresh };
+        return known ?? { name, provider, cachedUntil: new Map(), unheard: [], ...fresh };
       }),
     );
     return names;
@@ -122,7 +131,8 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     const expiryOf = (all: readonly DnsRecord[]): number =>
       nowMs() + 1000 * Math.max(0, ...all.map(({ ttl }) => ttl ?? 0));
     if (before === null) entry.earlierUntil = expiryOf(listed);
-    else if (isContested(before, listed)) entry.sparedUntil = nowMs() + sparedMs;
+    else if (isContested(entry, before, listed)) entry.sparedUntil = nowMs() + sparedMs;
+    entry.unheard = others.unheard;
     for (const { address } of before ?? []) {
       if (!listed.some((each) => each.address === address)) entry.cachedUntil.set(address, expiryOf(before ?? []));
     }
@@ -136,14 +146,15 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     return listed;
   }
 
-  async function follow(entry: Name): Promise<void> {
+  /** Returns whether it has written. */
+  async function follow(entry: Name): Promise<boolean> {
     const zones = opened.get(entry.provider) ?? (await options.open(entry.provider));
     opened.set(entry.provider, zones);
     const before = await read(entry, zones);
     checkScope(entry.name, before, choice());
     const change = changeFor(entry, before);
-    if (!changesAddresses(change) && change.retimed.length === 0) return;
-    if (isStopped || !options.hasDuty() || !currentNames().includes(entry)) return;
+    if (!changesAddresses(change) && change.retimed.length === 0) return false;
+    if (isStopped || !options.hasDuty() || !currentNames().includes(entry)) return false;
     await zones.write(entry.name, change);
     const listed = (await read(entry, zones)).map(({ address }) => address);
     const isDone =
@@ -151,12 +162,16 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
       !change.removed.some(({ address }) => listed.includes(address));
     if (!isDone) throw new Error(`the provider has accepted a change, but lists ${listed.join(', ') || 'no address'}`);
     if (changesAddresses(change)) log(`DNS: ${entry.name} leads to ${listed.join(', ')}`);
+    return true;
   }
 
   /** A provider that hangs must not delay the names of another one. */
   async function attempt(entry: Name): Promise<void> {
     entry.isBusy = true;
-    const problem = await follow(entry).then(() => null, errorText);
+    const problem = await follow(entry)
+      // Another site may have removed the addresses of this one at the same moment.
+      .then((hasWritten) => hasWritten && changesAddresses(changeFor(entry, entry.records ?? [])) && follow(entry))
+      .then(() => null, errorText);
     if (problem !== null && problem !== entry.problem) log(`DNS: ${entry.name}: ${problem}`);
     entry.failures = problem === null ? 0 : entry.failures + 1;
     const pauseMs = others.isDoubtful ? doubtfulAuditMs : auditMs;
@@ -199,15 +214,16 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     const owned = ownedAddresses(routers, shared().owned);
     const addresses = entry.records?.map(({ address }) => address).sort();
     const rest = addresses?.filter((ip) => !owned.has(ip)) ?? [];
+    const sites = sitesIn(entry.name);
     const ofSites = rest.flatMap((address) => {
-      const site = shared().ofSites.get(address);
+      const site = sites.get(address);
       return site === undefined ? [] : { address, site };
     });
     return {
       name: entry.name,
       provider: entry.provider.code,
       listed: addresses?.filter((ip) => owned.has(ip)) ?? null,
-      foreign: rest.filter((ip) => !shared().ofSites.has(ip)),
+      foreign: rest.filter((ip) => !sites.has(ip)),
       ...(ofSites.length > 0 && { ofSites }),
       isCurrent: isCurrent(entry),
       problem: entry.problem,

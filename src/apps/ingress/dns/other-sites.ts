@@ -1,12 +1,13 @@
 // Decides about the addresses of linked sites in the same names. Each site keeps its own, and removes those of a lost one.
+import { isDeepStrictEqual } from 'node:util';
 import type { DatacentersView } from '../../../datacenters/api.ts';
+import type { SiteDns } from '../../../datacenters/report.ts';
+import type { SiteAddress } from '../settings.ts';
 
-export interface LinkedSite {
+export interface LinkedSite extends SiteDns {
   readonly name: string;
-  /** It has a leader, which keeps its addresses. */
+  /** Its report is current, so it has a leader that keeps its addresses. */
   readonly isHeard: boolean;
-  /** Of its routers, as it has reported them. */
-  readonly addresses: readonly string[];
 }
 
 export interface Links {
@@ -17,60 +18,65 @@ export interface Links {
 
 export interface Sightings {
   readonly links: Links;
-  /** By address: the site whose router has answered there. */
-  readonly recorded: ReadonlyMap<string, string>;
-  /** The addresses in all names that no own router has. Null: none has been read yet. */
-  readonly listed: readonly string[] | null;
+  readonly recorded: ReadonlyMap<string, SiteAddress>;
 }
 
 /** Sites send something every 5 s. */
 const heardMs = 7_500;
-/** Two sites that are cut off from each other must not remove each other at the same moment. */
-const failingMs = { earlierName: 9_000, laterName: 15_000 };
+const failingMs = 6_000;
+/**
+ * Two sites that are cut off from each other must not remove each other at the same moment. So they take turns by the
+ * time of day. A turn is longer than the time between two surveys, and the rest of its half is left for the provider.
+ */
+const turns = { periodMs: 12_000, lengthMs: 3_500 };
 
 export function linksOf({ self, sites }: Pick<DatacentersView, 'self' | 'sites'>): Links {
   return {
     self,
-    sites: sites.flatMap(({ name, state, link, figures }) =>
-      link === null
-        ? []
-        : { name, isHeard: state === 'reachable' && link.silent_ms < heardMs, addresses: figures?.routers ?? [] },
-    ),
+    sites: sites.flatMap(({ name, state, age_ms: ageMs, figures }) => {
+      const isHeard = state === 'reachable' && ageMs !== null && ageMs < heardMs;
+      return state === 'here' ? [] : { name, isHeard, addresses: [], names: [], ...figures?.dns };
+    }),
   };
 }
 
 /** A new leader does not know a site until it hears it. */
-export function unheardAddresses({ links, recorded }: Pick<Sightings, 'links' | 'recorded'>): readonly string[] {
-  return [...recorded].flatMap(([ip, site]) =>
+export function unheardAddresses({ links, recorded }: Sightings): readonly string[] {
+  return [...recorded].flatMap(([ip, { site }]) =>
     links.self === null || links.sites.some(({ name, isHeard }) => name === site && isHeard) ? [] : ip,
   );
 }
 
-/** The listed addresses that a site claims, and that are not recorded as its own yet. */
-export function claimedAddresses({ links, recorded, listed }: Sightings): ReadonlyMap<string, string> {
-  const claims = links.sites.flatMap(({ name, isHeard, addresses }) =>
-    isHeard ? addresses.map((ip) => [ip, name] as const) : [],
+/** The addresses that a site claims in other words than the records have. `listed` are those that any name has. */
+export function claimedAddresses(
+  { links, recorded }: Sightings,
+  listed: readonly string[],
+): ReadonlyMap<string, SiteAddress> {
+  const claims = links.sites.flatMap(({ name: site, isHeard, addresses, names }) =>
+    isHeard ? addresses.map((ip) => [ip, { site, names }] as const) : [],
   );
-  return new Map(claims.filter(([ip]) => listed?.includes(ip) && !recorded.has(ip)));
+  return new Map(
+    [...new Map(claims)].filter(([ip, claim]) => listed.includes(ip) && !isDeepStrictEqual(recorded.get(ip), claim)),
+  );
 }
 
-/** A site keeps an address while it is listed, because its host may be gone before the record is. */
-export function releasedAddresses({ links, recorded, listed }: Sightings): readonly string[] {
-  return [...recorded].flatMap(([ip, name]) => {
-    const site = links.sites.find((each) => each.name === name);
-    const isGivenUp = site === undefined || (site.isHeard && !site.addresses.includes(ip));
-    return links.self === null || (isGivenUp && listed !== null && !listed.includes(ip)) ? ip : [];
+/** Those that their site has given up, and those of an unknown site that no name has any more. */
+export function releasedAddresses({ links, recorded }: Sightings, listed: readonly string[] | null): readonly string[] {
+  return [...recorded].flatMap(([ip, each]) => {
+    const site = links.sites.find(({ name }) => name === each.site);
+    const isGone = site === undefined ? listed?.includes(ip) === false : site.isHeard && !site.addresses.includes(ip);
+    return links.self === null || isGone ? ip : [];
   });
 }
 
-/** `failingSince` has the addresses of unheard sites at which no router has answered since then. */
+/** Those that may be removed now. `failingSince` has the addresses of unheard sites at which no router serves. */
 export function lostAddresses(
-  { links, recorded }: Pick<Sightings, 'links' | 'recorded'>,
+  { links, recorded }: Sightings,
   failingSince: ReadonlyMap<string, number>,
   nowMs: number,
 ): readonly string[] {
   return [...failingSince].flatMap(([ip, sinceMs]) => {
-    const isEarlier = (links.self ?? '') < (recorded.get(ip) ?? '');
-    return nowMs - sinceMs >= (isEarlier ? failingMs.earlierName : failingMs.laterName) ? ip : [];
+    const offsetMs = (links.self ?? '') < (recorded.get(ip)?.site ?? '') ? 0 : turns.periodMs / 2;
+    return nowMs - sinceMs >= failingMs && (nowMs + offsetMs) % turns.periodMs < turns.lengthMs ? ip : [];
   });
 }

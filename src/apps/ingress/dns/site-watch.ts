@@ -28,21 +28,25 @@ export interface OtherSites {
 
 export const noOtherSites: OtherSites = { reported: [], isDoubtful: false, unheard: [], lost: [] };
 
-/** The function in the result takes `listed` of the Sightings. */
+/** The function in the result takes the addresses in all names that no own router has, or null before any was read. */
 export function siteWatch(options: SiteWatchOptions): (listed: readonly string[] | null) => Promise<OtherSites> {
   const { ask, records, shared, log, nowMs = Date.now } = options;
   let failingSince = new Map<string, number>();
   return async (listed) => {
-    const sightings = { links: await options.links(), recorded: shared().ofSites, listed };
-    const [unheard, claimed, startMs] = [unheardAddresses(sightings), claimedAddresses(sightings), nowMs()];
+    const sightings = { links: await options.links(), recorded: shared().ofSites };
+    const [unheard, claimed, startMs] = [
+      unheardAddresses(sightings),
+      claimedAddresses(sightings, listed ?? []),
+      nowMs(),
+    ];
     const asked = [...unheard.filter((ip) => listed?.includes(ip) ?? true), ...claimed.keys()];
     const answers = new Map(await Promise.all(asked.map(async (ip) => [ip, await ask(ip)] as const)));
     const failing = unheard.filter((ip) => answers.get(ip) === 'down' || answers.get(ip) === 'isolated');
     failingSince = new Map(failing.map((ip) => [ip, failingSince.get(ip) ?? startMs]));
     // An address that has never answered proves nothing by its silence: it may be behind a firewall, or somebody else's.
     const changes = [
+      ...releasedAddresses(sightings, listed).map((ip) => [ip, null] as const),
       ...[...claimed].filter(([ip]) => answers.get(ip) !== 'down'),
-      ...releasedAddresses(sightings).map((ip) => [ip, null] as const),
     ].map(([ip, site]) => [`${kinds.ofSite}/${ip}`, site]);
     if (changes.length > 0)
       await records.setWithoutMajority(Object.fromEntries(changes)).catch((error) => log(`DNS: ${errorText(error)}`));

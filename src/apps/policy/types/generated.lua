@@ -105,12 +105,6 @@
 --- Those of these ports on which programs of the host listen, as `53/udp`.
 ---@field used string[]
 
----@class AppSites
---- The first one runs the jobs and `prepare`.
----@field names string[]
---- The name of this cluster.
----@field here string
-
 ---@class AppState
 ---@field name string
 ---@field revision number
@@ -134,7 +128,7 @@
 ---@field since? number
 ---@field paused? AppState.paused
 ---@field lock? AppState.lock
----@field sites? AppSites
+---@field sites? AppState.sites
 --- The first commits of the repository from which it was last deployed, separated by spaces.
 ---@field history? string
 --- Only a stage can have one.
@@ -226,6 +220,12 @@
 ---@field by string
 ---@field manifest? number
 ---@field range? string
+
+---@class AppState.sites
+--- The first one runs the jobs and `prepare`.
+---@field names string[]
+--- The name of this cluster.
+---@field here string
 
 ---@class AppState.starting
 ---@field since number

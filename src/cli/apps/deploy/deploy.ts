@@ -4,7 +4,7 @@ import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { packRelease } from '../../../apps/project/build.ts';
-import { appIn, sitesIn } from '../../../apps/project/candidates.ts';
+import { appIn, composeCandidate, sitesIn } from '../../../apps/project/candidates.ts';
 import { type DeployRequest, deployRequest, type RequestOptions } from '../../../apps/project/deploy-request.ts';
 import { type Setting, Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
@@ -54,10 +54,11 @@ export function deploy(given: string | undefined, options: DeployOptions): Promi
     const { app, stage, source } = request;
     if (stage !== null) return deployStage(connect, request, stage.name);
     if (source.kind === 'kept') return deployStored(await connect(await appOr(app)), source.release, request);
-    const names = await sitesIn(process.cwd(), source.selection);
+    const read = await composeCandidate(process.cwd(), source.selection);
+    const names = sitesIn(process.cwd(), read);
     let earlier: CheckedProject | undefined;
     return deployToSites(connections, { ...request, names }, async (inSite) => {
-      const opened = await openProject(inSite, app, source.selection);
+      const opened = await openProject(inSite, app, source.selection, { read });
       if (earlier === undefined) await confirmName(opened, request);
       // All sites must get the same files, so the later ones take what was built for the first.
       const wish = { source: { ...source, force: source.force && !earlier }, buildOutput: earlier?.buildOutput };
@@ -199,7 +200,7 @@ async function checkProject(
     !plan.takes &&
     lacking.length === 0;
   if (isUnchanged) await warnOfEndedConnections(session, plan);
-  const checked = { session, release, view, buildOutput: built.buildOutput };
+  const checked = { session, release, view, isUnchanged, buildOutput: built.buildOutput };
   if (sign === null) {
     for (const { app: source, name } of lacking)
       report.note(`The volume "${name}" would start with the data of ${source}.`);

@@ -21,14 +21,17 @@ export interface OpenedProject {
   readonly compose?: ComposeDeployment;
 }
 
-/** The session and the project are those of production, also with a `stage`. The cluster is that of the stage. */
+/**
+ * The session and the project are those of production, also with a `stage`. The cluster is that of the stage. A caller
+ * that has read the Compose files passes them in `read`, because one of them may be a pipe.
+ */
 export async function openProject(
   connect: Connect,
   named: string | undefined,
   options: ComposeOptions,
-  stage?: string,
+  { stage, read }: { readonly stage?: string; readonly read?: ComposeCandidate | null } = {},
 ): Promise<OpenedProject> {
-  const candidate = await composeCandidate(process.cwd(), options);
+  const candidate = read === undefined ? await composeCandidate(process.cwd(), options) : read;
   const opened = candidate && (await openCompose(connect, named, candidate, options, stage));
   if (opened) return opened;
   const found = projectIn(process.cwd());

@@ -58,7 +58,15 @@ export function promote(command: string, from: string, to: string, options: Prom
     );
     const app = options.app ?? project?.name;
     if (app === undefined) throw new UsageError('name the app with --app, or run this command in its project folder');
-    const source = await connect(inStage(app, from));
+    const isToSite = to === production && project?.name === app && project.sites?.includes(options.to ?? '');
+    const source = isToSite
+      ? {
+          app: inStage(app, from),
+          cluster: await connections.clusterOfStage(from),
+          report: connections.report,
+          options,
+        }
+      : await connect(inStage(app, from));
     if (to === production) {
       // The stage may get another release while the sites are checked.
       const chosen = await chosenRelease(source, options.release);
@@ -142,12 +150,13 @@ async function checkPromotion(
   await requireSameDatabases(target, view, old, release);
   const plan = await planOf(target, { release, bytes });
   const dataChanges = await warnOfData(target, view, old, { release, replaces: plan.replaces });
-  const checked = { session: target, release, view };
-  if (sign === null) return { ...checked, run: async () => printPlan(target, [], plan, null) };
-  if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   const packed = packRelease(release);
   const serving = view?.releases.find(({ number }) => number === view.release);
-  if (view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running') {
+  const isUnchanged = view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running';
+  const checked = { session: target, release, view, isUnchanged };
+  if (sign === null) return { ...checked, run: async () => printPlan(target, [], plan, null) };
+  if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
+  if (isUnchanged) {
     const run = async (): Promise<number> => {
       await renewExpiry(target, view);
       return deployUnchanged(target, sign, { release, packed, images }, view);

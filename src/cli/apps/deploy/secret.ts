@@ -29,7 +29,7 @@ import {
   start,
   storedRelease,
 } from './session.ts';
-import { inTurn, openSites } from './site-list.ts';
+import { adviceNote, inTurn, openSites } from './site-list.ts';
 
 export interface SecretOptions extends ReleaseOptions, StageOptions {
   readonly remove: boolean;
@@ -133,14 +133,19 @@ async function inSites(connections: Connections, task: Task, project: AppIdentit
     try {
       if (view !== null) requireIdle(view);
     } catch (error) {
-      throw new Error(`site ${sites?.here}: ${(error as Error).message}\nNothing was changed.`);
+      throw new Error(`site ${sites?.here}: ${(error as Error).message}\nNothing was changed.${adviceNote(sites)}`);
     }
   }
   const read: Task =
     task.verb === 'set' ? { verb: 'import', values: new Map([[task.name, await readValue(task.name)]]) } : task;
+  const having = await Promise.all(
+    sessions.map(async (each) => task.verb !== 'remove' || hasSecret(each, await secretsOf(each), task.name)),
+  );
+  // If no site has the secret, the first one says so.
+  const concerned = having.includes(true) ? sessions.filter((_, at) => having[at]) : sessions;
   // Only a deployment changes the list of sites, because it hands the jobs over.
-  const turns = sessions.map(({ sites, ...session }) => ({
-    site: sites?.here ?? '',
+  const turns = concerned.map(({ sites, ...session }) => ({
+    sites,
     run: async () => perform(session, await secretsOf(session), read, project, true),
   }));
   return inTurn(connections, turns, (done, rest) =>
@@ -187,11 +192,14 @@ async function changesOf(
     return new Map([...task.values].map(([name, value]) => [name, seal(session, known, value)]));
   const { name } = task;
   if (task.verb === 'set') return new Map([[name, seal(session, known, await readValue(name))]]);
-  const names = Object.keys(known.secrets);
-  // A rollback brings back a secret that is no longer stored.
-  if (!names.includes(name) && !Object.hasOwn((await servingRelease(session))?.secrets ?? {}, name))
-    throw new Error(`${session.app} has no secret ${name}${suggestion(name, names)}`);
+  if (!(await hasSecret(session, known, name)))
+    throw new Error(`${session.app} has no secret ${name}${suggestion(name, Object.keys(known.secrets))}`);
   return new Map([[name, null]]);
+}
+
+/** A rollback brings back a secret that is no longer stored. */
+async function hasSecret(session: Session, { secrets }: SecretsView, name: string): Promise<boolean> {
+  return Object.hasOwn(secrets, name) || Object.hasOwn((await servingRelease(session))?.secrets ?? {}, name);
 }
 
 function list({ app, report }: Session, { secrets }: SecretsView): number {

@@ -53,6 +53,8 @@ export interface Connections {
   readonly connect: Connect;
   /** `to` is the name of a remembered cluster, or the value of --to. */
   clusterAt(to: string): Promise<Cluster>;
+  /** The one that the project names for a stage, whatever --to says. */
+  clusterOfStage(stage: string): Promise<Cluster>;
   readonly report: Report;
   readonly options: ReleaseOptions;
 }
@@ -87,6 +89,8 @@ export function onRelease(
     if (silent.known !== undefined) return clusterOf(silent, false);
     throw new UsageError(`this computer knows no cluster ${to}. Add it:  stellwerk clusters add ${to} HOST…`);
   };
+  const clusterOfStage = async (stage: string): Promise<Cluster> =>
+    clusterOf(await destinationOf({ stage }, 'project'), false);
   const open: Connect = async (app, listed = []) => {
     const own = stageOf(app);
     const problem = appNameProblem(own?.app ?? app);
@@ -97,7 +101,7 @@ export function onRelease(
   };
   return attempt(name, async () => {
     try {
-      return await withInterruptMessage(() => run(open, { connect: open, clusterAt, report, options }));
+      return await withInterruptMessage(() => run(open, { connect: open, clusterAt, clusterOfStage, report, options }));
     } catch (error) {
       const { message } = error as Error;
       const code = error instanceof PushFailure ? error.exitCode : null;

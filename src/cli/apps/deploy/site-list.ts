@@ -1,10 +1,12 @@
 // Connects to the sites of a project, and changes them one after the other.
-import type { AppSites } from '../../../apps/model/app-sites.ts';
+import { type AppSites, siteOfJobs } from '../../../apps/model/app-sites.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { type DatacentersView, datacentersPath } from '../../../datacenters/api.ts';
-import { patiently } from '../requests.ts';
+import { inSteps } from '../../remote/interrupt.ts';
+import { appsView, patiently } from '../requests.ts';
+import { requireOfHosts } from '../spread-action.ts';
 import type { Connect, Connections } from './session.ts';
 
 export interface Site {
@@ -13,8 +15,16 @@ export interface Site {
   readonly connect: Connect;
 }
 
-async function siteNameOf(cluster: Cluster): Promise<string | null> {
-  return (accepted(await patiently(() => cluster.get(datacentersPath))) as DatacentersView).self;
+/** Throws if a site among `names` has an older host, whose leader would ignore the list and run the jobs. */
+async function siteNameOf(cluster: Cluster, names: readonly string[]): Promise<string | null> {
+  const { self } = accepted(await patiently(() => cluster.get(datacentersPath))) as DatacentersView;
+  if (self !== null && names.includes(self)) requireOfHosts(cluster, await appsView(cluster, ''), 'app-sites');
+  return self;
+}
+
+/** Commands without --to reach the first site. */
+export function adviceNote(sites: AppSites | undefined): string {
+  return siteOfJobs(sites) === undefined ? '' : ` Add --to ${sites?.here} to the commands that are advised above.`;
 }
 
 /** `names` is the key `sites`. All sites must answer, so that a command does not stop halfway for a known reason. */
@@ -23,7 +33,7 @@ export async function openSites(connections: Connections, names: readonly string
   const plain = [{ sites: undefined, connect }];
   if (names === null) return plain;
   if (options.to !== undefined) {
-    const here = await siteNameOf(await clusterAt(options.to));
+    const here = await siteNameOf(await clusterAt(options.to), names);
     if (here !== null && names.includes(here)) return [siteAt(connections, options.to, { names, here })];
     report.warn(
       `${options.to} is none of the sites ${names.join(', ')}, so the app there runs its own jobs and prepare.`,
@@ -33,7 +43,7 @@ export async function openSites(connections: Connections, names: readonly string
   if (!options.wait) throw new UsageError('--no-wait cannot stop at the failure of a site; name one site with --to');
   for (const name of names) {
     const here = await clusterAt(name)
-      .then(siteNameOf)
+      .then((cluster) => siteNameOf(cluster, names))
       .catch((error: Error) => {
         const others = names.filter((each) => each !== name).map((each) => `--to ${each}`);
         error.message = `site ${name}: ${error.message}\nNothing was changed.`;
@@ -56,7 +66,7 @@ function siteAt({ clusterAt, options, report }: Connections, to: string, sites: 
 }
 
 export interface Turn {
-  readonly site: string;
+  readonly sites: AppSites | undefined;
   /** Returns the exit code. */
   run(): Promise<number>;
 }
@@ -70,16 +80,18 @@ export async function inTurn(
   turns: readonly Turn[],
   remedy: (done: readonly string[], rest: readonly string[]) => readonly string[],
 ): Promise<number> {
-  const all = turns.map(({ site }) => site);
-  for (const [index, { site, run }] of turns.entries()) {
+  const all = turns.map(({ sites }) => sites?.here ?? '');
+  for (const [index, { sites, run }] of turns.entries()) {
+    const site = all[index];
     const [done, rest, untouched] = [all.slice(0, index), all.slice(index), all.slice(index + 1)];
     const lines = (): readonly string[] => [
-      `Stopped at the site ${site}.${index === 0 ? '' : ` Add --to ${site} to the commands that are advised above.`}`,
+      `Stopped at the site ${site}.${adviceNote(sites)}`,
       ...(untouched.length === 0 ? [] : [`Not begun: ${untouched.join(', ')}.`]),
       ...remedy(done, rest),
     ];
     report.print({ kind: 'site', site }, [`Site ${site}`]);
-    const code = await run().catch((error: Error) => {
+    const interrupted = `The site ${site} completes what it has accepted, but no further site begins. Repeat the command.`;
+    const code = await inSteps(interrupted, run).catch((error: Error) => {
       error.message = [error.message, ...lines()].join('\n');
       throw index === 0 ? error : new PartlyDone(error.message);
     });

@@ -3,14 +3,16 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AcmeView, acmePath } from '../../../apps/certificates/acme-api.ts';
 import { keptImagesOf } from '../../../apps/changes/contents.ts';
 import type { AppView } from '../../../apps/model/api.ts';
-import { otherSites, siteOfJobs } from '../../../apps/model/app-sites.ts';
+import { otherSites } from '../../../apps/model/app-sites.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
-import { appView, sendAction } from '../requests.ts';
+import { inSteps } from '../../remote/interrupt.ts';
+import { appView } from '../requests.ts';
+import { spreadAction } from '../spread-action.ts';
 import type { Connect, Connections, Session } from './session.ts';
 import { siteDoubts } from './site-doubts.ts';
-import { inTurn, openSites } from './site-list.ts';
+import { adviceNote, inTurn, openSites } from './site-list.ts';
 
 /** A release that is built, and that its cluster would accept. Nothing has changed yet. */
 export interface Checked {
@@ -18,6 +20,8 @@ export interface Checked {
   readonly release: Release;
   /** Null: the cluster does not have the app. */
   readonly view: AppView | null;
+  /** The release already serves. */
+  readonly isUnchanged: boolean;
   /** Deploys it, or prints the plan. Returns the exit code. */
   run(): Promise<number>;
 }
@@ -42,7 +46,8 @@ export async function deployToSites(
   for (const { sites, connect } of opened) {
     if (!isAlone) report.print({ kind: 'check', site: sites?.here }, [`Checking the site ${sites?.here}`]);
     const checked = await check(connect).catch((error: Error) => {
-      if (!isAlone) error.message += `\nThat concerns the site ${sites?.here}. No site was changed.`;
+      if (!isAlone)
+        error.message += `\nThat concerns the site ${sites?.here}. No site was changed.${adviceNote(sites)}`;
       throw error;
     });
     refuseVolumes(checked);
@@ -55,7 +60,7 @@ export async function deployToSites(
   await handOverJobs(all);
   const [first] = all;
   if (isAlone && first !== undefined) return deployAlone(first);
-  const turns = all.map(({ session, run }) => ({ site: session.sites?.here ?? '', run }));
+  const turns = all.map(({ session, run }) => ({ sites: session.sites, run }));
   const code = await inTurn(connections, turns, (done) => remedy(all, done));
   if (code === exits.fine) for (const text of await certificateWarnings(all)) report.warn(text);
   return code;
@@ -69,8 +74,12 @@ function refuseVolumes({ session, release: { processes, jobs } }: Checked): void
     );
 }
 
-function doubtsOf({ session: { app, sites }, view, release }: Checked, isAlone: boolean): readonly string[] {
-  return siteDoubts({ app, before: view?.sites, after: sites, isAlone, release });
+function doubtsOf(
+  { session: { app, sites }, view, release, isUnchanged }: Checked,
+  isAlone: boolean,
+): readonly string[] {
+  const suspended = view?.jobs.flatMap((job) => (job.suspended ? job.name : [])) ?? [];
+  return siteDoubts({ app, before: view?.sites, after: sites, isAlone, release, isUnchanged, suspended });
 }
 
 function imageDoubts([first, ...others]: readonly Checked[]): readonly string[] {
@@ -92,17 +101,18 @@ async function printPlans({ report }: Connections, all: readonly Checked[]): Pro
   return worst;
 }
 
-/** The first site comes last, so that it takes the jobs only after the others have given them up. */
+/** The first site comes last, so that it takes the jobs only after all hosts of the others know that they have lost them. */
 async function handOverJobs(all: readonly Checked[]): Promise<void> {
+  const halfway = 'No release was sent, and it is possible that no site runs the jobs. Repeat the command.';
   for (const { session, view } of all.toReversed()) {
-    const { cluster, app, sites } = session;
+    const { cluster, app, sites, report } = session;
     if (view === null || view.removing || isDeepStrictEqual(view.sites, sites)) continue;
-    await sendAction(cluster, app, { action: 'sites', ...(sites && { sites }) }).catch((error: Error) => {
-      const isHalfway = all.some((each) => each.session !== session && siteOfJobs(each.session.sites) !== undefined);
-      if (all.length > 1) error.message = `site ${sites?.here}: ${error.message}\nNo release was sent.`;
-      if (isHalfway) error.message += ' Until this command succeeds, it is possible that no site runs the jobs.';
+    const send = () => spreadAction(cluster, app, { action: 'sites', ...(sites && { sites }) });
+    const { late } = await inSteps(halfway, send).catch((error: Error) => {
+      if (all.length > 1) error.message = `site ${sites?.here}: ${error.message}\n${halfway}`;
       throw error;
     });
+    if (late.length > 0) report.warn(`The new list of sites is not applied yet on ${late.join(', ')}.`);
   }
 }
 
@@ -117,11 +127,9 @@ function remedy([first, ...others]: readonly Checked[], done: readonly string[])
     return [
       `The project as it is now serves from ${done.join(' and ')}. Deploy again when the cause is gone, or undo a new release there with "stellwerk rollback --to SITE".`,
     ];
-  const hadJobs = others.some(({ view }) => view?.jobs.some(({ site }) => site === undefined));
+  const hadJobs = others.some(({ view }) => view !== null && view.jobs.length > 0);
   const lacksJobs = hadJobs && (first?.view?.jobs.length ?? 0) === 0;
-  return lacksJobs
-    ? [`The jobs have moved to ${first?.session.sites?.here}, and do not run until this release serves there.`]
-    : [];
+  return lacksJobs ? [`No site runs the jobs until a release with them serves in ${first?.session.sites?.here}.`] : [];
 }
 
 /** The authority would send the challenge of one site to the routers of another. */

@@ -37,7 +37,7 @@ export async function openStagedProject(
   stage: string,
 ): Promise<OpenedProject & { readonly base: Project }> {
   const envFile = selection.envFile ?? envFilesOf(stage);
-  const opened = await openProject(connect, app, { ...selection, ...(envFile && { envFile }) }, stage);
+  const opened = await openProject(connect, app, { ...selection, ...(envFile && { envFile }) }, { stage });
   const session = await connect(inStage(opened.session.app, stage));
   const project = openStage(session, opened.project, stage, envFile !== undefined);
   return { ...opened, session, project, base: opened.project };
