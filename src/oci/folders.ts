@@ -1,4 +1,5 @@
 import { chmodSync, lstatSync, lutimesSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
 
 /** Defers setting the modes and times of an image's folders until all files are written. */
 export interface Folders {
@@ -22,7 +23,7 @@ export function recordedFolders(root: string): Folders {
       for (const [path, { mode, mtime }] of [...folders].reverse()) {
         if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) continue;
         // Last defence against a symbolic link in the path, which could lead to a folder outside the image.
-        if (realpathSync.native(path) !== realRoot + path.slice(root.length)) continue;
+        if (realpathSync.native(path) !== join(realRoot, path.slice(root.length))) continue;
         chmodSync(path, mode);
         lutimesSync(path, mtime, mtime);
       }

@@ -86,6 +86,13 @@ const entry = fc.record({
 const runs = Number(process.env.FUZZ_RUNS ?? 50);
 
 describe('layers', () => {
+  it.each(['', '/'])('give folders their modes and times, with "%s" after the root', async (ending) => {
+    root += ending;
+    const mtime = new Date(5_000);
+    await apply(await tarOf([[{ name: 'tmp', type: 'directory', mode: 0o1777, mtime }, '']]));
+    expect(lstatSync(join(root, 'tmp'))).toMatchObject({ mode: 0o41777, mtime });
+  });
+
   it('with arbitrary entries change nothing outside the root', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.array(entry, { maxLength: 8 }), { minLength: 1, maxLength: 3 }), async (layers) => {

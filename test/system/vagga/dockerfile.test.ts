@@ -61,6 +61,10 @@ ENTRYPOINT ["false"]
     expect(says(project, ['own'])).toMatchObject({ stdout: 'tool\n', stderr: '' });
   });
 
+  it('keeps the modes of the folders in an archive that is added to the root', () => {
+    expect(says(project, ['stat', '-c', '%a', '/', '/bin', '/usr/local']).stdout).toBe('755\n755\n755\n');
+  });
+
   it('keeps its version for comments, unused stages, times, ignored files and an empty cache', () => {
     const before = version();
     writeFileSync(project.file('Dockerfile'), `# A comment.\nFROM scratch AS unused\nRUN false\n${dockerfile}`);

@@ -40,7 +40,7 @@ async function layerOf(
   const { onEvent, force } = request;
   // The inputs stand for the roots, whose numbers and names do not matter.
   const own = JSON.stringify(action, (name, value) => (name === 'from' ? value?.kind === 'context' : value));
-  const keyBy = (names: readonly unknown[]): string => layers.keyOf(below, [own, names]);
+  const keyBy = (names: readonly unknown[]): string => layers.keyOf(below, [own, names, ...revisionOf(action)]);
   const quickKey = keyBy(inputs.map(({ name }) => name));
   const cached = (name: string): string => {
     onEvent({ kind: 'cached', step, title });
@@ -73,6 +73,12 @@ async function layerOf(
   const name = equal === null ? await run() : cached(equal);
   if (key !== quickKey) await layers.alias(quickKey, name);
   return name;
+}
+
+/** The layers that version 0.3.0 has cached for an archive in the root have folders with the mode 0700. */
+function revisionOf(action: Step['action']): readonly number[] {
+  if (action.kind !== 'copy' || action.destination !== '/') return [];
+  return action.sources.some((source) => source.kind !== 'text' && source.unpacks) ? [2] : [];
 }
 
 async function withOpen<T>(
