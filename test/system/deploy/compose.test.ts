@@ -106,7 +106,10 @@ describe.skipIf(noCluster)('on one host', slow, () => {
     it('reads an env file that is a pipe only once', async () => {
       const line =
         'printf "POSTGRES_PASSWORD=a\\nUPLOAD_TOKEN=b\\n" | "$@" deploy --plan --env-file /dev/stdin --to "$0"';
-      const piped = cluster.exec(['sh', '-c', line, cluster.entry.addr, ...stellwerk], { cwd: path('words'), env });
+      const piped = cluster.exec(['sh', '-c', line, cluster.entry.addr, join(packageRoot(), 'bin/stellwerk')], {
+        cwd: path('words'),
+        env,
+      });
       expect((await succeed(piped)).stdout).toContain('Nothing was sent.');
     });
 
