@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { cacheFolder } from '../../base/cache-folder.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { hasAddon } from '../../native/load.ts';
 import { digestOf } from '../../native/sync.ts';
@@ -24,7 +24,7 @@ export class BuildCache {
   readonly #top: string;
 
   constructor(env: NodeJS.ProcessEnv) {
-    this.#top = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'stellwerk', 'deploy-1');
+    this.#top = cacheFolder(env, 'deploy-1');
   }
 
   /** A folder that is replaced periodically, because it would never be unused and would grow without limit. */

@@ -1,7 +1,8 @@
 // Keeps the last large indexes that this machine has uploaded, so that the next one can travel as a difference.
+
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { cacheFolder } from '../../base/cache-folder.ts';
 import { partName } from '../../base/part-name.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { isIndexOf } from '../image/index-text.ts';
@@ -9,7 +10,7 @@ import { isIndexOf } from '../image/index-text.ts';
 const maxKeptBytes = 128 * 1024 * 1024;
 
 export function sentIndexesFolder(env: NodeJS.ProcessEnv): string {
-  return join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'stellwerk', 'sent-indexes');
+  return cacheFolder(env, 'sent-indexes');
 }
 
 /** Null: it is missing or damaged. `id` may come from a host. */

@@ -1,5 +1,5 @@
-import { homedir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
+import { cacheFolder } from '../../../base/cache-folder.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { localAgent } from '../../../client/target.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
@@ -46,7 +46,7 @@ export async function push(sources: readonly Source[], options: PushOptions): Pr
     if (!/^\d*$/.test(env.SOURCE_DATE_EPOCH ?? ''))
       throw new PushFailure('usage', 'SOURCE_DATE_EPOCH: expected a number of seconds');
     const latest = env.SOURCE_DATE_EPOCH ? Number(env.SOURCE_DATE_EPOCH) : null;
-    const cacheDir = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'stellwerk', 'sync');
+    const cacheDir = cacheFolder(env, 'sync');
     const sentIndexes = sentIndexesFolder(env);
     for (const { folder, path } of sources) {
       reporter = new Reporter(path, folder === null ? 'removed' : 'ready', json);

@@ -1,7 +1,7 @@
 // Builds a Dockerfile as an ordinary user, without a daemon.
+
 import { mkdirSync, realpathSync } from 'node:fs';
-import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { cacheFolder } from '../../../base/cache-folder.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { machinePlatform, platformName } from '../../../oci/platform.ts';
 import { type CollectPolicy, collectPolicy } from '../../build/layers/collect.ts';
@@ -18,7 +18,7 @@ import { performStep, StepError } from './step.ts';
 
 /** All projects of a user share it, in development and for deployments. */
 export function dockerfileCache(env: NodeJS.ProcessEnv): string {
-  return join(env.XDG_CACHE_HOME || join(env.HOME || homedir(), '.cache'), 'stellwerk', 'dockerfile');
+  return cacheFolder(env, 'dockerfile');
 }
 
 /** Throws a DockerfileError for a mistake in the file, and for a step that fails. */
