@@ -15,7 +15,14 @@ it.each([
   ['*fra ams', 'ams *fra', true, ['fra runs no jobs from now on']],
   ['', 'fra *ams', true, ['ams runs no jobs from now on']],
   ['', '*ams fra', true, ['If shop already runs in fra']],
-  ['*fra ams', '', true, ['site ams. It keeps serving shop. To end that:  stellwerk apps remove shop --to ams']],
+  [
+    '*fra ams',
+    '',
+    true,
+    [
+      'site ams. It keeps serving shop. To end that, take it out of DNS, and then run:  stellwerk apps remove shop --to ams',
+    ],
+  ],
   ['fra *ams nyc', '*ams nyc', true, ['site fra. It keeps serving shop and runs the jobs too']],
 ])('warns of the change from "%s" to "%s" (only this site: %s)', (before, after, isAlone, expected) => {
   expect(siteDoubts({ app: 'shop', before: list(before), after: list(after), isAlone, release })).toEqual(

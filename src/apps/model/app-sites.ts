@@ -24,3 +24,8 @@ export function oneSiteText(sites: AppSites): string {
   const others = otherSites(sites);
   return `This concerns only the site ${sites.here}. For ${others.join(' and ')}, repeat the command with ${others.map((name) => `--to ${name}`).join(', then ')}.`;
 }
+
+/** It advises no repetition, because the user may be giving up only this site. */
+export function removedSiteText({ here }: AppSites): string {
+  return `This concerns only the site ${here}. Visitors fail for as long as DNS leads them there.`;
+}

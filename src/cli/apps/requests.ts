@@ -11,7 +11,7 @@ import type {
   HostsAction,
   UsageView,
 } from '../../apps/model/api.ts';
-import { oneSiteText } from '../../apps/model/app-sites.ts';
+import { oneSiteText, removedSiteText } from '../../apps/model/app-sites.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import { workOn } from '../../base/at-once.ts';
 import { backoffMs } from '../../base/backoff.ts';
@@ -60,7 +60,9 @@ export async function sendAction(
   try {
     const answer = await answerTo(cluster, role, action, patienceMs);
     if (answer.sites !== undefined && ofOneSite.has(action.action))
-      process.stderr.write(plainText([`note: ${oneSiteText(answer.sites)}`]));
+      process.stderr.write(
+        plainText([`note: ${(action.action === 'remove' ? removedSiteText : oneSiteText)(answer.sites)}`]),
+      );
     sayOnInterrupt(`The cluster has accepted the change, and continues without this command. ${see}`);
     return answer;
   } catch (error) {

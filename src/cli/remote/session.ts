@@ -1,13 +1,13 @@
 import { inStage } from '../../apps/project/stages/names.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { attempt, UsageError } from '../../client/exits.ts';
+import { AgentUnreachable, attempt, UsageError } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { appNames } from '../apps/requests.ts';
 import type { StageOptions } from '../apps/stage-option.ts';
 import { connectTo } from './connect.ts';
 import { withInterruptMessage } from './interrupt.ts';
 import type { Preference, RemoteOptions } from './options.ts';
-import { currentProject, destinationOf } from './targets.ts';
+import { currentProject, type Destination, destinationOf } from './targets.ts';
 
 /** What a command works with. */
 export interface Session {
@@ -53,7 +53,11 @@ export async function inSession(
   announces = process.stderr.isTTY === true,
 ): Promise<number> {
   const destination = await destinationOf(options, preference);
-  const cluster = await connectTo(options, destination, announces);
+  const cluster = await connectTo(options, destination, announces).catch(async (error: Error) => {
+    if (error instanceof AgentUnreachable && options.to === undefined)
+      error.message += await otherSitesLine(destination);
+    throw error;
+  });
   const { stage } = options;
   async function appOr(named: string | undefined): Promise<string> {
     const name = named ?? (await currentProject())?.name;
@@ -88,4 +92,11 @@ export async function inSession(
   } finally {
     cluster.close();
   }
+}
+
+/** A project with several sites uses the first one. */
+async function otherSitesLine({ known }: Destination): Promise<string> {
+  const [first, ...others] = (await currentProject().catch(() => null))?.sites ?? [];
+  if (first === undefined || first !== known?.name) return '';
+  return `\nThat is the site ${first}. For another one, add ${others.map((name) => `--to ${name}`).join(' or ')}.`;
 }

@@ -138,6 +138,10 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
   });
 
   it('deploys the remaining site when asked to, which takes the jobs', async () => {
+    expect(await run('status')).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining('another one, add --to ams'),
+    });
     cluster.sample('shop', { version: 'v3', manifest: manifest('ams, fra') });
     expect(await run('deploy')).toMatchObject({ code: 3, stderr: expect.stringContaining('add --to ams') });
     const { output } = await succeed(run('deploy --to ams'));
@@ -152,5 +156,13 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     );
     expect(await pages()).toEqual([expect.stringContaining('v3'), expect.stringContaining('v3')]);
     expect(await jobSites()).toEqual(['ams', undefined]);
+  });
+
+  it('gives a site up without advice to remove the other', async () => {
+    cluster.sample('shop', { version: 'v3', manifest: manifest().replace(/^sites:.*/, 'cluster: fra') });
+    expect((await succeed(run('deploy'))).stderr).toMatch(/site ams.*runs the jobs too.*apps remove shop --to ams/);
+    expect(await jobSites()).toEqual([undefined, undefined]);
+    const { stderr } = await succeed(run('apps remove shop --to ams'));
+    expect([stderr.includes('only the site ams'), stderr.includes('--to fra')]).toEqual([true, false]);
   });
 });

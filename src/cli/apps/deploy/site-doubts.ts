@@ -30,7 +30,7 @@ function droppedSites(change: SiteChange): readonly string[] {
     .filter((name) => !after?.names.includes(name))
     .map(
       (name) =>
-        `The project no longer lists the site ${name}. It keeps serving ${app}${hasJobs(change) && name === before?.names[0] ? ' and runs the jobs too' : ''}. To end that:  stellwerk apps remove ${app} --to ${name}`,
+        `The project no longer lists the site ${name}. It keeps serving ${app}${hasJobs(change) && name === before?.names[0] ? ' and runs the jobs too' : ''}. To end that, take it out of DNS, and then run:  stellwerk apps remove ${app} --to ${name}`,
     );
 }
 
@@ -67,6 +67,6 @@ function jobDoubts({ app, before, after, isAlone, suspended = [] }: SiteChange):
       `If ${app} already runs in ${otherSites(after).join(' or ')}, the jobs run there too, until you deploy without --to.`,
     ];
   return former !== undefined && after.names.includes(former)
-    ? [`${former} runs the jobs too, until it gets the new order:  stellwerk deploy --to ${former}`]
+    ? [`${former} runs the jobs too whenever it is up, until it gets the new order:  stellwerk deploy --to ${former}`]
     : [];
 }

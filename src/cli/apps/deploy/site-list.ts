@@ -47,7 +47,12 @@ export async function openSites(connections: Connections, names: readonly string
       .catch((error: Error) => {
         const others = names.filter((each) => each !== name).map((each) => `--to ${each}`);
         error.message = `site ${name}: ${error.message}\nNothing was changed.`;
-        if (error instanceof AgentUnreachable) error.message += ` To go on without it, add ${others.join(', then ')}.`;
+        const first =
+          name === names[0]
+            ? ' If it is lost, first move it down in sites, so that prepare and the jobs run elsewhere.'
+            : '';
+        if (error instanceof AgentUnreachable)
+          error.message += ` To go on without it, add ${others.join(', then ')}.${first}`;
         throw error;
       });
     if (here !== name) throw new Error(misnamedText(name, here));

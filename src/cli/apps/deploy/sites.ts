@@ -1,10 +1,12 @@
 // Deploys a project to its cluster, or to each of its sites.
+
 import { isDeepStrictEqual } from 'node:util';
 import { type AcmeView, acmePath } from '../../../apps/certificates/acme-api.ts';
 import { keptImagesOf } from '../../../apps/changes/contents.ts';
 import type { AppView } from '../../../apps/model/api.ts';
-import { otherSites } from '../../../apps/model/app-sites.ts';
+import { otherSites, siteOfJobs } from '../../../apps/model/app-sites.ts';
 import type { Release } from '../../../apps/model/release.ts';
+import { ManifestError } from '../../../apps/project/failure.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps } from '../../remote/interrupt.ts';
@@ -46,14 +48,14 @@ export async function deployToSites(
   for (const { sites, connect } of opened) {
     if (!isAlone) report.print({ kind: 'check', site: sites?.here }, [`Checking the site ${sites?.here}`]);
     const checked = await check(connect).catch((error: Error) => {
-      if (!isAlone)
+      if (!isAlone && !(error instanceof ManifestError))
         error.message += `\nThat concerns the site ${sites?.here}. No site was changed.${adviceNote(sites)}`;
       throw error;
     });
     refuseVolumes(checked);
     all.push(checked);
   }
-  const doubts = [...all.flatMap((each) => doubtsOf(each, isAlone)), ...imageDoubts(all)];
+  const doubts = [...all.flatMap((each) => doubtsOf(each, isAlone)), ...imageDoubts(all), ...secretDoubts(all)];
   for (const doubt of doubts) report.warn(doubt);
   if (isPlan) return printPlans(connections, all);
   if (doubts.length > 0 && !yes && canAsk()) await confirm('Deploy anyway?');
@@ -92,10 +94,25 @@ function imageDoubts([first, ...others]: readonly Checked[]): readonly string[] 
     );
 }
 
+/** Each site salts its hashes, so only the names can be compared. */
+function secretDoubts(all: readonly Checked[]): readonly string[] {
+  const names = [...new Set(all.flatMap(({ release }) => Object.keys(release.secrets)))];
+  return all.flatMap(({ session: { app, sites }, release }) =>
+    names
+      .filter((name) => !Object.hasOwn(release.secrets, name))
+      .map(
+        (name) =>
+          `${sites?.here} lacks a secret that another site has. Set it:  stellwerk secrets set ${app} ${name} --to ${sites?.here}`,
+      ),
+  );
+}
+
 async function printPlans({ report }: Connections, all: readonly Checked[]): Promise<number> {
   let worst: number = exits.fine;
   for (const { session, run } of all) {
     if (all.length > 1) report.print({ kind: 'site', site: session.sites?.here }, [`# site ${session.sites?.here}`]);
+    const first = siteOfJobs(session.sites);
+    if (first !== undefined) report.note(`Jobs and prepare run only in ${first}, not in ${session.sites?.here}.`);
     worst = Math.max(worst, await run());
   }
   return worst;
@@ -112,6 +129,9 @@ async function handOverJobs(all: readonly Checked[]): Promise<void> {
       if (all.length > 1) error.message = `site ${sites?.here}: ${error.message}\n${halfway}`;
       throw error;
     });
+    const next = siteOfJobs(sites);
+    if (next !== undefined && view.jobs.some(({ site }) => site === undefined))
+      report.note(`The jobs move from ${sites?.here} to ${next}, even if this deployment fails.`);
     if (late.length > 0) report.warn(`The new list of sites is not applied yet on ${late.join(', ')}.`);
   }
 }
