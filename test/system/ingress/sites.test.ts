@@ -18,7 +18,6 @@ import { startKnot } from '../router/knot.ts';
 const obstacle = clusterObstacle() ?? hostsObstacle('knotd');
 const manifest = (sites = 'fra, ams', more = '') => `sites: [${sites}]
 http: shop.test
-tls: off
 memory: 32Mi
 instances: 1
 port: 8080
@@ -84,7 +83,9 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
   });
 
   it('deploys them in turn, and runs prepare and the jobs only in the first', async () => {
-    const { stdout } = await succeed(run('deploy'));
+    const { stdout, stderr } = await succeed(run('deploy'));
+    expect(stderr).toMatch(/fra proves shop.test by HTTP.*\n.*ams proves shop.test by HTTP/);
+    expect(stderr).not.toContain('other images');
     expect(stdout).toMatch(/^Site fra\n.*migrated.*^Site ams\n(?!.*migrated).*^Done in fra and ams\.$/ms);
     expect(await pages()).toEqual([expect.stringContaining('v1'), expect.stringContaining('v1')]);
     expect(await jobSites()).toEqual([undefined, 'fra']);
@@ -115,6 +116,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     await succeed(run('releases promote staging --to ams'));
     expect(await pages()).toEqual([expect.stringContaining('v2'), expect.stringContaining('staged')]);
     await succeed(run('secrets set EXTRA --to ams', 'x'));
+    expect((await succeed(run('deploy --plan'))).stderr).toContain('secrets set shop EXTRA --to fra');
     expect((await succeed(run('secrets remove EXTRA'))).stdout).toContain('Done in ams.');
   });
 

@@ -1,8 +1,6 @@
 // Deploys a project to its cluster, or to each of its sites.
 
 import { isDeepStrictEqual } from 'node:util';
-import { type AcmeView, acmePath } from '../../../apps/certificates/acme-api.ts';
-import { keptImagesOf } from '../../../apps/changes/contents.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { otherSites, siteOfJobs } from '../../../apps/model/app-sites.ts';
 import type { Release } from '../../../apps/model/release.ts';
@@ -10,9 +8,9 @@ import { ManifestError } from '../../../apps/project/failure.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps } from '../../remote/interrupt.ts';
-import { appView } from '../requests.ts';
 import { spreadAction } from '../spread-action.ts';
 import type { Connect, Connections, Session } from './session.ts';
+import { certificateWarnings, imageDoubts, secretDoubts } from './site-comparison.ts';
 import { siteDoubts } from './site-doubts.ts';
 import { adviceNote, inTurn, openSites } from './site-list.ts';
 
@@ -84,29 +82,6 @@ function doubtsOf(
   return siteDoubts({ app, before: view?.sites, after: sites, isAlone, release, isUnchanged, suspended });
 }
 
-function imageDoubts([first, ...others]: readonly Checked[]): readonly string[] {
-  const imagesOf = ({ release }: Checked): string => [...keptImagesOf(release)].sort().join();
-  return others
-    .filter((each) => first !== undefined && imagesOf(each) !== imagesOf(first))
-    .map(
-      ({ session: { sites } }) =>
-        `${sites?.here} gets other images than ${sites?.names[0]}. The causes are another architecture, "pull: missing", or a file or tag that has just changed.`,
-    );
-}
-
-/** Each site salts its hashes, so only the names can be compared. */
-function secretDoubts(all: readonly Checked[]): readonly string[] {
-  const names = [...new Set(all.flatMap(({ release }) => Object.keys(release.secrets)))];
-  return all.flatMap(({ session: { app, sites }, release }) =>
-    names
-      .filter((name) => !Object.hasOwn(release.secrets, name))
-      .map(
-        (name) =>
-          `${sites?.here} lacks a secret that another site has. Set it:  stellwerk secrets set ${app} ${name} --to ${sites?.here}`,
-      ),
-  );
-}
-
 async function printPlans({ report }: Connections, all: readonly Checked[]): Promise<number> {
   let worst: number = exits.fine;
   for (const { session, run } of all) {
@@ -150,26 +125,4 @@ function remedy([first, ...others]: readonly Checked[], done: readonly string[])
   const hadJobs = others.some(({ view }) => view !== null && view.jobs.length > 0);
   const lacksJobs = hadJobs && (first?.view?.jobs.length ?? 0) === 0;
   return lacksJobs ? [`No site runs the jobs until a release with them serves in ${first?.session.sites?.here}.`] : [];
-}
-
-/** The authority would send the challenge of one site to the routers of another. */
-async function certificateWarnings(all: readonly Checked[]): Promise<readonly string[]> {
-  const found = await Promise.all(
-    all.map(async ({ session: { app, cluster, sites } }) => {
-      const [view, reply] = await Promise.all([appView(cluster, app, ''), cluster.get(acmePath)]);
-      const acme = reply.status === 200 ? (reply.value as AcmeView) : null;
-      const byHttp = acme?.authority ? acme.certificates.filter(({ provider }) => provider === null) : [];
-      return { site: sites?.here, domains: view?.certificates.map(({ domain }) => domain) ?? [], byHttp };
-    }),
-    // The deployment has succeeded, whatever happens here.
-  ).catch(() => []);
-  return found.flatMap(({ site, domains, byHttp }) =>
-    domains
-      .filter((name) => byHttp.some(({ domain }) => domain === name))
-      .filter((name) => found.some((other) => other.site !== site && other.domains.includes(name)))
-      .map(
-        (name) =>
-          `${site} proves ${name} by HTTP, which fails while that name also leads to another site. Use DNS instead:  stellwerk acme dns PROVIDER ${name} --credentials FILE --to ${site}`,
-      ),
-  );
 }
