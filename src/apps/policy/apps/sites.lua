@@ -37,7 +37,7 @@ function sites.refusal(app, spec) return app.sites and volume_refusal(app, spec)
 
 --- A copy of the wish, or nil if it is invalid.
 ---@param wish any
----@return AppSites?
+---@return AppState.sites?
 local function checked(wish)
   local names, seen = json.array {}, {}
   for index, name in ipairs(type(wish) == 'table' and type(wish.names) == 'table' and wish.names or {}) do
