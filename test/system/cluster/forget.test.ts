@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
+import { node } from '../../support/node.ts';
+import { type Scratch, scratchFolder } from '../../support/scratch.ts';
 import { until } from '../../support/until.ts';
 
 /** Four real agents on loopback addresses. Nodes are removed and taken back by the command line. */
@@ -14,6 +15,7 @@ const program = join(packageRoot(), 'bin', 'stellwerk.js');
 const secret = 'a-token-of-this-test';
 const numbers = [1, 2, 3, 4];
 const agents = new Map<number, ChildProcess>();
+let scratch: Scratch;
 let dir = '';
 let port = 0;
 
@@ -52,7 +54,7 @@ function start(number: number, hostname = `node${number}`): void {
     ...['--log-dir', own('log'), '--lithos-master', own('master.yaml'), '--no-process-metrics'],
     ...numbers.flatMap((other) => ['--join', `${hostOf(other)}:${port}`]),
   ];
-  const child = spawn(process.execPath, words, { stdio: ['ignore', 'ignore', 'pipe'] });
+  const child = spawn(process.execPath, [...node.slice(1), ...words], { stdio: ['ignore', 'ignore', 'pipe'] });
   child.stderr?.on('data', (chunk: Buffer) => writeFileSync(join(dir, `${number}.log`), chunk, { flag: 'a' }));
   agents.set(number, child);
 }
@@ -88,7 +90,9 @@ const together = (group: readonly number[]) => async (): Promise<boolean> => {
 };
 
 beforeAll(async () => {
-  dir = mkdtempSync(join(tmpdir(), 'forget-'));
+  // An agent confirms a change only after fsync, which the large files of other tests delay on a disk.
+  scratch = scratchFolder('forget-');
+  dir = scratch.dir;
   mkdirSync(join(dir, 'config', 'scheduler', 'v1'), { recursive: true });
   writeFileSync(join(dir, 'config/scheduler/v1/main.lua'), 'return { scheduler = function() return "{}", "" end }\n');
   writeFileSync(join(dir, 'key'), `${'5a'.repeat(32)}\n`, { mode: 0o600 });
@@ -100,7 +104,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await Promise.all([...agents.keys()].map(kill));
-  rmSync(dir, { recursive: true, force: true });
+  scratch.remove();
 });
 
 describe('stellwerk hosts remove', () => {
