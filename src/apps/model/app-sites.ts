@@ -19,10 +19,15 @@ export function otherSites({ names, here }: AppSites): readonly string[] {
   return names.filter((name) => name !== here);
 }
 
+/** The options with which a command is repeated for these sites. */
+export function toEach(names: readonly string[]): string {
+  return names.map((name) => `--to ${name}`).join(', then ');
+}
+
 /** For a command that has read or changed only one site. */
 export function oneSiteText(sites: AppSites): string {
   const others = otherSites(sites);
-  return `This concerns only the site ${sites.here}. For ${others.join(' and ')}, repeat the command with ${others.map((name) => `--to ${name}`).join(', then ')}.`;
+  return `This concerns only the site ${sites.here}. For ${others.join(' and ')}, repeat the command with ${toEach(others)}.`;
 }
 
 /** It advises no repetition, because the user may be giving up only this site. */

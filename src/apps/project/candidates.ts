@@ -76,7 +76,12 @@ export async function appIn(from: string): Promise<AppIdentity | null> {
   return { ...project, secrets, sites, stages };
 }
 
-/** The key `sites`, which `deploy` needs before it asks a cluster. Mistakes are reported when the project is opened. */
+/** Like `appIn`, but a broken manifest does not block a command that has `named` its app. */
+export function appInUnlessBroken(from: string, named: string | undefined): Promise<AppIdentity | null> {
+  return appIn(from).catch((error: Error) => (named === undefined ? Promise.reject(error) : null));
+}
+
+/** The key `sites`, which `deploy` needs before it asks a cluster. Throws a ManifestError. */
 export function sitesIn(from: string, candidate: ComposeCandidate | null): readonly string[] | null {
   return candidate === null ? ownKeys(projectFolder(from) ?? resolve(from)).value.sites : candidate.stack.sites;
 }

@@ -62,7 +62,8 @@ end
 --- Returns a refusal, or nil and the addresses that the release takes from other apps.
 local function admit(round, app, spec, sender)
   if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end
-  if sites.refusal(app, spec) then return sites.refusal(app, spec) end
+  local refused = sites.refusal(app, spec)
+  if refused then return refused end
   local planned = plan.of(round, app, spec, 0, sender)
   if planned.refusal then return { error = planned.refusal, retry = planned.retry } end
   for _, image in ipairs(releases.images(spec)) do

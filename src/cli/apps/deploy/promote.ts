@@ -8,7 +8,7 @@ import { oneSiteText } from '../../../apps/model/app-sites.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { production } from '../../../apps/model/stages.ts';
 import { packRelease } from '../../../apps/project/build.ts';
-import { appIn } from '../../../apps/project/candidates.ts';
+import { appInUnlessBroken } from '../../../apps/project/candidates.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { routeText } from '../../../apps/project/manifest/values.ts';
 import { movedTags } from '../../../apps/project/sources/tags.ts';
@@ -52,21 +52,11 @@ export function promote(command: string, from: string, to: string, options: Prom
     if (from === production)
       throw new UsageError(`a release of production has no settings for stages; run: stellwerk deploy --stage ${to}`);
     if (to === production && options.expires !== undefined) throw new UsageError('only a stage can expire');
-    // A broken manifest does not block a command that names its app.
-    const project = await appIn(process.cwd()).catch((error: Error) =>
-      options.app === undefined ? Promise.reject(error) : null,
-    );
+    const project = await appInUnlessBroken(process.cwd(), options.app);
     const app = options.app ?? project?.name;
     if (app === undefined) throw new UsageError('name the app with --app, or run this command in its project folder');
     const isToSite = to === production && project?.name === app && project.sites?.includes(options.to ?? '');
-    const source = isToSite
-      ? {
-          app: inStage(app, from),
-          cluster: await connections.clusterOfStage(from),
-          report: connections.report,
-          options,
-        }
-      : await connect(inStage(app, from));
+    const source = await (isToSite ? connections.connectToProject : connect)(inStage(app, from));
     if (to === production) {
       // The stage may get another release while the sites are checked.
       const chosen = await chosenRelease(source, options.release);

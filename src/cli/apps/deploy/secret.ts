@@ -1,10 +1,10 @@
 import type { SecretsView } from '../../../apps/model/api.ts';
-import { oneSiteText } from '../../../apps/model/app-sites.ts';
+import { oneSiteText, toEach } from '../../../apps/model/app-sites.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { packRelease } from '../../../apps/project/build.ts';
-import { type AppIdentity, appIn } from '../../../apps/project/candidates.ts';
+import { type AppIdentity, appIn, appInUnlessBroken } from '../../../apps/project/candidates.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { timeText } from '../../../base/time-text.ts';
@@ -56,10 +56,7 @@ const noApp = 'name the app, or run this command in its project folder';
 
 export function secrets(command: string, wish: Wish, options: SecretOptions): Promise<void> {
   return onRelease(command, options, async (connect, connections) => {
-    // A broken manifest does not block a command that names its app.
-    const project = await appIn(process.cwd()).catch((error: Error) =>
-      wish.app === undefined ? Promise.reject(error) : null,
-    );
+    const project = await appInUnlessBroken(process.cwd(), wish.app);
     if (('name' in wish && !variablePattern.test(wish.name)) || !appNamePattern.test(wish.app ?? 'app'))
       throw new UsageError('name' in wish ? wrongWords : 'expected the name of an app');
     const given = wish.app ?? project?.name;
@@ -74,7 +71,7 @@ export function secrets(command: string, wish: Wish, options: SecretOptions): Pr
     // Secrets can precede the first release, so a mistyped name is no error.
     if (wish.app !== undefined && task.verb !== 'remove' && !(await isKnown(session, known, project)))
       session.report.warn(`There is no app ${session.app} yet.`);
-    return perform(session, known, task, project);
+    return inOneCluster(session, known, task, project);
   });
 }
 
@@ -111,7 +108,7 @@ export function secret(first: string | undefined, second: string | undefined, op
       throw new UsageError(
         `nothing was set: there is no app ${app}. ${hint}\nFor NAME=VALUE lines of a new app, add: --from -`,
       );
-    return perform(session, known, task, project);
+    return inOneCluster(session, known, task, project);
   });
 }
 
@@ -146,14 +143,10 @@ async function inSites(connections: Connections, task: Task, project: AppIdentit
   // Only a deployment changes the list of sites, because it hands the jobs over.
   const turns = concerned.map(({ sites, ...session }) => ({
     sites,
-    run: async () => perform(session, await secretsOf(session), read, project, true),
+    run: async () => perform(session, await secretsOf(session), read, project),
   }));
   return inTurn(connections, turns, (done, rest) =>
-    done.length === 0
-      ? []
-      : [
-          `The secrets of the sites differ now. Repeat the command with ${rest.map((site) => `--to ${site}`).join(', then ')}.`,
-        ],
+    done.length === 0 ? [] : [`The secrets of the sites differ now. Repeat the command with ${toEach(rest)}.`],
   );
 }
 
@@ -162,15 +155,18 @@ async function isKnown({ app, cluster }: Session, known: SecretsView, project: A
   return (await appView(cluster, app)) !== null;
 }
 
-async function perform(
+async function inOneCluster(
   session: Session,
   known: SecretsView,
   task: Task,
   project: AppIdentity | null,
-  isOneOfAll = false,
 ): Promise<number> {
-  const sites = isOneOfAll ? undefined : (await appView(session.cluster, session.app, ''))?.sites;
+  const sites = (await appView(session.cluster, session.app, ''))?.sites;
   if (sites !== undefined) session.report.note(oneSiteText(sites));
+  return perform(session, known, task, project);
+}
+
+async function perform(session: Session, known: SecretsView, task: Task, project: AppIdentity | null): Promise<number> {
   if (task.verb === 'list') return list(session, known);
   const changes = await changesOf(session, known, task);
   const isRemoval = task.verb === 'remove';

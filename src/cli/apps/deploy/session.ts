@@ -53,8 +53,9 @@ export interface Connections {
   readonly connect: Connect;
   /** `to` is the name of a remembered cluster, or the value of --to. */
   clusterAt(to: string): Promise<Cluster>;
-  /** The one that the project names for a stage, whatever --to says. */
-  clusterOfStage(stage: string): Promise<Cluster>;
+  connectAt(to: string): Connect;
+  /** To the cluster that the project names for the app or its stage, whatever --to says. */
+  readonly connectToProject: Connect;
   readonly report: Report;
   readonly options: ReleaseOptions;
 }
@@ -89,19 +90,26 @@ export function onRelease(
     if (silent.known !== undefined) return clusterOf(silent, false);
     throw new UsageError(`this computer knows no cluster ${to}. Add it:  stellwerk clusters add ${to} HOST…`);
   };
-  const clusterOfStage = async (stage: string): Promise<Cluster> =>
-    clusterOf(await destinationOf({ stage }, 'project'), false);
-  const open: Connect = async (app, listed = []) => {
-    const own = stageOf(app);
-    const problem = appNameProblem(own?.app ?? app);
-    if (problem !== null) throw new UsageError(`name of the app: ${problem}`);
-    const stage = options.stage ?? own?.stage;
-    const cluster = byStage.get(stage) ?? (await clusterFor(stage, listed));
-    return { app: inStage(own?.app ?? app, own?.stage), cluster, report, options };
+  const connectBy =
+    (find: typeof clusterFor): Connect =>
+    async (app, listed = []) => {
+      const own = stageOf(app);
+      const problem = appNameProblem(own?.app ?? app);
+      if (problem !== null) throw new UsageError(`name of the app: ${problem}`);
+      const cluster = await find(options.stage ?? own?.stage, listed);
+      return { app: inStage(own?.app ?? app, own?.stage), cluster, report, options };
+    };
+  const connections: Connections = {
+    connect: connectBy(async (stage, listed) => byStage.get(stage) ?? clusterFor(stage, listed)),
+    clusterAt,
+    connectAt: (to) => connectBy(() => clusterAt(to)),
+    connectToProject: connectBy(async (stage) => clusterOf(await destinationOf({ stage }, 'project'), false)),
+    report,
+    options,
   };
   return attempt(name, async () => {
     try {
-      return await withInterruptMessage(() => run(open, { connect: open, clusterAt, clusterOfStage, report, options }));
+      return await withInterruptMessage(() => run(connections.connect, connections));
     } catch (error) {
       const { message } = error as Error;
       const code = error instanceof PushFailure ? error.exitCode : null;

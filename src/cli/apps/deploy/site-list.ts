@@ -1,5 +1,5 @@
 // Connects to the sites of a project, and changes them one after the other.
-import { type AppSites, siteOfJobs } from '../../../apps/model/app-sites.ts';
+import { type AppSites, otherSites, siteOfJobs, toEach } from '../../../apps/model/app-sites.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
@@ -45,14 +45,13 @@ export async function openSites(connections: Connections, names: readonly string
     const here = await clusterAt(name)
       .then((cluster) => siteNameOf(cluster, names))
       .catch((error: Error) => {
-        const others = names.filter((each) => each !== name).map((each) => `--to ${each}`);
+        const others = otherSites({ names, here: name });
         error.message = `site ${name}: ${error.message}\nNothing was changed.`;
         const first =
           name === names[0]
             ? ' If it is lost, first move it down in sites, so that prepare and the jobs run elsewhere.'
             : '';
-        if (error instanceof AgentUnreachable)
-          error.message += ` To go on without it, add ${others.join(', then ')}.${first}`;
+        if (error instanceof AgentUnreachable) error.message += ` To go on without it, add ${toEach(others)}.${first}`;
         throw error;
       });
     if (here !== name) throw new Error(misnamedText(name, here));
@@ -66,8 +65,8 @@ function misnamedText(name: string, here: string | null): string {
     : `the cluster that this computer knows as ${name} is the site ${here}. Correct sites, or run:  stellwerk clusters add ${name} HOST…`;
 }
 
-function siteAt({ clusterAt, options, report }: Connections, to: string, sites: AppSites): Site {
-  return { sites, connect: async (app) => ({ app, cluster: await clusterAt(to), report, options, sites }) };
+function siteAt({ connectAt }: Connections, to: string, sites: AppSites): Site {
+  return { sites, connect: async (app) => ({ ...(await connectAt(to)(app)), sites }) };
 }
 
 export interface Turn {

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { AppView } from '../../../apps/model/api.ts';
 import { otherSites, siteOfJobs } from '../../../apps/model/app-sites.ts';
 import type { Release } from '../../../apps/model/release.ts';
+import { usedVolumes } from '../../../apps/model/state.ts';
 import { ManifestError } from '../../../apps/project/failure.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
@@ -66,8 +67,8 @@ export async function deployToSites(
   return code;
 }
 
-function refuseVolumes({ session, release: { processes, jobs } }: Checked): void {
-  const [volume] = [...Object.values(processes), ...Object.values(jobs)].flatMap(({ volumes }) => volumes ?? []);
+function refuseVolumes({ session, release }: Checked): void {
+  const [volume] = usedVolumes(release);
   if (session.sites !== undefined && volume !== undefined)
     throw new UsageError(
       `sites: ${session.app} has the volume "${volume}", so each site would have other data. Keep the data outside the app, or use cluster.`,
