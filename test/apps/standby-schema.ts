@@ -38,6 +38,7 @@ export const standby = record<StandbyState>({
   cause: optional(oneOf('switch', 'return', 'takeover')),
   handed: optional(oneOf('switch', 'return')),
   mark: optional(record<Mark>({ serial: number, since: number })),
+  next_turn: optional(number),
   leader: optional(text),
   bases,
   volumes: table(
@@ -58,6 +59,7 @@ export const standby = record<StandbyState>({
       by: text,
       phase: oneOf('copy', 'stop', 'back'),
       entered: number,
+      mark: record<Mark>({ serial: number, since: number }),
       hindered: optional(number),
     }),
   ),

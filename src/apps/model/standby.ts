@@ -44,6 +44,8 @@ export interface StandbyState extends PairState {
   readonly mark?: Mark;
   /** The host and the epoch of the leader that has last decided about the role. */
   readonly leader?: string;
+  /** The `turn` that a new leader gives the app when the hosts have `mark`. */
+  readonly next_turn?: number;
   /** What the standby receives. */
   readonly volumes: Table<PairedVolume>;
   /** Those of the other site that this one has reached. */
@@ -115,6 +117,8 @@ export interface SwitchState {
   /** `copy` and `stop` are those of a move. In `back`, the app waits for the mark, and then starts again. */
   readonly phase: 'copy' | 'stop' | 'back';
   readonly entered: number;
+  /** The app stops only when the hosts have this schedule. */
+  readonly mark: Mark;
   /** Since when the standby has not been heard, or has had an obstacle. */
   readonly hindered?: number;
 }

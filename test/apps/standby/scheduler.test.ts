@@ -238,7 +238,7 @@ describe('a switch', () => {
     expect(fra.app?.standby?.role).toBe('standby');
   });
 
-  it.each(['accepted', 'accepted and cancelled'])(
+  it.each(['accepted', 'accepted and cancelled', 'accepted and resumed'])(
     'that only a lost leader has %s undoes nothing when that host returns',
     async (what) => {
       const pair = await start();
@@ -248,7 +248,11 @@ describe('a switch', () => {
       await pair.settle();
       pair.isLate = () => true;
       expect(await pair.tick(fra, { action: 'site-switch', site: 'ams' })).not.toHaveProperty('error');
-      if (what !== 'accepted') await pair.tick(fra, { action: 'site-switch', site: 'fra' });
+      if (what.endsWith('cancelled')) await pair.tick(fra, { action: 'site-switch', site: 'fra' });
+      if (what.endsWith('resumed')) {
+        fra.elect(former);
+        await pair.tick();
+      }
       pair.isLate = () => false;
       fra.switchOff(former);
       fra.elect(next);
@@ -259,6 +263,20 @@ describe('a switch', () => {
       expect([fra.app?.lock?.reason, fra.app?.standby?.switching]).toEqual(['later', undefined]);
     },
   );
+
+  it('does not stop the app while only the leader, which has the volume, knows of it', async () => {
+    const pair = await start();
+    const { fra } = pair;
+    fra.elect(fra.app?.volumes.data ?? '');
+    await pair.settle();
+    const tick = fra.tick.bind(fra);
+    fra.tick = (buttons) => tick(buttons, [...fra.hosts.keys()]);
+    await pair.tick(fra, { action: 'site-switch', site: 'ams' });
+    await pair.pass(10);
+    expect(fra.app?.standby?.switching?.phase).toBe('copy');
+    fra.tick = tick;
+    await pair.until('the switch', () => pair.active() === pair.ams);
+  });
 
   it('stays done by a re-elected leader when the one in between returns', async () => {
     const pair = await start();

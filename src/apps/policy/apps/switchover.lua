@@ -156,7 +156,7 @@ function switchover.step_down(round, app, next_state)
   end
   app.standby = { site = before.site, pair = before.pair, routers = before.routers, role = 'standby', epoch = next_state.epoch, cause = next_state.cause,
     handed = next_state.handed, bases = next_state.bases, since = round.now, mark = round:mark(), volumes = paired,
-    stems = app.hostname_stems or before.stems, left = next(left) and left or nil }
+    next_turn = before.next_turn, stems = app.hostname_stems or before.stems, left = next(left) and left or nil }
   turns.advance(round, app)
   halt.impose(round, app, 'the site ' .. before.site)
   entries.revise(round, app)
@@ -183,6 +183,8 @@ function switchover.step(round, app)
   end
   if obstacle or not sent or releases.update(app) or not is_mirrored(app, pairing.report(round, app) --[[@as PairFacts]]) then return end
   if switching.phase == 'copy' then
+    -- From the stop on, decisions raise the turn, which only a leader that knows of the switch overrules.
+    if not turns.is_known(round, switching.mark) then return end
     switching.phase, switching.entered = 'stop', round.now
     halt.impose(round, app, switching.by)
     entries.revise(round, app)
@@ -226,7 +228,7 @@ function switchover.apply(round, app, button)
   if switching then return { repeated = true } end
   local obstacle = own_obstacle(round, app) or standby_obstacle(round, app)
   if app.halt or obstacle then return halt.refusal(app) or { error = obstacle, retry = not pairing.report(round, app) or nil } end
-  standby.switching, standby.stayed = { token = volumes.new_id(round), by = by, phase = 'copy', entered = round.now }, nil
+  standby.switching, standby.stayed = { token = volumes.new_id(round), by = by, phase = 'copy', entered = round.now, mark = round:mark() }, nil
   turns.begin(round, app)
   return {}
 end

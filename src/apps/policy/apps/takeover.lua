@@ -36,7 +36,7 @@ function takeover.activate(round, app, picks, start)
     bases[name] = { id = pick.id, generation = pick.generation, snapshot = pick.snapshot, up_to = pick.up_to, at = round.now }
   end
   app.standby = { site = before.site, pair = before.pair, routers = before.routers, role = 'active', epoch = start.epoch, cause = start.cause,
-    since = round.now, mark = round:mark(), bases = bases, volumes = {} }
+    since = round.now, mark = round:mark(), next_turn = before.next_turn, bases = bases, volumes = {} }
   app.hostname_stems, app.since = before.stems, round.now
   turns.begin(round, app)
   halt.start(round, app)

@@ -3,7 +3,7 @@ local turns = {}
 
 --- A leader adds less than this before it has to wait for the hosts.
 local leader_step = 10
---- A later election outranks any number of earlier ones that no host has followed. Epochs begin again when all agents restart.
+--- A later election outranks earlier ones, whichever of their announcements a merge keeps. Epochs begin again when all agents restart.
 local epoch_step = 1000
 
 --- A host that is elected again counts as a new leader, because another one may have led in between.
@@ -31,21 +31,24 @@ function turns.may_decide(round, app) return app.standby.leader == term_of(round
 ---@param round Round
 ---@param mark Mark
 ---@return boolean
-local function is_known(round, mark)
+function turns.is_known(round, mark)
   local behind, applied = round:behind(mark, 'doors')
   return applied > 0 and #behind == 0 or applied > round.host_count / 2
 end
 
 --- A new leader that finds a change of roles under way first overrules whatever only the former one has stored.
+-- It announces its turn before it takes it. A turn that the next leader cannot know of would win over all its changes.
 ---@param round Round
 ---@param app AppState
 function turns.step(round, app)
   local own = app.standby --[[@as StandbyState]]
   if (own.switching or own.mark) and own.leader ~= term_of(round) then
-    app.turn, own.leader, own.mark = math.max((app.turn or 0) + leader_step, round.input.epoch * epoch_step), term_of(round), round:mark()
-  elseif own.mark and is_known(round, own.mark) then
+    own.next_turn = math.max((own.next_turn or app.turn or 0) + leader_step, round.input.epoch * epoch_step)
+    own.leader, own.mark = term_of(round), round:mark()
+  elseif own.mark and turns.is_known(round, own.mark) then
     -- What the hosts know outranks a single decision that only a former leader has stored.
-    app.turn, own.mark = (app.turn or 0) + 2, nil
+    app.turn = own.next_turn or (app.turn or 0) + 2
+    own.mark, own.next_turn = own.next_turn and round:mark(), nil
   end
 end
 

@@ -1272,6 +1272,8 @@
 ---@field mark? Mark
 --- The host and the epoch of the leader that has last decided about the role.
 ---@field leader? string
+--- The `turn` that a new leader gives the app when the hosts have `mark`.
+---@field next_turn? number
 --- What the standby receives.
 ---@field volumes table<string, PairedVolume>
 --- Those of the other site that this one has reached.
@@ -1352,6 +1354,8 @@
 --- `copy` and `stop` are those of a move. In `back`, the app waits for the mark, and then starts again.
 ---@field phase 'back'|'copy'|'stop'
 ---@field entered number
+--- The app stops only when the hosts have this schedule.
+---@field mark Mark
 --- Since when the standby has not been heard, or has had an obstacle.
 ---@field hindered? number
 
