@@ -32,7 +32,9 @@ describe('the memory of problems', () => {
     expect(shown(times, { ...fault, afterMs: 10_000 })).toEqual([null, null, null, 300_000]);
   });
 
-  it.each(['node-gone', 'no-leader', 'datacenter-silent'] as const)('gives each outage of %s its own start', (kind) => {
+  const outages = ['node-gone', 'no-leader', 'datacenter-silent', 'instance-failing'] as const;
+
+  it.each(outages)('gives each outage of %s its own start', (kind) => {
     let memory: Memory = new Map();
     const sinceAt = (nowMs: number, sinceMs: number) => {
       const done = remember(memory, [{ ...fault, kind, sinceMs }], { hostname: 'n1', nowMs });

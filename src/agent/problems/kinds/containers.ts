@@ -34,6 +34,7 @@ export const containerKinds = {
   }),
   'instance-failing': kind<Failure>({
     severity: 'error',
+    isOutage: true,
     page: 'instance-log',
     causes: { appFailureRank: 1, isCrash: true, isCrashLoop: true },
     advice({ name, end, hints }) {
