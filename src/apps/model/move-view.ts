@@ -35,10 +35,13 @@ export function moveState(
 }
 
 /** Whether the processes that use these volumes are ready. */
-export function areUsersReady({ processes }: AppView, volumes: readonly string[]): boolean {
-  return processes.every(
-    (each) => each.ready >= each.wanted || !each.volumes.some(({ name }) => volumes.includes(name)),
-  );
+export function areUsersReady(app: AppView, volumes: readonly string[]): boolean {
+  return processesWith(app, volumes).every(({ ready, wanted }) => ready >= wanted);
+}
+
+/** The processes that mount any of these volumes. */
+export function processesWith({ processes }: AppView, volumes: readonly string[]): AppView['processes'] {
+  return processes.filter((each) => each.volumes.some(({ name }) => volumes.includes(name)));
 }
 
 export function moveText({ to, phase, bytes }: Moving, isAppStopped: boolean): string {

@@ -108,8 +108,9 @@ export async function listVolumes(options: VolumeRoutesOptions, query = new URLS
   const app = query.get('app');
   const asked = new URLSearchParams({ ...(app !== null && { app }), ...(query.has('fresh') && { fresh: '' }) });
   // A restore chooses the first host that has its snapshot, and a drained one would refuse the volume.
-  const rankOf = (host: string): number => Number(options.isDrained(hostNamed(options.peers, host)?.id ?? ''));
-  const hosts = Object.keys(options.state()?.hosts ?? {}).sort((a, b) => rankOf(a) - rankOf(b));
+  const all = Object.keys(options.state()?.hosts ?? {});
+  const drained = new Set(all.filter((host) => options.isDrained(hostNamed(options.peers, host)?.id ?? '')));
+  const hosts = [...all.filter((host) => !drained.has(host)), ...drained];
   const answers = await Promise.all(hosts.map(async (host) => [host, await listOf(options, host, asked)] as const));
   return volumesView(options.state(), new Map(answers), app);
 }

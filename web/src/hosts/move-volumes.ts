@@ -4,6 +4,7 @@ import {
   continuingText,
   moveState,
   moveText,
+  processesWith,
   runsText,
   type StartedMove,
 } from '../../../src/apps/model/move-view.ts';
@@ -67,9 +68,8 @@ async function follow(move: StartedMove, progress: Progress): Promise<string | n
     if (outcome.kind === 'moved') break;
     await sleep(lookMs);
   }
-  const textOf = ({ processes }: AppView) => {
-    const users = processes.filter(({ volumes }) => volumes.some(({ name }) => move.volumes.includes(name)));
-    const detail = users
+  const textOf = (app: AppView) => {
+    const detail = processesWith(app, move.volumes)
       .flatMap(({ instances }) => instances)
       .find(({ host, detail }) => host === move.host && detail)?.detail;
     return `not ready on ${move.host} yet${detail ? `: it ${detail}` : ''}`;

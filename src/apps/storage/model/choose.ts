@@ -122,3 +122,12 @@ export function keptSince(before: VolumeView | undefined, after: VolumeView): Sn
   const known = new Set(before?.snapshots.flatMap(keys));
   return after.snapshots.find((snapshot) => keys(snapshot).some((key) => !known.has(key))) ?? null;
 }
+
+/** The ids of the snapshots that keep what these volumes had before a restore. Null until each has one. */
+export function keptIds(before: readonly VolumeView[], after: readonly VolumeView[]): readonly string[] | null {
+  const ids = before.flatMap((old) => {
+    const now = after.find(({ name }) => name === old.name);
+    return (now && keptSince(old, now)?.id) ?? [];
+  });
+  return ids.length === before.length ? ids : null;
+}

@@ -1,11 +1,11 @@
 // What a restore does to the programs of an app.
+
 import type { AppView } from '../../model/api.ts';
+import { processesWith } from '../../model/move-view.ts';
 
 /** The processes that mount one of the volumes. */
 export function usersOf(app: AppView | null, names: readonly string[]): readonly string[] {
-  return (app?.processes ?? [])
-    .filter(({ volumes, wanted }) => wanted > 0 && volumes.some(({ name }) => names.includes(name)))
-    .map(({ name }) => name);
+  return app === null ? [] : processesWith(app, names).flatMap(({ name, wanted }) => (wanted > 0 ? name : []));
 }
 
 /** A sentence about the jobs and runs that end if the files of these volumes are replaced. */

@@ -1,6 +1,6 @@
 // Makes snapshots the content of their volumes, and tells the user how to undo that.
 
-import { keptSince, type Moment, skewText, takenWith } from '../../../apps/storage/model/choose.ts';
+import { keptIds, type Moment, skewText, takenWith } from '../../../apps/storage/model/choose.ts';
 import { endedRunsLines, mayStillRunText, usersOf } from '../../../apps/storage/model/restore-effects.ts';
 import { reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
@@ -58,15 +58,9 @@ export async function undoCommand(
   names: readonly string[],
 ): Promise<string | null> {
   const former = before.volumes.filter(({ name, host, state }) => names.includes(name) && host && state !== 'lost');
-  const look = async (): Promise<readonly string[]> => {
-    const { volumes } = await volumesOn(cluster, app);
-    return former.flatMap((old) => {
-      const now = volumes.find(({ name }) => name === old.name);
-      return (now && keptSince(old, now)?.id) ?? [];
-    });
-  };
-  const ids = await poll(keepingMs, look, ({ length }) => length === former.length);
-  if (former.length === 0 || ids.length < former.length) return null;
+  const look = async (): Promise<readonly string[] | null> => keptIds(former, (await volumesOn(cluster, app)).volumes);
+  const ids = await poll(keepingMs, look, (found) => found !== null);
+  if (former.length === 0 || ids === null) return null;
   return `stellwerk volumes restore ${former.map(titleOf).join(' ')} --at ${ids.join()}`;
 }
 

@@ -1,5 +1,5 @@
 import { backupsPath, type FetchAnswer } from '../../../../src/apps/storage/backup/api.ts';
-import { keptSince } from '../../../../src/apps/storage/model/choose.ts';
+import { keptIds } from '../../../../src/apps/storage/model/choose.ts';
 import { usersOf } from '../../../../src/apps/storage/model/restore-effects.ts';
 import { type VolumesView, type VolumeView, volumesPath } from '../../../../src/apps/storage/model/view.ts';
 import { groupBy } from '../../../../src/base/group-by.ts';
@@ -123,10 +123,8 @@ export async function formerPoint(
   if (before.some(({ host, state }) => host === null || state === 'lost')) return null;
   const look = async () => {
     const { volumes } = await volumesOf(app);
-    const ids = before.flatMap((old) =>
-      volumes.flatMap((now) => (now.name === old.name && keptSince(old, now)?.id) || []),
-    );
-    return ids.length === before.length ? pointOf(volumes, ids) : null;
+    const ids = keptIds(before, volumes);
+    return ids && pointOf(volumes, ids);
   };
   return watch(progress, look, keepingMs).catch(() => null);
 }
