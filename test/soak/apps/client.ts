@@ -1,7 +1,16 @@
 // Sends requests to all apps through all routers at a steady rate, and notes each answer.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ask } from '../../support/cluster/request.ts';
-import { type App, databaseApps, type Request, sleepingApp, streamingApp } from './history.ts';
+import {
+  type App,
+  databaseApps,
+  pairedApp,
+  type Request,
+  sleepingApp,
+  streamingApp,
+  type WrittenApp,
+} from './history.ts';
 import { domain, type SoakHost } from './host.ts';
 import type { Operator } from './operator.ts';
 
@@ -10,14 +19,17 @@ const pauseMs = 500;
 const wakingTurns = 30;
 const timeoutMs = 5_000;
 
-export function domainOf(app: App): string {
-  return `${app.replace('_', '--')}.${domain}`;
+/** The visitors of the paired app use the floating address. */
+export const floating = { label: 'the floating address', ip: '10.78.0.80' };
+
+export function domainOf(app: App | WrittenApp): string {
+  return app === pairedApp ? 'shop.example.com' : `${app.replace('_', '--')}.${domain}`;
 }
 
 /** Returns the lines of the result. Throws unless the app has confirmed the statement. */
 export async function query(
-  router: SoakHost,
-  app: App,
+  router: Pick<SoakHost, 'ip'>,
+  app: App | WrittenApp,
   what: 'create' | 'all' | number | '',
   patience = 1,
 ): Promise<readonly string[]> {
@@ -28,8 +40,8 @@ export async function query(
   throw new Error(`${status} ${(/<title>(.*?)</.exec(body)?.[1] ?? lines[0] ?? '').slice(0, 120)}`);
 }
 
-async function askReadiness({ ip }: SoakHost): Promise<void> {
-  const { status } = await ask(ip, `http://${domain}/.well-known/stellwerk/ready`, { timeout: timeoutMs });
+export async function askReadiness({ ip }: Pick<SoakHost, 'ip'>, timeout = timeoutMs): Promise<void> {
+  const { status } = await ask(ip, `http://${domain}/.well-known/stellwerk/ready`, { timeout });
   if (status !== 200) throw new Error(`${status}`);
 }
 
@@ -37,19 +49,20 @@ async function askReadiness({ ip }: SoakHost): Promise<void> {
 export function startClient(operator: Operator): () => Promise<void> {
   const pending = new Set<Promise<unknown>>();
   let isStopped = false;
-  let lastId = 0;
+  let lastId = Math.max(0, ...operator.history.requests.map(({ id }) => id ?? 0));
 
-  /** Null from `send`: the result says nothing. */
-  function track(app: Request['app'], host: SoakHost, id: number | null, send: () => Promise<unknown>): void {
-    const [sentAtMs, { machine }] = [operator.nowMs(), host];
+  /** Null from `send`: the result says nothing. Without a host, the request goes to the floating address. */
+  function track(app: Request['app'], host: SoakHost | null, id: number | null, send: () => Promise<unknown>): void {
+    const [sentAtMs, machine] = [operator.nowMs(), host?.machine];
     const note = (failure: string | null): void => {
-      const request = { app, router: host.label, id, sentAtMs, atMs: operator.nowMs(), failure };
+      const request = { app, router: (host ?? floating).label, id, sentAtMs, atMs: operator.nowMs(), failure };
       operator.history.requests.push(request);
       if (failure !== null || id !== null) operator.note(request);
     };
     const answered = send().then(
       (result) => result === null || note(null),
-      (error: Error) => host.machine === machine && operator.isReachable(host) && note(error.message),
+      (error: Error) =>
+        (host === null || (host.machine === machine && operator.isReachable(host))) && note(error.message),
     );
     pending.add(answered);
     void answered.finally(() => pending.delete(answered));
@@ -70,6 +83,10 @@ export function startClient(operator: Operator): () => Promise<void> {
     for (let turn = 0; !isStopped; turn++, await sleep(pauseMs)) {
       const routers = operator.hosts.filter((host) => operator.isReachable(host));
       if (turn % wakingTurns === 0) for (const host of routers) send(sleepingApp, host, null);
+      if (operator.remote !== null) {
+        const id = ++lastId;
+        track(pairedApp, null, id, () => query(floating, pairedApp, id, operator.patience));
+      }
       const host = operator.hosts[turn % operator.hosts.length];
       if (host === undefined || host.machine === null) continue;
       for (const app of databaseApps) {

@@ -17,10 +17,15 @@ export const volumeKinds = [
 ] as const;
 export type VolumeKind = (typeof volumeKinds)[number];
 
+/** A run with any of these has a second site and a floating address. */
+export const siteKinds = ['switch site', 'lose site', 'load dump', 'lose address'] as const;
+export type SiteKind = (typeof siteKinds)[number];
+
 export const stepKinds = [
   ...interruptible,
   ...faultKinds,
   ...volumeKinds,
+  ...siteKinds,
   ...(['drop volume', 'rename volume', 'drain', 'rename host', 'change key', 'remove person', 'suspend job'] as const),
 ] as const;
 export type StepKind = (typeof stepKinds)[number];

@@ -5,6 +5,9 @@ export const apps = ['ledger', 'notes', 'site', 'site_staging'] as const;
 export type App = (typeof apps)[number];
 export type DatabaseApp = Extract<App, 'ledger' | 'notes'>;
 export const databaseApps: readonly DatabaseApp[] = ['ledger', 'notes'];
+/** It has the key `databases`, runs in a second site, and has its standby on the three hosts. */
+export const pairedApp = 'shop';
+export type WrittenApp = DatabaseApp | typeof pairedApp;
 export const sleepingApp: App = 'site';
 export const streamingApp: App = 'site_staging';
 /** Its volume has `failover: auto`. */
@@ -18,7 +21,7 @@ export interface Period {
 
 export interface Request {
   /** `ready` is the readiness URL. */
-  readonly app: App | 'ready';
+  readonly app: App | WrittenApp | 'ready';
   readonly router: string;
   /** The number that it stores. Null: it only reads. */
   readonly id: number | null;
@@ -31,7 +34,7 @@ export interface Request {
 
 /** All rows of a database. */
 export interface Read {
-  readonly app: DatabaseApp;
+  readonly app: WrittenApp;
   /** When the request was sent. */
   readonly atMs: number;
   readonly ids: readonly number[];
@@ -74,7 +77,7 @@ export interface Performed extends Period {
 
 /** A command or `status` has said that the writes of this time are given up. */
 export interface ReportedLoss extends Period {
-  readonly app: DatabaseApp;
+  readonly app: WrittenApp;
 }
 
 /** The timeline says that an instance is replaced, because it answers worse than its siblings. */

@@ -1,9 +1,11 @@
 // A booted machine with the installed package, whose disk outlasts a power cut.
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { type Booted, boot, type Said } from '../../packages/booted.ts';
+import { copyProgram } from '../../packages/guides-services.ts';
 import type { MachineNetwork } from '../../packages/network.ts';
 import { until } from '../../support/until.ts';
 
@@ -96,6 +98,11 @@ export class SoakHost {
     rmSync(this.#folder, { recursive: true, force: true });
     ensureText(this.stored('etc/machine-id'), `${randomBytes(16).toString('hex')}\n`);
     await this.switchOn();
+    copyProgram(this.on, 'keepalived');
+    await this.installPackage(packageFile);
+  }
+
+  async installPackage(packageFile: string): Promise<void> {
     this.on.copyIn(packageFile, '/tmp/stellwerk.deb');
     await this.must('dpkg --install /tmp/stellwerk.deb; rm /tmp/stellwerk.deb');
   }
@@ -103,8 +110,7 @@ export class SoakHost {
   /** Forms a cluster, or joins that of `member`. */
   async setUp(member: SoakHost | null): Promise<void> {
     if (member === null) await this.must(`stellwerk setup --domain ${domain} --acme off`);
-    else
-      await this.must(`stellwerk setup --join ${member.ip}`, await member.must('stellwerk hosts invite 2> /dev/null'));
+    else await this.must(`stellwerk setup --join ${member.ip}`, await member.must('stellwerk invite 2> /dev/null'));
     // The hosts share the disk of this machine, which a growing pool would fill.
     const file = this.path(`${volumesFolder}.pool/settings.json`);
     writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), mostBytes: 2 * 2 ** 30 }));

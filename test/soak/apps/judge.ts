@@ -2,7 +2,6 @@
 import {
   type App,
   apps,
-  type DatabaseApp,
   databaseApps,
   type Fault,
   type Finding,
@@ -12,9 +11,11 @@ import {
   lengthOf,
   overlaps,
   type Period,
+  pairedApp,
   type Request,
   seconds,
   sleepingApp,
+  type WrittenApp,
 } from './history.ts';
 import { mustBeUnready, mustSucceed, pathFaults, silencing } from './reach.ts';
 
@@ -40,6 +41,7 @@ export function outageGapMs(app: Request['app']): number {
 export function judge(history: History, patience = 1): readonly Finding[] {
   return [
     ...databaseApps.flatMap((app) => lostWrites(history, app)),
+    ...(history.requests.some(({ app }) => app === pairedApp) ? lostWrites(history, pairedApp) : []),
     ...needlessStops(history, patience),
     ...apps.flatMap((app) => [...needlessFailures(history, app, patience), ...silences(history, app, patience)]),
     ...falseReadiness(history, patience),
@@ -56,7 +58,7 @@ export function earlierFindings(history: History, patience: number): readonly Fi
 }
 
 /** Each lost write is reported once, at the first read that lacks it. */
-function lostWrites({ requests, reads, losses }: History, app: DatabaseApp): readonly Finding[] {
+function lostWrites({ requests, reads, losses }: History, app: WrittenApp): readonly Finding[] {
   const finding = (atMs: number, text: string): Finding => ({ rule: 'writes', atMs, text: `${app}: ${text}` });
   const acknowledged = requests.filter((each) => each.app === app && each.id !== null && each.failure === null);
   if (acknowledged.length === 0) return [finding(0, 'no write was acknowledged')];
@@ -163,7 +165,7 @@ function lasting(requests: readonly Request[], patience: number): readonly Outag
   );
 }
 
-export function failuresOf({ requests }: History, app: App): readonly Request[] {
+export function failuresOf({ requests }: History, app: Request['app']): readonly Request[] {
   return requests.filter((each) => each.app === app && each.failure !== null);
 }
 

@@ -9,13 +9,15 @@ import { whole } from '../../../src/base/whole-option.ts';
 import { debianRoot, repository } from '../../packages/booted.ts';
 import { connectMachines } from '../../packages/network.ts';
 import { architecture } from '../../packages/place.ts';
-import { drawSteps, type StepKind, stepKinds } from './draw.ts';
+import { drawSteps, type StepKind, siteKinds, stepKinds } from './draw.ts';
 import { SoakHost } from './host.ts';
 import { earlierFindings, judge } from './judge.ts';
 import { soakObstacle } from './obstacle.ts';
 import { Operator } from './operator.ts';
+import { prepare, upgrade } from './prepare.ts';
 import { findingLines, summaryOf } from './report.ts';
-import { prepare, runSoak } from './soak.ts';
+import { addSite } from './sites/pair.ts';
+import { runSoak } from './soak.ts';
 import { clientNumber, serveLedgerImage } from './stack.ts';
 
 interface Options {
@@ -25,12 +27,13 @@ interface Options {
   readonly skip: number;
   readonly steps?: string;
   readonly package?: string;
+  readonly from?: string;
   readonly patience: number;
 }
 
 const command: Command = new Command('npm run soak -- --apps')
   .description(
-    'Installs the package on three booted hosts, and runs four apps under random operator actions and faults. ' +
+    'Installs the package on three booted hosts, and runs apps under random operator actions and faults. ' +
       'Exit code: 0, 1 if a promise was broken, 2 if the soak cannot run here.',
   )
   .option('--minutes <n>', 'how long to begin new steps', whole(1, 100_000), 30)
@@ -39,6 +42,7 @@ const command: Command = new Command('npm run soak -- --apps')
   .option('--skip <n>', 'leave out the first steps of the seed', whole(0, 100_000), 0)
   .option('--steps <list>', `only these, separated by commas: ${stepKinds.join(', ')}`)
   .option('--package <file>', 'the Debian package (default: a new one of this checkout)')
+  .option('--from <file>', 'deploy the apps with this older Debian package, and upgrade before the first step')
   .option('--patience <n>', 'multiplies the allowed delays, for a busy machine', whole(1, 100), 1);
 
 /** Marks the process that has its own network. */
@@ -72,7 +76,7 @@ async function runInOwnNetwork(dir: string, packageFile: string): Promise<number
   return code ?? 1;
 }
 
-async function saveLogs({ hosts, setting }: Operator): Promise<void> {
+async function saveLogs(hosts: readonly SoakHost[], dir: string): Promise<void> {
   const scripts = {
     journal: 'journalctl --no-pager --utc --output short-precise',
     status:
@@ -80,17 +84,19 @@ async function saveLogs({ hosts, setting }: Operator): Promise<void> {
   };
   for (const host of hosts.filter(({ machine }) => machine !== null))
     for (const [name, script] of Object.entries(scripts))
-      writeFileSync(join(setting.dir, `${host.label}-${name}.log`), (await host.run(script)).output);
+      writeFileSync(join(dir, `${host.label}-${name}.log`), (await host.run(script)).output);
 }
 
 async function soak(options: Options, dir: string, packageFile: string): Promise<number> {
   const { seed = Math.floor(Math.random() * 2 ** 32), count = Infinity, minutes, patience } = options;
-  const steps = drawSteps(seeded(seed), kindsIn(options.steps));
+  const kinds = kindsIn(options.steps);
+  const steps = drawSteps(seeded(seed), kinds);
   for (let skipped = 0; skipped < options.skip; skipped++) steps.next();
   const network = connectMachines(`soak-${process.pid}`, []);
   network.connect(process, clientNumber);
   execFileSync('ip', ['link', 'set', 'lo', 'up']);
   const hosts = [1, 2, 3].map((number) => new SoakHost(number, dir, network));
+  const remote = new SoakHost(4, dir, network);
   const log = (event: object): void => appendFileSync(join(dir, 'soak.log'), `${JSON.stringify(event)}\n`);
   const operator = new Operator({ hosts, dir, packageFile, patience, log });
   let stopRegistry = (): void => {};
@@ -98,7 +104,7 @@ async function soak(options: Options, dir: string, packageFile: string): Promise
 
   async function cleanUp(): Promise<void> {
     stopRegistry();
-    await Promise.allSettled(hosts.map((host) => host.cutPower()));
+    await Promise.allSettled([...hosts, remote].map((host) => host.cutPower()));
     network.remove();
     for (const name of isKept ? readdirSync(dir).filter((each) => !/\.(log|json)$/.test(each)) : [''])
       rmSync(join(dir, name), { recursive: true, force: true, maxRetries: 5 });
@@ -121,9 +127,10 @@ async function soak(options: Options, dir: string, packageFile: string): Promise
 
   say(`seed ${seed}, ${packageFile}; the log is ${dir}/soak.log`);
   try {
-    await prepare(operator, async () => {
-      stopRegistry = await serveLedgerImage(dir);
-    });
+    stopRegistry = await serveLedgerImage(dir);
+    await prepare(operator, options.from ?? packageFile);
+    if (options.from !== undefined) await upgrade(operator);
+    if (siteKinds.some((kind) => kinds.includes(kind))) await addSite(operator, remote);
     const isOver = (done: number, elapsedMs: number): boolean => done >= count || elapsedMs >= minutes * 60_000;
     const copies = await runSoak(operator, { steps, isOver, say });
     const { history } = operator;
@@ -137,7 +144,8 @@ async function soak(options: Options, dir: string, packageFile: string): Promise
     say(`\nthe logs are in ${dir}; the same steps again: --seed ${seed}, and --skip to begin later`);
     return 1;
   } finally {
-    if (isKept && interruption === null) await saveLogs(operator).catch((error: Error) => say(error.message));
+    if (isKept && interruption === null)
+      await saveLogs([...hosts, remote], dir).catch((error: Error) => say(error.message));
     // An error must not end the process before the disks are removed.
     await (interruption ?? cleanUp());
   }
@@ -148,7 +156,8 @@ async function main(options: Options): Promise<number> {
   const dir = process.env[insideVariable];
   if (dir !== undefined && given) return soak(options, dir, given);
   kindsIn(options.steps);
-  const obstacle = soakObstacle() ?? (given && !existsSync(given) ? `${given} does not exist` : null);
+  const missing = [given, options.from].find((file) => file && !existsSync(file));
+  const obstacle = soakObstacle() ?? (missing ? `${missing} does not exist` : null);
   if (obstacle !== null) {
     process.stderr.write(`the soak cannot run: ${obstacle}\n`);
     return 2;

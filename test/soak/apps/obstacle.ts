@@ -4,5 +4,7 @@ import { databasesObstacle } from './volumes/databases.ts';
 
 /** Why the soak cannot run here; null: it can. */
 export function soakObstacle(): string | null {
-  return cannotBoot() ?? databasesObstacle() ?? missingPrograms('ip', 'nft', 'docker-registry', 'busybox');
+  return (
+    cannotBoot() ?? databasesObstacle() ?? missingPrograms('ip', 'nft', 'docker-registry', 'busybox', 'keepalived')
+  );
 }

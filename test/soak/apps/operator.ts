@@ -1,10 +1,12 @@
 // The person who runs commands in the soak, and who knows which hosts are broken on purpose.
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AppView, ProcessView, StorageView } from '../../../src/apps/model/api.ts';
 import type { Said } from '../../packages/booted.ts';
 import { until } from '../../support/until.ts';
 import { type FaultKind, picked, type Step, type Target } from './draw.ts';
+import type { WrittenApp } from './history.ts';
 import { type App, apps, type DatabaseApp, emptyHistory, type Fault, leasedApp, type Performed } from './history.ts';
 import type { SoakHost } from './host.ts';
 import { silencing } from './reach.ts';
@@ -37,6 +39,8 @@ export class Operator {
   readonly withoutVolume = new Set<number>();
   /** The hosts that a fault of this step strikes. Commands run on others. */
   doomed: readonly SoakHost[] = [];
+  /** The only host of the second site, once it runs the paired app. */
+  remote: SoakHost | null = null;
   /** While a fault is injected, a command may fail. */
   isDisturbed = false;
   /** The step must lose nothing, whatever a command reports. */
@@ -220,6 +224,15 @@ export class Operator {
     if (target === 'leader') return this.leader();
     const { home } = await this.database();
     return target === 'other' ? this.other(home, pick) : home;
+  }
+
+  /** Waits for an acknowledged write that is sent from now on, and returns its number. */
+  async nextWrite(app: WrittenApp): Promise<number | null> {
+    const nowMs = this.nowMs();
+    const { id } = await this.until(`a write to ${app}`, () =>
+      this.history.requests.find((each) => each.app === app && each.sentAtMs >= nowMs && each.failure === null),
+    );
+    return id;
   }
 
   /** Waits until `status` lists a problem of this kind. */

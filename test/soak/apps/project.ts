@@ -33,7 +33,7 @@ case $QUERY_STRING in
   '' | *[!0-9]*) sql='SELECT 1' ;;
   *) sql="INSERT INTO writes VALUES ($QUERY_STRING)" ;;
 esac
-if rows=$(PGCONNECT_TIMEOUT=3 psql -XAtq -U postgres -c "$sql" 2>&1)
+if rows=$(PGCONNECT_TIMEOUT=3 psql -XAtq -U postgres -c "$sql" $DATABASE_URL 2>&1)
 then printf 'Content-Type: text/plain\\r\\n\\r\\n%s\\ndone' "$rows"
 else printf 'Status: 503 Unavailable\\r\\nContent-Type: text/plain\\r\\n\\r\\n%s' "$rows"
 fi

@@ -1,4 +1,5 @@
 // Decides from the faults and the running programs whether a request had to succeed. In doubt, it had not.
+
 import type { FaultKind } from './draw.ts';
 import {
   type App,
@@ -8,6 +9,7 @@ import {
   type Life,
   overlaps,
   type Period,
+  pairedApp,
   type Request,
   sleepingApp,
   streamingApp,
@@ -68,7 +70,8 @@ function isServed(from: Caller, roles: readonly Life['role'][], span: Period, sc
 export function mustSucceed({ app, router, sentAtMs, atMs }: Request, scene: Scene, delayMs: number): boolean {
   const before = { fromMs: sentAtMs - delayMs, toMs: atMs };
   const faults = scene.faults.filter((fault) => overlaps(fault, before));
-  if (app === 'ready' || scene.steps.some((step) => overlaps(step, before) && step.mayFail.includes(app))) return false;
+  if (app === 'ready' || app === pairedApp) return false;
+  if (scene.steps.some((step) => overlaps(step, before) && step.mayFail.includes(app))) return false;
   const excuses = (fault: Fault): boolean =>
     (pathFaults.includes(fault.kind) && !covers(fault, before)) ||
     (fault.kind === 'freeze nginx' && fault.host === router) ||

@@ -1,5 +1,5 @@
 // The text that ends a soak.
-import { apps, type Finding, type History, lengthOf, seconds } from './history.ts';
+import { apps, type Finding, type History, lengthOf, pairedApp, seconds } from './history.ts';
 import { failuresOf, outagesOf } from './judge.ts';
 
 /** soak.log has the rest. */
@@ -7,7 +7,8 @@ const mostLines = 12;
 
 export function summaryOf(history: History, copies: number): readonly string[] {
   const { steps, requests, followed, losses, replacements } = history;
-  const ofApps = apps.map((app) => {
+  const asked = ([...apps, pairedApp] as const).filter((app) => requests.some((each) => each.app === app));
+  const ofApps = asked.map((app) => {
     const failed = failuresOf(history, app);
     const longest = seconds(Math.max(0, ...outagesOf(failed).map(lengthOf)));
     return `  ${app}: ${failed.length} of ${requests.filter((each) => each.app === app).length} requests failed, for at most ${longest}`;

@@ -1,17 +1,19 @@
 // Runs the steps of a soak against three hosts, and records what the clients and `stellwerk status` see.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { followAdvice } from './advice.ts';
 import { query, startClient } from './client.ts';
 import { isFault, type Step } from './draw.ts';
 import { takesHost } from './faults.ts';
-import { apps, databaseApps, type Performed, type Rule, seconds, sleepingApp } from './history.ts';
+import { apps, databaseApps, type Performed, pairedApp, type Rule, seconds, sleepingApp } from './history.ts';
 import { earlierFindings, outageGapMs } from './judge.ts';
 import { watchLives } from './lives.ts';
 import type { Operator } from './operator.ts';
-import { volume, writeProjects } from './stack.ts';
+import { expectPaired } from './sites/pair.ts';
+import { volume } from './stack.ts';
 import { type Advised, advisedIn, reasonsIn } from './status.ts';
-import { actions, perform, person } from './steps.ts';
+import { actions, perform } from './steps.ts';
 import { checkCopies, copied } from './volumes/copies.ts';
 
 export interface SoakOptions {
@@ -24,26 +26,6 @@ export interface SoakOptions {
 const statusPauseMs = 2_000;
 /** The job runs each minute, and waits for a leader. */
 const jobLateMs = 150_000;
-
-export async function prepare(operator: Operator, serveImages: () => Promise<unknown>): Promise<void> {
-  const { hosts, setting } = operator;
-  const [first = operator.host('web1'), second = first, third = first] = hosts;
-  writeProjects(operator.projects);
-  await serveImages();
-  await Promise.all(hosts.map((host) => host.install(setting.packageFile)));
-  await first.setUp(null);
-  for (const host of [second, third]) await host.setUp(first);
-  operator.note({ prepared: 'hosts' });
-  await operator.run(`allow ${person}`);
-  await operator.run('secret ledger TOKEN', 'first');
-  await Promise.all([
-    operator.runIn('ledger', 'deploy'),
-    operator.runIn('notes', 'deploy'),
-    operator.runIn('site', 'deploy', second),
-    operator.runIn('site', 'deploy --stage staging', third),
-  ]);
-  for (const app of databaseApps) await operator.until(`the table of ${app}`, () => query(first, app, 'create'));
-}
 
 /** These problems wait for a decision of the operator by design. */
 function isDecision({ problem, purpose }: Advised): boolean {
@@ -71,11 +53,12 @@ async function expectHealthy(operator: Operator, sinceMs: number): Promise<true>
         reasons.add(`the job ${app}/${name} does not run`);
   }
   if (reasons.size > 0) throw new Error([...reasons].join('\n'));
+  if (operator.remote !== null) await expectPaired(operator, status, sinceMs);
   return true;
 }
 
 async function readAll(operator: Operator): Promise<void> {
-  for (const app of databaseApps) {
+  for (const app of operator.remote === null ? databaseApps : ([...databaseApps, pairedApp] as const)) {
     const atMs = operator.nowMs();
     const rows = await operator.until(`the rows of ${app}`, () => query(operator.nextHost(), app, 'all'), 20_000);
     operator.history.reads.push({ app, atMs, ids: rows.map(Number) });

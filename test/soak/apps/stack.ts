@@ -29,7 +29,7 @@ export function otherName(database: Shape['database']): Shape['database'] {
   return database === 'db' ? 'pg' : 'db';
 }
 
-function writeYaml(file: string, value: object): void {
+export function writeYaml(file: string, value: object): void {
   ensureText(file, stringify(value, { aliasDuplicateObjects: false }));
 }
 

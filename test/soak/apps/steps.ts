@@ -8,6 +8,7 @@ import { type FaultKind, isFault, picked, type Step, type StepKind } from './dra
 import { injectFault, type Mend } from './faults.ts';
 import type { SoakHost } from './host.ts';
 import type { Action, Operator } from './operator.ts';
+import { siteActions } from './sites/steps.ts';
 import { otherName, volume, writeSite } from './stack.ts';
 import { removePerson, suspendJob } from './team-steps.ts';
 import { volumeActions } from './volumes/steps.ts';
@@ -41,6 +42,7 @@ export const actions: Readonly<Record<Exclude<StepKind, FaultKind>, Action>> = {
   'remove person': { run: removePerson },
   'suspend job': { run: suspendJob },
   ...volumeActions,
+  ...siteActions,
 };
 
 /** `second` is the host of `step.fault`. Returns what the step has observed. */

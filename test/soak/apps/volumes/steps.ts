@@ -45,15 +45,6 @@ async function newMoment(operator: Operator, { database: app, pick }: Step): Pro
   return new Date(atMs).toISOString().replace('.000', '');
 }
 
-/** Waits for an acknowledged write that is sent from now on, and returns its number. */
-async function nextWrite(operator: Operator, app: DatabaseApp): Promise<number | null> {
-  const nowMs = operator.nowMs();
-  const { id } = await operator.until(`a write to ${app}`, () =>
-    operator.history.requests.find((each) => each.app === app && each.sentAtMs >= nowMs && each.failure === null),
-  );
-  return id;
-}
-
 async function hasRow(operator: Operator, app: DatabaseApp, id: number | null): Promise<boolean> {
   return (await operator.until('the rows', () => query(operator.nextHost(), app, 'all'))).includes(`${id}`);
 }
@@ -61,7 +52,7 @@ async function hasRow(operator: Operator, app: DatabaseApp, id: number | null): 
 async function restore(operator: Operator, step: Step): Promise<string> {
   const [app, fromMs] = [step.database, operator.nowMs()];
   const moment = await newMoment(operator, step);
-  const later = await nextWrite(operator, app);
+  const later = await operator.nextWrite(app);
   const loss = { app, fromMs, toMs: Infinity };
   operator.history.losses.push(loss);
   const output = await operator.run(`volume restore ${app} --at ${moment}`).finally(() => {
@@ -191,7 +182,7 @@ async function moveBack(operator: Operator, { pick, lastsMs }: Step): Promise<st
   await scale('0');
   await copyLedger(ledgerOn(home), ledgerOn(other));
   await scale('auto');
-  const later = await nextWrite(operator, 'ledger');
+  const later = await operator.nextWrite('ledger');
   // Without a running program, only the records show that the folder is outdated.
   const isStopped = lastsMs % 2 === 1;
   if (isStopped) await scale('0');
