@@ -264,6 +264,31 @@ describe('a switch', () => {
     },
   );
 
+  it('undoes nothing if a stale cancellation has won over the announcement of a lost leader', async () => {
+    const pair = await start();
+    const { fra } = pair;
+    const [first = '', second = ''] = [...fra.hosts.keys()].filter((name) => name !== fra.app?.volumes.data);
+    fra.elect(first);
+    await pair.settle();
+    await pair.tick(fra, { action: 'site-switch', site: 'ams' });
+    pair.isLate = () => true;
+    await pair.tick(fra, { action: 'site-switch', site: 'fra' });
+    pair.isLate = () => false;
+    fra.switchOff(first);
+    fra.elect(second);
+    await pair.tick();
+    await fra.tick([], [...fra.hosts.keys()]);
+    expect(fra.app?.turn).toBeGreaterThan(0);
+    fra.switchOff(second);
+    fra.switchOn(first);
+    fra.elect(first);
+    await pair.pass(5);
+    await pair.tick(fra, { action: 'lock', reason: 'later' });
+    fra.switchOn(second);
+    await pair.pass(3);
+    expect([fra.app?.lock?.reason, fra.app?.standby?.switching]).toEqual(['later', undefined]);
+  });
+
   it('does not stop the app while only the leader, which has the volume, knows of it', async () => {
     const pair = await start();
     const { fra } = pair;
@@ -274,8 +299,8 @@ describe('a switch', () => {
     await pair.tick(fra, { action: 'site-switch', site: 'ams' });
     await pair.pass(10);
     expect(fra.app?.standby?.switching?.phase).toBe('copy');
-    fra.tick = tick;
-    await pair.until('the switch', () => pair.active() === pair.ams);
+    await pair.pass(15);
+    expect(fra.app?.standby?.stayed?.text).toMatch(/do not apply the schedule: h\d, h\d/);
   });
 
   it('stays done by a re-elected leader when the one in between returns', async () => {

@@ -5,6 +5,7 @@ local removed = require 'stellwerk/apps/removed'
 local renames = require 'stellwerk/apps/renames'
 local silence = require 'stellwerk/apps/silence'
 local tunnels = require 'stellwerk/apps/tunnels'
+local turns = require 'stellwerk/apps/turns'
 local rounds = {}
 
 --- The key in `state` of the schedule. No role can have this name.
@@ -38,7 +39,11 @@ local function merged(parents)
       end
     end
   end
-  return func.copy(state)
+  state = func.copy(state)
+  for _, parent in ipairs(parents[2] and parents or {}) do
+    for name, app in pairs((rounds.state_of(parent) or { apps = {} }).apps) do turns.inherit(state.apps[name], app) end
+  end
+  return state
 end
 
 local function host_of(input, name, is_alive, id)

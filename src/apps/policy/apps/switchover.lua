@@ -47,6 +47,15 @@ local function standby_obstacle(round, app)
   return told.obstacle and ('It cannot start in %s: %s'):format(site, told.obstacle)
 end
 
+--- From the stop on, decisions raise the turn, which only a leader that knows of the switch overrules.
+---@param round Round
+---@param switching SwitchState
+---@return string? obstacle
+local function unaware_hosts(round, switching)
+  if switching.phase ~= 'copy' or turns.is_known(round, switching.mark) then return nil end
+  return ('These hosts do not apply the schedule: %s.'):format(table.concat((round:behind(switching.mark, 'doors')), ', '))
+end
+
 --- Whether the standby would start the release that serves, with its present secrets.
 ---@param app AppState
 ---@param told PairFacts
@@ -174,7 +183,7 @@ function switchover.step(round, app)
     return
   end
   local sent, failure = sent_by_holders(round, app, switching)
-  local obstacle = own_obstacle(round, app) or standby_obstacle(round, app)
+  local obstacle = own_obstacle(round, app) or standby_obstacle(round, app) or unaware_hosts(round, switching)
   switching.hindered = obstacle and (switching.hindered or round.now)
   failure = failure or failure_of(round, app, switching, obstacle)
   if failure then
@@ -183,8 +192,6 @@ function switchover.step(round, app)
   end
   if obstacle or not sent or releases.update(app) or not is_mirrored(app, pairing.report(round, app) --[[@as PairFacts]]) then return end
   if switching.phase == 'copy' then
-    -- From the stop on, decisions raise the turn, which only a leader that knows of the switch overrules.
-    if not turns.is_known(round, switching.mark) then return end
     switching.phase, switching.entered = 'stop', round.now
     halt.impose(round, app, switching.by)
     entries.revise(round, app)

@@ -3,7 +3,7 @@ local turns = {}
 
 --- A leader adds less than this before it has to wait for the hosts.
 local leader_step = 10
---- A later election outranks earlier ones, whichever of their announcements a merge keeps. Epochs begin again when all agents restart.
+--- A later election outranks earlier ones, also if it has missed their announcements. Epochs begin again when all agents restart.
 local epoch_step = 1000
 
 --- A host that is elected again counts as a new leader, because another one may have led in between.
@@ -36,13 +36,21 @@ function turns.is_known(round, mark)
   return applied > 0 and #behind == 0 or applied > round.host_count / 2
 end
 
+--- Keeps the announcement of a state that has lost a merge, because its leader may have taken that turn.
+---@param app AppState
+---@param other AppState
+function turns.inherit(app, other)
+  local own, announced = app.standby, (other.standby or {}).next_turn
+  if own and announced and announced > (own.next_turn or app.turn or 0) then own.next_turn, own.leader = announced, nil end
+end
+
 --- A new leader that finds a change of roles under way first overrules whatever only the former one has stored.
 -- It announces its turn before it takes it. A turn that the next leader cannot know of would win over all its changes.
 ---@param round Round
 ---@param app AppState
 function turns.step(round, app)
   local own = app.standby --[[@as StandbyState]]
-  if (own.switching or own.mark) and own.leader ~= term_of(round) then
+  if (own.switching or own.mark or own.next_turn) and own.leader ~= term_of(round) then
     own.next_turn = math.max((own.next_turn or app.turn or 0) + leader_step, round.input.epoch * epoch_step)
     own.leader, own.mark = term_of(round), round:mark()
   elseif own.mark and turns.is_known(round, own.mark) then
