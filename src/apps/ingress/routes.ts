@@ -13,7 +13,7 @@ import { isDomain } from '../router/names.ts';
 import { whyNotFloating } from './admission.ts';
 import { type DnsPlan, type IngressView, ingressPath, providerCodes, usualTtl } from './api.ts';
 import type { FollowerOptions } from './dns/follower.ts';
-import { changeIn, checkScope, firstChoice, mayAdd, ownedAddresses } from './dns/plan.ts';
+import { changeIn, checkScope, firstChoice, mayAdd, ownedAddresses, stanceIn, staysOut } from './dns/plan.ts';
 import type { OpenProvider } from './dns/provider.ts';
 import { reportPath, trialPath, tryAddress } from './report.ts';
 import { type RouterHost, routerViews } from './routers.ts';
@@ -169,11 +169,9 @@ async function planOf(provider: Provider, options: RouteOptions, triesWriting: b
     return await Promise.all(
       provider.names.map(async (name) => {
         const records = await zones.read(name);
-        const stance = options.stanceOf?.(name) ?? 'serving';
+        const stance = stanceIn(options.stanceOf?.(name) ?? 'serving', records, owned);
         if (mayAdd(stance)) checkScope(name, records, choice);
         const change = changeIn(stance, records, { choice, owned, ttl: provider.ttl });
-        const isStandby =
-          stance === 'withdrawn' || (['unknown', 'unsure'].includes(stance) && change.wanted.length === 0);
         const own = records.filter((record) => !change.foreign.includes(record));
         if (triesWriting && own.length > 0)
           await zones.write(name, { ...change, wanted: own, added: [], retimed: own.slice(0, 1), removed: [] });
@@ -186,7 +184,7 @@ async function planOf(provider: Provider, options: RouteOptions, triesWriting: b
           kept: wanted.filter((ip) => !added.includes(ip)),
           removed,
           foreign,
-          ...(isStandby && { isStandby }),
+          ...(staysOut(stance, own) && { isStandby: true }),
         };
       }),
     );

@@ -159,3 +159,21 @@ it.each([
     expect(addresses()).toEqual(after.map(ipOf));
   },
 );
+
+it.each([
+  [[], []],
+  [[9], [9]],
+  [
+    [1, 9],
+    [1, 2, 9],
+  ],
+])(
+  'follows only the names that list the site while its standby lacks a release: %j becomes %j',
+  async (before, after) => {
+    const ipOf = (number: number) => `192.0.2.${number}`;
+    const { lead, addresses } = world(before.map((number) => ({ address: ipOf(number), ttl: 60 })));
+    const apps = { shop: { name: 'shop', standby: { site: 'ams', role: 'standby' } } };
+    await lead(stanceOf(null, { apps } as never, 'shop.test', true))(one, two);
+    expect(addresses()).toEqual(after.map(ipOf));
+  },
+);

@@ -19,6 +19,8 @@ import {
   mayAdd,
   ownedAddresses,
   type Stance,
+  stanceIn,
+  staysOut,
 } from './plan.ts';
 import type { OpenProvider, Zones } from './provider.ts';
 import { noOtherSites, type OtherSites } from './site-watch.ts';
@@ -91,8 +93,12 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     );
   }
 
+  function stanceFor(name: string, listed: readonly DnsRecord[]): Stance {
+    return stanceIn(stanceOf(name), listed, ownedAddresses(routers, shared().owned));
+  }
+
   function changeFor({ name, provider, sparedUntil }: Name, listed: readonly DnsRecord[]): Change {
-    const stance = stanceOf(name);
+    const stance = stanceFor(name, listed);
     if (stance !== 'serving')
       return changeIn(stance, listed, {
         choice: choice(),
@@ -163,7 +169,7 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     const zones = opened.get(entry.provider) ?? (await options.open(entry.provider));
     opened.set(entry.provider, zones);
     const before = await read(entry, zones);
-    if (mayAdd(stanceOf(entry.name))) checkScope(entry.name, before, choice());
+    if (mayAdd(stanceFor(entry.name, before))) checkScope(entry.name, before, choice());
     const change = changeFor(entry, before);
     if (!changesAddresses(change) && change.retimed.length === 0) return false;
     if (isStopped || !options.hasDuty() || !currentNames().includes(entry)) return false;
@@ -228,6 +234,7 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
   function nameStatus(entry: Name): NameStatus {
     const owned = ownedAddresses(routers, shared().owned);
     const addresses = entry.records?.map(({ address }) => address).sort();
+    const listed = addresses?.filter((ip) => owned.has(ip)) ?? null;
     const rest = addresses?.filter((ip) => !owned.has(ip)) ?? [];
     const sites = sitesIn(entry.name);
     const ofSites = rest.flatMap((address) => {
@@ -237,10 +244,10 @@ export function dnsFollower(options: FollowerOptions): DnsFollower {
     return {
       name: entry.name,
       provider: entry.provider.code,
-      listed: addresses?.filter((ip) => owned.has(ip)) ?? null,
+      listed,
       foreign: rest.filter((ip) => !sites.has(ip)),
       ...(ofSites.length > 0 && { ofSites }),
-      ...(stanceOf(entry.name) === 'withdrawn' && { isStandby: true }),
+      ...(staysOut(stanceOf(entry.name), listed ?? []) && { isStandby: true }),
       isCurrent: isCurrent(entry),
       problem: entry.problem,
     };

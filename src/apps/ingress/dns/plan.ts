@@ -119,15 +119,25 @@ export function changeOf(records: readonly DnsRecord[], { choice, owned, ofSites
  */
 export type Stance = 'serving' | 'withdrawn' | 'unsure' | 'unconfirmed' | 'unknown';
 
+/** A name that lists this site already does not wait for a release. */
+export function stanceIn(stance: Stance, records: readonly DnsRecord[], owned: Aim['owned']): Stance {
+  return stance === 'unknown' && records.some(({ address }) => owned.has(address)) ? 'serving' : stance;
+}
+
 export function mayAdd(stance: Stance): boolean {
-  return stance !== 'withdrawn' && stance !== 'unsure';
+  return stance === 'serving' || stance === 'unconfirmed';
+}
+
+/** Whether the site enters the name only when its apps run here. `own` are its addresses in the name. */
+export function staysOut(stance: Stance, own: readonly unknown[]): boolean {
+  return stance === 'withdrawn' || (!mayAdd(stance) && own.length === 0);
 }
 
 export function changeIn(stance: Stance, records: readonly DnsRecord[], aim: Aim): Change {
   if (stance === 'serving') return changeOf(records, aim);
-  if (stance === 'withdrawn') return withdrawalOf(records, aim.owned);
-  const isLeftAlone = stance === 'unsure' || (stance === 'unknown' && records.length === 0);
-  return isLeftAlone ? withdrawalOf(records, new Map()) : unconfirmedChangeOf(records, aim);
+  if (stance === 'unconfirmed') return unconfirmedChangeOf(records, aim);
+  const change = withdrawalOf(records, aim.owned);
+  return stance === 'withdrawn' ? change : { ...change, wanted: [...change.wanted, ...change.removed], removed: [] };
 }
 
 /** Another address may be that of a standby which has taken over. The site then removes its lost routers, but adds none. */
