@@ -58,8 +58,8 @@ export async function drain(
   ]);
   const copies = keepVolumes ? [] : await awaitCopies(host, apps, progress);
   // These waits can take minutes, and somebody may have undrained the host meanwhile.
-  await watch(progress, () => drainedWork(host));
-  const result = drainResult(host, left, [...visitors, ...copies], [...failures, ...notes]);
+  const { work } = await watch(progress, () => drainedWork(host));
+  const result = drainResult(host, work ?? left, [...visitors, ...copies], [...failures, ...notes]);
   // The host may be empty although a process has not started elsewhere.
   return failures.length > 0 ? { ...result, outcome: 'open' } : result;
 }

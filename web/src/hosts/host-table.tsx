@@ -1,19 +1,16 @@
 import '../common/list.css';
 import type { ComponentChildren } from 'preact';
 import { Table, type TableColumn } from '../apps/table.tsx';
-import { usePoll } from '../cantal/poll.ts';
 import type { Overview } from '../client/api.ts';
-import { useServes } from '../client/served.ts';
 import { namesText } from '../cluster/problem-lines.ts';
 import { unknown } from '../common/format.ts';
 import { Pill } from '../common/pill.tsx';
 import { hostHref } from '../navigation/host-href.ts';
 import { Link } from '../navigation/link.tsx';
 import { useSession } from '../session/session.ts';
-import { type Drained, type HostRow, hostRows } from './host-rows.ts';
+import { type HostRow, hostRows } from './host-rows.ts';
 import { CpuMeter, MemoryMeter } from './load.tsx';
-
-const drainedEveryMs = 2_000;
+import { useDrained } from './use-drained.ts';
 
 interface Props {
   readonly overview: Overview;
@@ -22,7 +19,7 @@ interface Props {
 }
 
 export function HostTable({ overview, actions }: Props) {
-  const { value: drained, problem } = usePoll<Drained>(useServes('/v1/drained') ? '/v1/drained' : null, drainedEveryMs);
+  const { value: drained, problem } = useDrained();
   const seesHosts = useSession().person?.sees === undefined;
   const rows = hostRows(overview, drained ?? {});
   const title = ({ name, node }: HostRow) => {

@@ -3,6 +3,7 @@ import type { AppView } from '../../../../src/apps/model/api.ts';
 import { type BackupView, backupsPath } from '../../../../src/apps/storage/backup/api.ts';
 import { get } from '../../actions/requests.ts';
 import { formatAge } from '../../common/format.ts';
+import { useDrained } from '../../hosts/use-drained.ts';
 import { useSession } from '../../session/session.ts';
 import { restore } from '../actions/restore.ts';
 import { AppButton } from '../app-button.tsx';
@@ -28,7 +29,10 @@ export function RestoreTimeline({ app, storage, hosts, now }: Props) {
   const all = storage.volumes ?? [];
   const scope = all.filter((each) => (only === '' ? all.length === 1 || isInUse(each) : each.name === only));
   const needsHost = scope.some(({ host }) => !hosts.includes(host ?? ''));
-  const host = needsHost ? (hosts.find((each) => each === target) ?? hosts[0]) : undefined;
+  const drained = useDrained(needsHost).value ?? {};
+  // A drained host would download the backup, and then refuse the volume.
+  const usual = hosts.find((each) => !Object.hasOwn(drained, each)) ?? hosts[0];
+  const host = needsHost ? (hosts.find((each) => each === target) ?? usual) : undefined;
   const points = useMemo(
     () => timelineOf([...snapshotPoints(scope), ...backupPoints(scope, backups, host)]),
     [JSON.stringify(scope.map((each) => [each.name, each.host, each.snapshots])), backups, host],
