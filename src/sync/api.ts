@@ -43,6 +43,8 @@ export interface ShareView {
   readonly freeBytes: number | null;
   /** `keep-free` of a usable share. */
   readonly keepFreeBytes?: number;
+  /** Its images stay valid after their signer has lost the right to upload. */
+  readonly keepsAccepted?: true;
   /** The size of the largest image that the share has placed. */
   readonly largestBytes?: number;
   readonly problems: readonly string[];

@@ -202,9 +202,13 @@ describe('a host that does not need an image', () => {
 
 it('a serving image is a problem if its signer has lost the right, because no further host accepts it', async () => {
   const { state } = await largeShop(4, single('a'));
-  const kinds = (signer: string) => {
-    const facts = { apps: { state }, sync: { shares: [{ images: [{ path: '/apps/shop/a', signer }] }] } };
+  const kinds = (signer: string, keepsAccepted = false) => {
+    const facts = {
+      apps: { state },
+      sync: { shares: [{ keepsAccepted, images: [{ path: '/apps/shop/a', signer }] }] },
+    };
     return revokedImageFindings(facts as unknown as Parameters<typeof revokedImageFindings>[0]).map(({ kind }) => kind);
   };
   expect([kinds('anna'), kinds('SHA256:abc')]).toEqual([[], ['image-key-revoked']]);
+  expect(kinds('SHA256:abc', true)).toEqual([]);
 });

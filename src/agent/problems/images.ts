@@ -28,14 +28,14 @@ export function missingImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 's
   });
 }
 
-/** In a large cluster, hosts fetch images long after their upload. They refuse those of a key that has lost its right. */
+/** In a large cluster, hosts fetch images long after their upload. A share may refuse those of a key that has lost its right. */
 export function revokedImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 'sync'>): readonly Finding[] {
   if (apps?.state?.images === undefined) return [];
   // Sync names a signer by the fingerprint only if neither a person nor a key file has the key.
   const revoked = new Set(
-    sync?.shares.flatMap(({ images }) =>
-      images.filter(({ signer }) => signer.startsWith('SHA256:')).map(({ path }) => path),
-    ),
+    sync?.shares
+      .filter(({ keepsAccepted }) => !keepsAccepted)
+      .flatMap(({ images }) => images.filter(({ signer }) => signer.startsWith('SHA256:')).map(({ path }) => path)),
   );
   return appsOf(apps.state).flatMap(({ name, release, releases }): readonly Finding[] => {
     const ids = releases.find(({ number }) => number === release)?.images.split(' ') ?? [];

@@ -198,6 +198,7 @@ export class Placer {
       directory: keeper.authority.share.directory,
       freeBytes: freeBytes(dirname(keeper.store.stateDir)),
       keepFreeBytes: keepFreeOf(dirname(keeper.store.stateDir), keeper.authority.share.keepFree),
+      ...(keeper.authority.keepsAccepted && { keepsAccepted: true }),
       problems: [...problems, ...keeper.problems],
       images: keeper.images(),
     };
