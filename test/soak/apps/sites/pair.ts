@@ -25,7 +25,7 @@ export async function addSite(operator: Operator, remote: SoakHost): Promise<voi
 
   writeYaml(join(operator.projects, pairedApp, 'stellwerk.yaml'), {
     image: 'ledger:1',
-    command: 'httpd -f -p 8080 -h /www',
+    run: 'httpd -f -p 8080 -h /www',
     port: 8080,
     http: domainOf(pairedApp),
     tls: 'off',
