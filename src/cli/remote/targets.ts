@@ -84,7 +84,8 @@ export async function destinationOf(
     const all = knownFor([to]);
     const known = named(all, to);
     if (known === undefined) return { targets: [], written: [], isEvident: true };
-    return { targets: known.hosts, known, written: [], isEvident: false, ...(to !== all.current && { detour: to }) };
+    const isDetour = to !== all.current || (all.clusters.length > 1 && (await projectLeadsAwayFrom(known)));
+    return { targets: known.hosts, known, written: [], isEvident: false, ...(isDetour && { detour: to }) };
   }
   const { listed, note } = ofProject.length > 0 ? { listed: ofProject, note: null } : await choiceOf(preference, wish);
   if (note !== null) process.stderr.write(plainText([note]));
@@ -102,6 +103,12 @@ export async function destinationOf(
   if (known.clusters.length === 0) return here;
   const names = known.clusters.map(({ name }) => name).join(', ');
   throw new UsageError(`name one of ${names} with --to, or choose it for all commands:  stellwerk clusters use NAME`);
+}
+
+async function projectLeadsAwayFrom({ name, hosts }: KnownCluster): Promise<boolean> {
+  const project = await currentProject().catch(() => null);
+  const [first = name] = project === null ? [] : clusterOf(project, undefined);
+  return first !== name && !hosts.includes(first);
 }
 
 /** The stage of the command, if `listed` is not the cluster of production. */
