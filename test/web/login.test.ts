@@ -103,6 +103,20 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     await page.close();
   });
 
+  it('clears all tabs if the logout also ends the connection', async () => {
+    const context = await browser.newContext();
+    const [first, second] = [await newPage(context), await newPage(context)];
+    await first.goto(`${origin(0)}/servers`);
+    await logIn(first, token);
+    await first.getByRole('button', { name: 'Log out' }).waitFor();
+    await second.goto(`${origin(0)}/servers`);
+    await second.getByRole('button', { name: 'Log out' }).waitFor();
+    await context.route('**/v1/session', (route) => route.abort());
+    await second.getByRole('button', { name: 'Log out' }).click();
+    for (const page of [first, second]) await page.getByText('You are logged out.').waitFor();
+    await context.close();
+  });
+
   it('ends soon after the person is removed, on all hosts, and shows what the person may do', async () => {
     await allow('anna', { role: 'act', schedulerRoles: ['sample'], digest: digestOf('annas-secret'), at: Date.now() });
     const context = await browser.newContext();

@@ -16,7 +16,7 @@ import { snapshotOf, volumeOf } from './samples.ts';
 describe('the timeline of data', () => {
   const pointsOf = (...volumes: readonly VolumeView[]) => timelineOf(snapshotPoints(volumes));
   const questionOf = (...volumes: readonly VolumeView[]) =>
-    restoreQuestion({} as AppView, volumes, pointsOf(...volumes)[0]!, 0);
+    restoreQuestion({ processes: [] } as unknown as AppView, volumes, pointsOf(...volumes)[0]!, 0);
 
   it('shows a set once, and warns of snapshots from different moments', () => {
     const data = volumeOf('data', snapshotOf('d1', 0, { set: { others: ['w1'] } }), snapshotOf('d2', 60_000));
@@ -48,9 +48,9 @@ describe('the timeline of data', () => {
   it('points to a newer copy of a lost volume', () => {
     const copies = [0, 9_000].map((atMs) => snapshotOf(`d${atMs}`, atMs, { hosts: ['web2'] }));
     const lost = { ...volumeOf('data', ...copies), state: 'lost' } as const;
-    expect(restoreQuestion({} as AppView, [lost], pointsOf(lost)[1]!, 0).warnings?.[0]).toContain(
-      'web2 has a newer snapshot',
-    );
+    expect(
+      restoreQuestion({ processes: [] } as unknown as AppView, [lost], pointsOf(lost)[1]!, 0).warnings?.[0],
+    ).toContain('web2 has a newer snapshot');
   });
 
   it('combines only the backups of one moment and one app', () => {

@@ -26,6 +26,7 @@ export async function checkSession(): Promise<void> {
 
 /** Tracks the session for the lifetime of the page. */
 export function watchSession(): void {
+  new BroadcastChannel('logout').onmessage = () => document.body.replaceChildren('You are logged out.');
   setInterval(() => void checkSession(), everyMs);
 }
 
@@ -63,8 +64,8 @@ export async function logOut(): Promise<void> {
   const reply = await post('/v1/logout', {});
   const told = await ask();
   if (told ? told.person : !reply?.ok) return alert('You are still logged in. Try again.');
-  // The logout also ends `stellwerk ui`, so that not even the login form can be loaded.
-  if (told === null) return document.body.replaceChildren('You are logged out.');
+  // The logout also ends `stellwerk ui`, so that not even the login form can be loaded. This tells all tabs.
+  if (told === null) return new BroadcastChannel('logout').postMessage(null);
   current.set(afterTold({ person: null, mayRead: null, form: null }, told));
 }
 
