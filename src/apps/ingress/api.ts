@@ -81,6 +81,8 @@ export interface DnsPlan {
     readonly removed: readonly string[];
     readonly foreign: readonly string[];
     readonly isStandby?: true;
+    /** The routers join other addresses, although no app of this site has that domain. */
+    readonly isUnserved?: true;
   }[];
   /** The names that the provider had before, and that are no longer kept. */
   readonly dropped: readonly string[];

@@ -178,6 +178,7 @@ async function planOf(provider: Provider, options: RouteOptions, triesWriting: b
         const [added = [], wanted = [], removed = [], foreign = []] = (
           ['added', 'wanted', 'removed', 'foreign'] as const
         ).map((part) => change[part].map(({ address }) => address));
+        const isServed = name.startsWith('*') || options.domains().includes(name);
         return {
           name,
           added,
@@ -185,6 +186,7 @@ async function planOf(provider: Provider, options: RouteOptions, triesWriting: b
           removed,
           foreign,
           ...(staysOut(stance, own) && { isStandby: true }),
+          ...(!isServed && added.length > 0 && foreign.length > 0 && { isUnserved: true }),
         };
       }),
     );

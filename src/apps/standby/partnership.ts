@@ -209,6 +209,8 @@ export class Partnership {
     const { failure } = this.conversation;
     if (partner() === undefined)
       return `This site does not accept ${site}. To change that: stellwerk sites accept ${site}`;
+    if (failure === null && performance.now() - this.#sinceMs < listenMs)
+      return `The site ${site} has not connected yet.`;
     if (failure?.isRefused || (failure === null && isLinked()))
       return `The site ${site} ${failure ? 'has refused' : 'is linked, but has not connected with'} the key of the pair. Both need the same key. Print it in one site with --print-key, and enter it in the other with --ask-key. Here: stellwerk sites accept ${site}. There: stellwerk sites accept ${here()}`;
     return `The site ${site} does not answer${failure === null ? '' : ` (${failure.text})`}.`;

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
-import { standbyDoubts } from '../../../src/cli/apps/deploy/standby.ts';
+import { standbyChanges, standbyDoubts } from '../../../src/cli/apps/deploy/standby.ts';
 import { switchSite } from '../../../src/cli/cluster/datacenters/switch.ts';
 import { exits } from '../../../src/client/exits.ts';
 import { answering } from '../../cli/answering.ts';
@@ -16,6 +16,22 @@ const refusal = (words: string) => ({ error: expect.stringContaining(words) });
 const routerOf = (site: Site) => (site.parents[0]!.roles as unknown as { router: RouterRole }).router;
 
 describe('a standby', () => {
+  it('is a difference in the plan of an unchanged release', () => {
+    expect(standbyChanges({ standby: 'ams' }, null)).toEqual(['standby: none → ams']);
+  });
+
+  it('says when another host replaces the lost host of a copy', async () => {
+    const pair = await start();
+    const { ams } = pair;
+    const receiver = ams.app?.standby?.volumes.data?.host ?? '';
+    ams.switchOff(receiver);
+    ams.elect(ams.living[0]?.[0] ?? '');
+    await pair.pass(5);
+    expect(ams.app?.standby?.obstacle).toContain(
+      `${receiver}, which is lost. Another host with a pool gets a copy 5 minutes`,
+    );
+  });
+
   it('has the releases under their numbers and the settings, and starts nothing', async () => {
     const pair = await start();
     const { fra, ams } = pair;

@@ -94,7 +94,12 @@ export class Site extends Shop {
       sites: { [this.other]: partnerFacts(this.#knowledge()) },
     };
     hosts[this.leader] = { ...hosts[this.leader], standby: JSON.parse(JSON.stringify(standby)) };
-    return { ...input, now: this.#leaderMs(), epoch: this.#epoch };
+    // The scheduler takes the id of a dead host from here. With another one, it would not wait for that host.
+    const peers = Object.values(input.peers as Record<string, { hostname: string }>).map((peer) => [
+      this.machines.get(peer.hostname)?.id,
+      peer,
+    ]);
+    return { ...input, peers: Object.fromEntries(peers), now: this.#leaderMs(), epoch: this.#epoch };
   }
 
   /** One second. `lagging` hosts do not get the schedule. Like the agent, it skips a round that would change nothing. */

@@ -84,7 +84,9 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     const dns = (...words: string[]) => cluster.run(['ingress', 'dns', 'rfc2136', '--ttl', '3s', ...words], { input });
     const serial = await knot.serial();
     const [first, ...others] = ipsOf(cluster.hosts);
-    expect((await succeed(dns('--plan', 'www.test', 'old.test'))).stdout).toBe(
+    const planned = await succeed(dns('--plan', 'www.test', 'old.test'));
+    expect(planned.stderr).toContain('No app of this site has the domain old.test');
+    expect(planned.stdout).toBe(
       `www.test: add ${others.join(', ')}; keep ${first}\nold.test: add ${first}, ${others.join(', ')}; leave alone 10.9.9.9\nNothing was changed.\n`,
     );
     expect(await dns('shop.example.com')).toMatchObject({ code: 1 });

@@ -38,7 +38,7 @@ import {
   storedRelease,
 } from './session.ts';
 import { type Checked, deployToSites } from './sites.ts';
-import { applyStandby, noteStandby, standbyDoubts, standbyWish } from './standby.ts';
+import { applyStandby, noteStandby, standbyChanges, standbyDoubts, standbyWish } from './standby.ts';
 import { deployUnchanged, warnOfEndedConnections } from './unchanged.ts';
 
 export type DeployOptions = ReleaseOptions & RequestOptions;
@@ -219,7 +219,7 @@ async function checkProject(
         session,
         compose?.planned(settings.all) ?? settings.all,
         { ...plan, refusal: refusal ?? plan.refusal },
-        serving && changes ? { from: serving.number, changes } : null,
+        serving && changes ? { from: serving.number, changes: [...changes, ...standbyChanges(standby, view)] } : null,
       );
     return { ...checked, run };
   }

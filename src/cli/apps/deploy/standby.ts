@@ -18,12 +18,18 @@ export async function standbyWish(
   return { standby: site };
 }
 
-export function standbyDoubts(app: string, { standby: wish }: StandbyWish, view: AppView | null): readonly string[] {
-  const { site, here, role } = view?.standby ?? {};
-  // After a switch, the key may name this site.
-  if (wish === undefined || wish === site || wish === here || role !== 'active') return [];
-  const change = wish === false ? 'has no key standby' : `names the standby ${wish}`;
+export function standbyDoubts(app: string, wish: StandbyWish, view: AppView | null): readonly string[] {
+  const { site, role } = view?.standby ?? {};
+  if (role !== 'active' || standbyChanges(wish, view).length === 0) return [];
+  const change = wish.standby ? `names the standby ${wish.standby}` : 'has no key standby';
   return [`stellwerk.yaml ${change}, so ${site} no longer keeps ${app} ready. To keep it, write:  standby: ${site}`];
+}
+
+/** The standby is not part of a release, so the comparison of two releases omits it. */
+export function standbyChanges({ standby: wish }: StandbyWish, view: AppView | null): readonly string[] {
+  const { site, here } = view?.standby ?? {};
+  // After a switch, the key may name this site.
+  return wish === undefined || wish === site || wish === here ? [] : [`standby: ${site ?? 'none'} → ${wish || 'none'}`];
 }
 
 /** An unchanged release causes no deployment that could carry the wish. */

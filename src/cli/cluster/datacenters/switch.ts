@@ -3,7 +3,7 @@ import type { AppView } from '../../../apps/model/api.ts';
 import type { StandbyView } from '../../../apps/model/standby-view.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
-import { exits } from '../../../client/exits.ts';
+import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { appNamed, appsView, appView, Refusal, sendAction } from '../../apps/requests.ts';
@@ -82,7 +82,11 @@ export async function switchSite(
       ? standby.switching === undefined && !view.starting
       : standby.isServing && !standby.handed;
   };
-  const view = await poll(deadline, () => appView(cluster, name, ''), isOver);
+  const view = await poll(deadline, () => appView(cluster, name, ''), isOver).catch((error: Error) => {
+    if (error instanceof AgentUnreachable)
+      error.message += `\nThe switch is not confirmed, and ${name} may be stopped. See:  stellwerk status ${name} --to ${before.standby?.site}`;
+    throw error;
+  });
   const standby = view?.standby;
   if (!view || standby === undefined) throw new Error(`somebody has removed ${name} or its standby in the meantime`);
   const facts = { app: name, site };
@@ -132,7 +136,8 @@ export async function takeOver(
   const { cluster, print } = session;
   const { standby } = await pairedApp(session, name);
   if (standby?.role === 'standby' && !standby.isHeard && !yes && canAsk()) {
-    const age = standby.upTo === null ? '' : ` Writes since ${utcText(standby.upTo)} will be missing.`;
+    const unknown = standby.volumes.length > 0 ? ' This site lacks a current copy, so its data may be old.' : '';
+    const age = standby.upTo === null ? unknown : ` Writes since ${utcText(standby.upTo)} will be missing.`;
     await confirm(`If ${standby.site} is only cut off, ${name} will run twice.${age} Take it over?`);
   }
   const action = { action: 'takeover', ...(empty && { empty }), ...(mixed && { mixed }) } as const;

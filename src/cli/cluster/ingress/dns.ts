@@ -1,6 +1,7 @@
 import type { DnsPlan, IngressView, NameStatus, ProviderCode } from '../../../apps/ingress/api.ts';
 import { sealCredentials } from '../../../apps/model/credentials.ts';
 import { exits } from '../../../client/exits.ts';
+import { plainText } from '../../../terminal/plain.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { appsWildcard, readVariables } from '../../apps/dns-options.ts';
 import { inSteps } from '../../remote/interrupt.ts';
@@ -51,11 +52,16 @@ export async function setProvider(
     plan,
     ...(ttl !== undefined && { ttl: ttl / 1000 }),
   })) as DnsPlan;
+  process.stderr.write(plainText(answer.changes.filter(({ isUnserved }) => isUnserved).map(unservedText)));
   const dropped = answer.dropped.length === 0 ? [] : [droppedText(answer.dropped)];
   print({ code, ...answer }, ...answer.changes.map(changeText), ...dropped, ...(plan ? ['Nothing was changed.'] : []));
   return plan
     ? exits.fine
     : inSteps('The provider is set. See: stellwerk ingress', () => awaitNames(session, code, options.deadline));
+}
+
+function unservedText({ name }: DnsPlan['changes'][number]): string {
+  return `warning: No app of this site has the domain ${name}, so requests for it may fail at the added addresses. Deploy the app or its standby here.`;
 }
 
 function droppedText(names: readonly string[]): string {
