@@ -48,15 +48,11 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
   await write(lifeFile, `${life}\n`, log);
   let wanted = '';
   let written = '';
-  let writing: Promise<void> | null = null;
+  let writing = Promise.resolve();
 
   const catchUp = async (): Promise<void> => {
-    while (written !== wanted) {
-      const text = wanted;
-      await write(peersFile, text, log);
-      written = text;
-    }
-    writing = null;
+    const text = wanted;
+    if (text !== written && (await write(peersFile, text, log))) written = text;
   };
 
   return {
@@ -65,14 +61,21 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
     remember(peers, others, ids) {
       const stored = { ip_addresses: peers.slice(0, maxPeers), nodes: others, ids: ids?.slice(0, maxPeers) };
       wanted = `${JSON.stringify(stored)}\n`;
-      writing ??= catchUp();
+      writing = writing.then(catchUp);
       return writing;
     },
   };
 }
 
-function write(path: string, text: string, log: (line: string) => void): Promise<void> {
-  return writeDurably(path, text).catch((error: Error) => log(`${path} cannot be written, going on: ${error.message}`));
+/** Returns whether it has succeeded. */
+async function write(path: string, text: string, log: (line: string) => void): Promise<boolean> {
+  try {
+    await writeDurably(path, text);
+    return true;
+  } catch (error) {
+    log(`${path} cannot be written, going on: ${(error as Error).message}`);
+    return false;
+  }
 }
 
 function parseLife(text: string): number {

@@ -36,6 +36,19 @@ test('the peers are restored after a restart, and of several writes the newest o
   expect(readdirSync(folder).sort()).toEqual(['life', 'peers.json']);
 });
 
+test('a new peer is stored after an unchanged list, and after a failed write', async () => {
+  const memory = await open(1);
+  const [one, two] = [['127.0.0.1:1'], ['127.0.0.1:1', '127.0.0.1:2']];
+  for (const peers of [one, one, two]) await memory.remember(peers, peers.length);
+  expect((await open(2)).others).toBe(2);
+  rmSync(join(folder, 'peers.json'));
+  mkdirSync(join(folder, 'peers.json'));
+  await memory.remember(one, 1);
+  rmSync(join(folder, 'peers.json'), { recursive: true });
+  await memory.remember(one, 1);
+  expect((await open(3)).others).toBe(1);
+});
+
 test('the ids of the peers are restored, and a list that is none does not count', async () => {
   const ids = ['1'.repeat(32), '2'.repeat(32)];
   const memory = await open(1);
