@@ -7,6 +7,8 @@ import type { Source } from '../sources/source.ts';
 const besideHttp = [22, 2222, 443, 8443];
 /** MySQL, PostgreSQL, AMQP, Redis, memcached, MongoDB and the X Protocol of MySQL. */
 const withoutHttp = [3306, 5432, 5672, 6379, 11_211, 27_017, 33_060];
+/** RabbitMQ also runs Erlang's port mapper, whose port detection would choose as the lowest one. */
+const [epmd, amqp] = [4369, 5672];
 
 /** A database gets no route, even as the process `web`. */
 export function usualRoutes(declared: Declared, { exposed = [], mode }: Source): readonly ReleaseRoute[] {
@@ -17,6 +19,7 @@ export function usualRoutes(declared: Declared, { exposed = [], mode }: Source):
 
 /** Null: the port is detected when the program runs. */
 export function exposedPort({ exposed = [], mode }: Source, hasRoutes: boolean): number | null {
+  if (!hasRoutes && exposed.includes(epmd) && exposed.includes(amqp)) return amqp;
   const isChoice = mode === 'image' && hasRoutes && exposed.length > 1;
   const [first, ...others] = isChoice ? exposed.filter((each) => !besideHttp.includes(each)) : exposed;
   return first !== undefined && others.length === 0 ? first : null;
