@@ -341,6 +341,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),
       absences: witness.absences(),
+      isDrained,
       ingress: ingress.facts(),
       standbys: standbys.ownView(),
       kept: storage.kept(),

@@ -1,8 +1,9 @@
-import type { AppsState } from '../../apps/model/state.ts';
+import { type AppsState, appsOf } from '../../apps/model/state.ts';
 import { doubledOn, leasedOn } from '../../apps/storage/model/writers.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
 import { type Declared, declared } from './kinds/all.ts';
+import { plannedAbsenceMs } from './kinds/cluster.ts';
 import type { Finding } from './problem.ts';
 
 /** With a larger difference, schedules may be merged in the wrong order. */
@@ -42,19 +43,34 @@ function whyNoLeader({ visible, known, needed, minCluster, neverLead, willing }:
     : 'this host has no working scheduler, and no other one leads';
 }
 
-export function goneFindings(
-  facts: Pick<ClusterFacts, 'members' | 'absences' | 'apps' | 'uptimeMs'>,
-): readonly Finding[] {
+type GoneFacts = Pick<ClusterFacts, 'members' | 'absences' | 'apps' | 'uptimeMs' | 'isDrained'> &
+  Partial<Pick<ClusterFacts, 'nowMs'>>;
+
+/** A drain ends with the advice to restart the host. */
+function isPlannedAbsence(
+  { apps = null, isDrained, nowMs = 0 }: GoneFacts,
+  host: string,
+  heardMs: number | null,
+): boolean {
+  if (heardMs === null || nowMs - heardMs >= plannedAbsenceMs || !isDrained?.(apps?.hosts[host]?.id ?? ''))
+    return false;
+  return !appsOf(apps).some(
+    ({ instances, volumes }) =>
+      Object.values(volumes).includes(host) || Object.values(instances).some((each) => each.host === host),
+  );
+}
+
+export function goneFindings(facts: GoneFacts): readonly Finding[] {
   const dead = facts.members.filter(({ liveness }) => liveness === 'dead');
   const neverHeard = unknownHosts(facts).map((hostname) => ({ hostname, lastReportDirect: null }));
   return [...dead, ...neverHeard].flatMap(({ hostname: host, lastReportDirect }): readonly Finding[] => {
     const absence = facts.absences?.get(host) ?? 'absent';
     const common = { host, ...(lastReportDirect === null ? {} : { sinceMs: lastReportDirect }) };
     if (absence === 'untested') return [];
-    if (absence === 'absent')
-      return [
-        { ...declared('node-gone', { host }), ...common, message: `Host ${host} is gone: nothing is heard from it` },
-      ];
+    if (absence === 'absent') {
+      const gone = declared('node-gone', { host, isPlanned: isPlannedAbsence(facts, host, lastReportDirect) });
+      return [{ ...gone, ...common, message: `Host ${host} is gone: nothing is heard from it` }];
+    }
     // An agent that has just started hears the others only after a moment.
     const isEarly = (facts.uptimeMs ?? 0) < firstContactMs;
     const delay = lastReportDirect === null && isEarly && { afterMs: firstContactMs };

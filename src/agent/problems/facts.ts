@@ -108,6 +108,7 @@ export interface ClusterFacts {
   /** Since the start of this agent. Absent: it has just started. */
   readonly uptimeMs?: number;
   readonly absences?: AppsFacts['absences'];
+  readonly isDrained?: AppsFacts['isDrained'];
   /** The state in the schedule that this node holds. */
   readonly apps?: AppsFacts['held'];
   /** The notes in the newest schedule. */
@@ -135,6 +136,7 @@ export interface ElectionFacts {
 }
 
 export interface AppsFacts {
+  readonly isDrained?: (hostId: string) => boolean;
   readonly host: readonly string[];
   readonly router: readonly string[];
   readonly overload?: Overload | null;

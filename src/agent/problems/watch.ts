@@ -101,6 +101,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       election,
       uptimeMs: nowMs() - startMs,
       absences: apps?.absences,
+      isDrained: apps?.isDrained,
       apps: apps?.held,
       notes,
     });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeReport } from '../../../src/agent/overview/api.ts';
 import { clusterFindings, nodeFindings } from '../../../src/agent/problems/checks.ts';
+import { goneFindings } from '../../../src/agent/problems/cluster.ts';
 import type { ClusterFacts, ContainerFacts, MemberFacts, NodeFacts } from '../../../src/agent/problems/facts.ts';
 import type { Finding } from '../../../src/agent/problems/problem.ts';
 import { reportFindings } from '../../../src/agent/problems/reports.ts';
@@ -311,4 +312,16 @@ it('a name server that does not run is a warning about its app', () => {
       message: 'The names of shop are only in /etc/hosts, and not in DNS: dnsmasq has ended',
     },
   ]);
+});
+
+it.each([
+  ['warning', 'drained', 60_000, {}],
+  ['critical', 'working', 60_000, {}],
+  ['critical', 'drained', 900_000, {}],
+  ['critical', 'drained', 60_000, { data: 'n2' }],
+])('gives the severity %s to a %s host that is gone for %d ms with the volumes %j', (severity, id, nowMs, volumes) => {
+  const members = [{ hostname: 'n2', liveness: 'dead', lastReportDirect: 0 }];
+  const apps = { hosts: { n2: { id } }, apps: { shop: { name: 'shop', instances: {}, volumes } } };
+  const facts = { members, apps, nowMs, isDrained: (each: string) => each === 'drained' };
+  expect(goneFindings(facts as never)).toMatchObject([{ kind: 'node-gone', severity }]);
 });

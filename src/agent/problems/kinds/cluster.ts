@@ -2,6 +2,9 @@ import { advice, command, stellwerk } from '../../../base/advice.ts';
 import { reloadTree } from './containers.ts';
 import { kind } from './declaration.ts';
 
+/** Enough for the reboot of a server. */
+export const plannedAbsenceMs = 15 * 60_000;
+
 export const clusterKinds = {
   'no-leader': kind<{ readonly lacksHosts: boolean; readonly away: readonly string[]; readonly removed?: string }>({
     severity: 'critical',
@@ -18,8 +21,13 @@ export const clusterKinds = {
     },
     manual: 'no host leads; the message says how many hosts are seen and how many are needed',
   }),
-  'node-gone': kind<{ readonly host: string }>({
+  'node-gone': kind<{ readonly host: string; readonly isPlanned?: boolean }>({
     severity: 'critical',
+    except: {
+      applies: ({ isPlanned = false }) => isPlanned,
+      severity: 'warning',
+      manual: `in the first ${plannedAbsenceMs / 60_000} minutes of a drained host without instances or volumes of apps`,
+    },
     isOutage: true,
     page: 'peers',
     // By then the leader has reported which apps miss the host, and the notification can name them.
