@@ -14,7 +14,10 @@ local function term_of(round) return ('%s %s'):format(round.input.current_host, 
 --- Call it when a change of roles begins. The turn stays, because a new leader that has missed this would not overrule it.
 ---@param round Round
 ---@param app AppState
-function turns.begin(round, app) app.standby.leader = term_of(round) end
+function turns.begin(round, app)
+  -- An announcement may be that of another leader, which `step` must then exceed.
+  app.standby.leader = not app.standby.next_turn and term_of(round) or nil
+end
 
 --- Call it with each further decision.
 ---@param round Round
