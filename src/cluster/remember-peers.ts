@@ -22,9 +22,10 @@ export function peerRememberer(memory: Memory, state: () => NodeState, clock: Cl
     // Until this node has met the nodes of its former life, the stored number is still the best one.
     const known = gossip.peers.size;
     const { config, forgotten } = election;
-    if (known < stillRemembered(config, forgotten.ids) && clock.nowMs() - startedMs < config.rememberedMs)
-      return Promise.resolve();
-    const addrs = new Set([...peers.map(({ addr }) => addr), ...others]);
+    const isIncomplete = known < stillRemembered(config, forgotten.ids);
+    if (isIncomplete && clock.nowMs() - startedMs < config.rememberedMs) return Promise.resolve();
+    // A node that has been cut off since its start still needs the former addresses to find its cluster.
+    const addrs = new Set([...peers.map(({ addr }) => addr), ...others, ...(isIncomplete ? memory.peers : [])]);
     return memory.remember([...addrs], known, [...gossip.peers.keys()]);
   }
 
