@@ -28,9 +28,11 @@ const max = { text: 500, labels: 12, label: 120, lines: 10, line: 200 } as const
 export function alertOf(key: string, problem: Problem, labels: Alert['labels'], origin: string | null): Alert {
   const { kind, severity, host, since, app, page, output, lostHosts, from } = problem;
   const pairs = Object.entries(labels).filter(([name]) => name !== '__name__');
+  // The end of the former alert would report a host as back while it is still gone.
+  const grade = kind === 'node-gone' ? 'critical' : severity;
   return {
     // Only the leader sees these problems of apps. They stay the same under the next one.
-    id: shortId(key, severity, app !== null && host === null ? null : origin),
+    id: shortId(key, grade, app !== null && host === null ? null : origin),
     origin,
     kind,
     severity,

@@ -73,7 +73,7 @@ export function dueNotifications(situation: Situation): readonly Notification[] 
   const known = deliveries.flatMap(({ alert, at }): readonly Notification[] => {
     if (alert === null) return [];
     const current = firing.get(alert.id);
-    // The alert of an app keeps its id, so it is sent again if it gets more serious.
+    // The alert of an app or a lost host keeps its id, so it is sent again if it gets more serious.
     if (current !== undefined && bySeverity(current, alert) < 0 && isNews(current)) return [];
     firing.delete(alert.id);
     if (hasEnded(alert) && !delaysEnd(patience, alert, round)) return [{ status: 'resolved', alert }];

@@ -23,8 +23,8 @@ export function appGroupOf({ app, kind, host }: Member): string | null {
 
 /** Each member is in exactly one group. */
 export function groupByCause<T extends Member>(all: readonly T[]): readonly Group<T>[] {
-  const gone = all.filter((each) => causesOf(each.kind).isLoss).sort((a, b) => a.since - b.since);
-  const lossOf = (member: T): T | undefined => gone.find(({ host }) => isExplainedByLoss(member, host));
+  const gone = all.filter((each) => causesOf(each.kind).isLoss).sort((a, b) => bySeverity(a, b) || a.since - b.since);
+  const lossOf = (member: T): T | undefined => gone.find((loss) => isExplainedByLoss(member, loss));
   const stopped = new Map(
     all.flatMap((each) => {
       const loss = each.app && each.severity !== 'warning' && each.lostHosts ? lossOf(each) : undefined;
@@ -89,8 +89,10 @@ function freezeBehind<T extends Member>({ kind, since, host }: T, all: readonly 
   );
 }
 
-function isExplainedByLoss({ host, lostHosts = [] }: Member, lost: string | null): boolean {
-  return lost !== null && (host === lost || lostHosts.includes(lost));
+function isExplainedByLoss({ host, app, severity, lostHosts = [] }: Member, loss: Member): boolean {
+  // Under a planned absence, the outage of an app would be sent as a mere warning.
+  if (loss.severity === 'warning' && app && severity !== 'warning') return false;
+  return loss.host !== null && (host === loss.host || lostHosts.includes(loss.host));
 }
 
 function isLoopOn({ kind, host, app }: Member, other: string | null): boolean {

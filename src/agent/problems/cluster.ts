@@ -55,8 +55,11 @@ function isPlannedAbsence(
   if (heardMs === null || nowMs - heardMs >= plannedAbsenceMs || !isDrained?.(apps?.hosts[host]?.id ?? ''))
     return false;
   return !appsOf(apps).some(
-    ({ instances, volumes }) =>
-      Object.values(volumes).includes(host) || Object.values(instances).some((each) => each.host === host),
+    ({ instances, volumes, standby }) =>
+      Object.values(volumes).includes(host) ||
+      [...Object.values(instances), ...Object.values(standby?.role === 'standby' ? standby.volumes : {})].some(
+        (each) => each.host === host,
+      ),
   );
 }
 

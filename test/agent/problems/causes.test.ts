@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { alertOf } from '../../../src/agent/alerts/alert.ts';
 import { appFindings } from '../../../src/agent/problems/apps.ts';
 import { groupByCause, type Member, symptomLines } from '../../../src/agent/problems/causes.ts';
 import type { ContainerFacts } from '../../../src/agent/problems/facts.ts';
@@ -32,6 +33,14 @@ describe('problems are grouped', () => {
       'n4 to n5: 0',
       'firewall: 0',
     ]);
+  });
+
+  it('under a planned absence only if they are no outage, and its alert keeps one id', () => {
+    const planned = { ...gone, severity: 'warning' } as const;
+    const [outage, lack] = [member('app-degraded'), member('app-degraded', { severity: 'warning' })];
+    expect([outage, lack].map((each) => shown(planned, { ...each, lostHosts: ['n3'] }).length)).toEqual([2, 1]);
+    const idOf = (each: Member) => alertOf('key', { ...each, advice: '', output: [] } as never, {}, null).id;
+    expect(idOf(planned)).toBe(idOf(gone));
   });
 
   it('by app, across hosts, under the kind that explains the others', () => {
