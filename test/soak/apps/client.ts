@@ -83,7 +83,7 @@ export function startClient(operator: Operator): () => Promise<void> {
     for (let turn = 0; !isStopped; turn++, await sleep(pauseMs)) {
       const routers = operator.hosts.filter((host) => operator.isReachable(host));
       if (turn % wakingTurns === 0) for (const host of routers) send(sleepingApp, host, null);
-      if (operator.remote !== null) {
+      if (operator.remote !== null && turn % operator.hosts.length === 0) {
         const id = ++lastId;
         track(pairedApp, null, id, () => query(floating, pairedApp, id, operator.patience));
       }
