@@ -408,7 +408,12 @@ describe('a takeover', () => {
     await pair.lose(pair.fra);
     for (const machine of pair.ams.machines.values()) machine.snapshots = [];
     expect(await pair.tick(pair.ams, { action: 'takeover' })).toMatchObject(refusal('--empty'));
-    await pair.tick(pair.ams, { action: 'takeover', empty: true });
+    const lost = pair.ams.living.find(([name]) => name !== pair.ams.leader)?.[0] ?? '';
+    pair.ams.switchOff(lost);
+    expect(await pair.tick(pair.ams, { action: 'takeover' })).toMatchObject(refusal(`bring back ${lost}`));
+    expect(await pair.tick(pair.ams, { action: 'takeover', empty: true })).toMatchObject({
+      note: 'The volume "data" starts without data.',
+    });
     await pair.until('the start', () => pair.writers(pair.ams).length === 1);
   });
 

@@ -241,7 +241,7 @@ local function room_problem(round, app)
     if not each.host then return ('No host has a pool for the volume "%s". See: stellwerk doctor'):format(name) end
     if (round.state.hosts[each.host] or {}).lost then
       local text = 'The copy of the volume "%s" is on %s, which is lost. Another host with a pool gets a copy %d minutes after the loss. '
-      return text:format(name, each.host, lost_ms // 60000) .. 'Until then, a takeover can use only older copies.'
+      return text:format(name, each.host, lost_ms // 60000) .. 'Until then, a takeover has older data or none.'
     end
   end
   local spec = releases.spec(app, app.release)

@@ -232,6 +232,23 @@ local function note_newer_copies(round, app, picks, notes)
   end
 end
 
+--- The ways to continue without a copy, in the order of their loss.
+---@param round Round
+---@param app AppState
+---@param name string
+---@return string
+local function missing_copy(round, app, name)
+  local lost, has_snapshots = {}, false
+  for _, host in ipairs(round.host_list) do
+    if (round.state.hosts[host.name] or {}).lost then lost[#lost + 1] = host.name end
+    has_snapshots = has_snapshots or stored.on(host, app, name).snapshots ~= ''
+  end
+  return ('No living host of this site has a sound copy of the volume "%s".'):format(name)
+    .. (lost[1] and (' A lost host may have one, so first try to bring back %s.'):format(table.concat(lost, ', ')) or '')
+    .. ' To start it without data, add --empty.'
+    .. (has_snapshots and (' You can then restore an older snapshot. See: stellwerk volumes snapshots %s/%s'):format(app.name, name) or '')
+end
+
 --- The action `takeover`.
 ---@param round Round
 ---@param app AppState
@@ -246,6 +263,7 @@ function takeover.apply(round, app, button)
   if not app.release then return { error = ('No release of %s has arrived from %s, so nothing can start.'):format(app.name, standby.site) } end
   if plan.awaits_report(round) or next(app.instances) or next(app.volumes) then return { error = app.name .. ' is not ready here yet.', retry = true } end
   local picks, twins, used, up_to = {}, {}, volumes.users(releases.spec(app, app.release)), nil
+  local emptied = {}
   for _, each in ipairs(mirror.groups(app)) do
     local set, problem = choose_set(round, app, each.names, button)
     if problem then return { error = problem } end
@@ -256,9 +274,9 @@ function takeover.apply(round, app, button)
       local is_twin = not used[name] and func.filter(func.keys(used), function(other) return (standby.volumes[other] or {}).id == paired.id end)[1]
       local pick = not is_twin and set[name] or nil
       twins[name] = is_twin and set[name] or nil
-      if not pick and used[name] and button.empty ~= true then
-        local text = 'No living host of this site has a sound copy of the volume "%s". To start it without data, add --empty.'
-        return { error = text:format(name) }
+      if not pick and used[name] then
+        if button.empty ~= true then return { error = missing_copy(round, app, name) } end
+        emptied[#emptied + 1] = name
       end
       -- It would be replaced before it is set aside as diverged data.
       if pick and not standby.handed and volumes.has_files(volumes.copy_on(pick.host, app, name)) then
@@ -268,6 +286,7 @@ function takeover.apply(round, app, button)
     end
   end
   local notes = keep_former_names(app, picks, twins)
+  for _, name in ipairs(emptied) do notes[#notes + 1] = ('The volume "%s" starts without data.'):format(name) end
   note_newer_copies(round, app, picks, notes)
   if standby.lacks then
     local text = 'r%d had not arrived from %s, so r%d starts. Its data may come from the later release.'

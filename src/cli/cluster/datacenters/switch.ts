@@ -136,7 +136,8 @@ export async function takeOver(
   const { cluster, print } = session;
   const { standby } = await pairedApp(session, name);
   if (standby?.role === 'standby' && !standby.isHeard && !yes && canAsk()) {
-    const unknown = standby.volumes.length > 0 ? ' This site lacks a current copy, so its data may be old.' : '';
+    const unknown =
+      standby.volumes.length > 0 ? ' This site lacks a current copy, so its data may be old or missing.' : '';
     const age = standby.upTo === null ? unknown : ` Writes since ${utcText(standby.upTo)} will be missing.`;
     await confirm(`If ${standby.site} is only cut off, ${name} will run twice.${age} Take it over?`);
   }
