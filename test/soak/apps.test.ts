@@ -129,6 +129,8 @@ describe('the judge of stopped instances', () => {
     });
     expect(brokenBy('instances', '+', movedTo('web2'))).toEqual([]);
     expect(brokenBy('instances', '+', movedTo('web3'))).toHaveLength(1);
+    const seenLate = { ...life('web', 'web2'), fromMs: web.toMs + 54 };
+    expect(brokenBy('instances', '+', { ...movedTo('web2'), lives: [web, seenLate] })).toEqual([]);
     expect(brokenBy('instances', '+', movedTo('web2', -100_000))).toHaveLength(1);
   });
 

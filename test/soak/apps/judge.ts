@@ -27,6 +27,8 @@ export const allowedSilenceMs = 20_000;
 const errorsLastMs = 6 * 60_000;
 /** An instance may finish its connections for 30 s after its successor has started. */
 const drainMs = 60_000;
+/** The soak asks each host separately, so it can see a start this much later than the end that follows it. */
+const lookMs = 3_000;
 /** Instances return to a host when it has been back for a minute, one after the other. */
 const returnMs = 180_000;
 /** Fewer failures, or those of one moment, can come from a busy machine. */
@@ -110,7 +112,7 @@ function movesBack(life: Life, { lives, faults, undrains }: History, patience: n
       ({ app, host, fromMs }) =>
         app === life.app &&
         host !== life.host &&
-        isRecent(fromMs, drainMs) &&
+        isRecent(fromMs - lookMs, drainMs + lookMs) &&
         returns.some((each) => each.host === host && isRecent(each.atMs, returnMs)),
     )
   );
