@@ -39,7 +39,10 @@ export function lastChangeOf(
   const isWithdrawal = last?.kind === 'secret' && (last.lastAt ?? last.at) - (updatedMs ?? 0) < withdrawalMs;
   const isDominant = update?.outcome === 'running' || (update?.outcome === 'failed' && isWithdrawal);
   if (last && !isUpdate(last) && !isDominant && (last.lastAt ?? last.at) > (updatedMs ?? 0)) {
-    const serving = app.release === null ? '' : `\nr${app.release} was deployed ${when(app.since)}`;
+    const serving =
+      app.release === null
+        ? ''
+        : `\nr${app.release} was deployed ${when(app.releases.find(({ number }) => number === app.release)?.at ?? app.since)}`;
     return { tone: 'idle', text: last.text, detail: when(last.lastAt ?? last.at, last.by) + serving, isRelease: false };
   }
   if (update === undefined) return { tone: 'idle', text: 'No deployment here', detail: '', isRelease: true };
