@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Problem } from '../../src/agent/problems/problem.ts';
+import { majorityWarnings } from '../../src/cli/cluster/nodes/majority.ts';
 import { problemLines } from '../../web/src/cluster/problem-lines.ts';
 import { problemLabel } from '../../web/src/cluster/problem-text.ts';
 import { drainEffects, drainResult } from '../../web/src/hosts/drain-text.ts';
@@ -102,6 +103,13 @@ describe('the list of hosts', () => {
 
 describe('a drain', () => {
   const work = [{ name: 'shop/web', app: 'shop', count: 2, stays: 'there is no other host' }];
+
+  it('warns if the advised restart would end the majority', () => {
+    const warnings = (...all: string[]) =>
+      majorityWarnings({ nodes: all.map((liveness, at) => ({ hostname: `web${at + 1}`, liveness })) }, 'web1');
+    expect([warnings('alive'), warnings('alive', 'alive', 'alive')]).toEqual([[], []]);
+    expect(warnings('alive', 'alive', 'dead')).toEqual([expect.stringMatching(/no leader.*bring back web3/)]);
+  });
 
   it('calls a host empty only if nothing is left or unknown', () => {
     expect(drainResult('web1', [], [], []).outcome).toBe('done');

@@ -1,4 +1,5 @@
 // The steps of `stellwerk hosts drain` and `undrain`. The decisions are those of the commands.
+
 import { type IngressView, ingressPath } from '../../../src/apps/ingress/api.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import { type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
@@ -13,6 +14,7 @@ import {
   undrainedText,
   type Work,
 } from '../../../src/cli/cluster/nodes/drain-work.ts';
+import { majorityWarnings } from '../../../src/cli/cluster/nodes/majority.ts';
 import type { Progress, Result } from '../actions/action.ts';
 import { get, post, watch } from '../actions/requests.ts';
 import { sendAction } from '../actions/scheduler.ts';
@@ -58,7 +60,8 @@ export async function drain(
   ]);
   const copies = keepVolumes ? [] : await awaitCopies(host, apps, progress);
   // These waits can take minutes, and somebody may have undrained the host meanwhile.
-  const { work } = await watch(progress, () => drainedWork(host));
+  const { work, overview } = await watch(progress, () => drainedWork(host));
+  notes.push(...majorityWarnings(overview, host));
   const result = drainResult(host, work ?? left, [...visitors, ...copies], [...failures, ...notes]);
   // The host may be empty although a process has not started elsewhere.
   return failures.length > 0 ? { ...result, outcome: 'open' } : result;

@@ -4,6 +4,7 @@ import { formatDuration } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
+import { plainText } from '../../../terminal/plain.ts';
 import { allApps, overviewOf, sendAction } from '../../apps/requests.ts';
 import { shortfallLines } from '../../apps/status-text.ts';
 import { inSteps } from '../../remote/interrupt.ts';
@@ -29,6 +30,7 @@ import {
   undrainedText,
   type Work,
 } from './drain-work.ts';
+import { majorityWarnings } from './majority.ts';
 
 export interface DrainOptions extends WaitOptions {
   readonly reason?: string;
@@ -76,6 +78,8 @@ async function empty(session: Session, host: string, apps: readonly AppView[], o
   if (copies.length > 0) print({ host, empty: false, copies }, ...copies);
   if (left.length + visitors.length > 0) return reportRest(session, host, left, visitors, options);
   if (copies.length > 0) return exits.partly;
+  for (const text of majorityWarnings(await overviewOf(cluster), host))
+    process.stderr.write(plainText([`warning: ${text}`]));
   const prefix = stopped.length === 0 ? '' : `${stopped.join(', ')} ${stopped.length === 1 ? 'has' : 'have'} stopped. `;
   print(
     { host, empty: true, stopped },

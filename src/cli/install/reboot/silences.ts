@@ -1,8 +1,10 @@
 // Keeps a planned reboot from sending alarms. Everything else is still sent.
+
 import type { AlertsAnswer } from '../../../agent/alerts/api.ts';
 import type { Silence } from '../../../agent/alerts/silence.ts';
 import type { ProblemKind } from '../../../agent/problems/kinds/all.ts';
 import type { Work } from '../../cluster/nodes/drain-work.ts';
+import { losesMajority } from '../../cluster/nodes/majority.ts';
 import { quoted, type Shell } from '../shell.ts';
 import { type ClusterStatus, jsonIn } from '../status.ts';
 import { ownReason, requestErrors } from './plan.ts';
@@ -14,11 +16,6 @@ const laterReason = `after ${ownReason}`;
 const laterMs = 330_000;
 
 const ofKind = (kind: ProblemKind): Scope => ({ kind, host: null });
-
-/** Whether the other living hosts are too few to elect a leader. */
-export function losesMajority({ nodes }: ClusterStatus, host: string): boolean {
-  return 2 * nodes.filter(({ hostname, liveness }) => hostname !== host && liveness === 'alive').length <= nodes.length;
-}
 
 /** The alerts that the drain and the reboot of a host can cause. */
 export function scopesOf(status: ClusterStatus, host: string, staying: readonly Work[]): readonly Scope[] {

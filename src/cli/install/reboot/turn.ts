@@ -1,5 +1,7 @@
 // The turn of one host: drain, the operator's command, reboot, undrain.
+
 import { labelOf, type Work } from '../../cluster/nodes/drain-work.ts';
+import { losesMajority } from '../../cluster/nodes/majority.ts';
 import { type Fault, newFaults } from '../health.ts';
 import { type Host, type LogIn, statusOn } from '../login.ts';
 import type { Say } from '../report.ts';
@@ -19,7 +21,7 @@ import {
   rebootingReason,
   type Step,
 } from './plan.ts';
-import { endSilences, losesMajority, scopesOf, silence } from './silences.ts';
+import { endSilences, scopesOf, silence } from './silences.ts';
 
 export interface Logins {
   /** Always logs in. */
