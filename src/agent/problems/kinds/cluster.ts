@@ -26,7 +26,7 @@ export const clusterKinds = {
     except: {
       applies: ({ isPlanned = false }) => isPlanned,
       severity: 'warning',
-      manual: `in the first ${plannedAbsenceMs / 60_000} minutes of a drained host without instances or volumes of apps, unless the agent has restarted since`,
+      manual: `in the first ${plannedAbsenceMs / 60_000} minutes of a drained host without instances, volumes or copies of a standby, unless the agent has restarted since`,
     },
     isOutage: true,
     page: 'peers',

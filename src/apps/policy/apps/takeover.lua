@@ -241,7 +241,9 @@ local function missing_copy(round, app, name)
   local lost, has_snapshots = {}, false
   for _, host in ipairs(round.host_list) do
     if (round.state.hosts[host.name] or {}).lost then lost[#lost + 1] = host.name end
-    has_snapshots = has_snapshots or stored.on(host, app, name).snapshots ~= ''
+    for id in stored.on(host, app, name).snapshots:gmatch '%S+' do
+      has_snapshots = has_snapshots or not damage.is_known(host, app, name, id)
+    end
   end
   return ('No living host of this site has a sound copy of the volume "%s".'):format(name)
     .. (lost[1] and (' A lost host may have one, so first try to bring back %s.'):format(table.concat(lost, ', ')) or '')
