@@ -1,7 +1,7 @@
 import './style.css';
 import { render } from 'preact';
 import { App } from './app.tsx';
-import { checkSession, logIn, mayRead, offerLink, showForm, watchSession } from './session/session.ts';
+import { checkSession, mayRead, offerLink, showForm, watchSession } from './session/session.ts';
 
 /** Removes "#NAME=…" from the address bar, where it could be seen, bookmarked or shared, and returns its value. */
 function takeSecret(name: 'token' | 'link'): string | null {
@@ -26,11 +26,18 @@ function isInPlaceOfAnother(): boolean {
   return entry.responseStatus === 401 && entry.type !== 'reload';
 }
 
+function logInWith(token: string): Promise<string | null> {
+  return import('./session/log-in.ts').then(
+    ({ logIn }) => logIn({ token, fromAddress: true }),
+    () => 'The agent is not reachable.',
+  );
+}
+
 async function begin(): Promise<void> {
   const [token, hasLink] = [takeSecret('token'), takeLink()];
   // A link that is pasted into an open page loads nothing.
   addEventListener('hashchange', takeLink);
-  const problem = token ? await logIn({ token, fromAddress: true }) : null;
+  const problem = token ? await logInWith(token) : null;
   if (token === null || problem !== null) await checkSession();
   if (!hasLink && isInPlaceOfAnother() && mayRead()) return location.reload();
   if (problem !== null) showForm(problem);

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { readCode } from '../../../src/agent/access/sessions/api.ts';
-import { logIn, useSession } from './session.ts';
+import { logIn } from './log-in.ts';
+import { useSession } from './session.ts';
 
 /** It waits for a click. Otherwise the preview of a chat would use the link up, and another page could replace the session. */
 export function LinkLogin({ code }: { readonly code: string }) {

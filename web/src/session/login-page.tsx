@@ -1,7 +1,8 @@
 import { LinkLogin } from './link-login.tsx';
+import { logIn } from './log-in.ts';
 import './login-page.css';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { hideForm, logIn, useSession } from './session.ts';
+import { hideForm, useSession } from './session.ts';
 
 /** Shown instead of the requested page, at the same URL. */
 export function LoginPage() {

@@ -21,7 +21,11 @@ export function isLoggedIn(): boolean {
 }
 
 export async function checkSession(): Promise<void> {
-  current.set(afterTold(current.get(), await ask()));
+  takeTold(await ask());
+}
+
+export function takeTold(told: Told): void {
+  current.set(afterTold(current.get(), told));
 }
 
 /** Tracks the session for the lifetime of the page. */
@@ -42,24 +46,6 @@ export function hideForm(): void {
   current.set({ ...current.get(), form: null });
 }
 
-/** A token, or the code of a login link. */
-type Secret = { readonly token: string; readonly fromAddress?: true } | { readonly code: string };
-
-/** Returns null, or why it failed. */
-export async function logIn(secret: Secret): Promise<string | null> {
-  const reply = await post('code' in secret ? '/v1/login/link' : '/v1/login', secret);
-  if (reply === null) return 'The agent is not reachable.';
-  if (!reply.ok) {
-    const error = asText(member(await reply.json().catch(() => null), 'error'));
-    if ('code' in secret && error !== null) return error;
-    return reply.status === 401 ? 'This agent does not know the token.' : `The agent refused: ${error ?? reply.status}`;
-  }
-  const told = await ask();
-  if (told !== null && told.person === null) return 'This browser did not keep the session: it must allow cookies.';
-  current.set(afterTold(current.get(), told));
-  return null;
-}
-
 export async function logOut(): Promise<void> {
   const reply = await post('/v1/logout', {});
   const told = await ask();
@@ -69,13 +55,13 @@ export async function logOut(): Promise<void> {
   current.set(afterTold({ person: null, mayRead: null, form: null }, told));
 }
 
-async function post(path: string, body: unknown): Promise<Response | null> {
+export async function post(path: string, body: unknown): Promise<Response | null> {
   const headers = { 'content-type': 'application/json' };
   const signal = AbortSignal.timeout(requestTimeoutMs);
   return fetch(path, { method: 'POST', headers, body: JSON.stringify(body), signal }).catch(() => null);
 }
 
-async function ask(): Promise<Told> {
+export async function ask(): Promise<Told> {
   try {
     const reply = await fetch('/v1/session', { signal: AbortSignal.timeout(requestTimeoutMs) });
     if (reply.status === 401) return { person: null, mayRead: false };
