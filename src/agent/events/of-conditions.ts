@@ -83,6 +83,9 @@ export type Absences = ReadonlyMap<string, number>;
 /** A problem that returns within this time is the same one. */
 const endsAfterMs = 15_000;
 
+/** A crash loop with an earlier begin may have it from another one, such as that of a release that was taken back. */
+const noticedWithinMs = 60_000;
+
 /** The hosts, instances and symptoms of a failing app change while its problem lasts. */
 function broadSubjectOf(problem: Problem): string {
   const group = appGroupOf(problem);
@@ -130,9 +133,10 @@ export function problemEvents(
       const alerts = firing
         .filter((each) => each.kind === kind && (app === null ? each.host === host : each.app === app))
         .filter((each) => subject === broadSubjectOf(problem) || message.startsWith(each.message));
+      const mayHaveReturned = declarationOf(kind)?.causes?.isCrashLoop && nowMs - since > noticedWithinMs;
       return following(subject, latest, {
         // A problem that returns keeps the time of its first begin.
-        at: since > (last?.at ?? 0) ? since : nowMs,
+        at: since > (last?.at ?? 0) && !mayHaveReturned ? since : nowMs,
         ...{ kind: 'problem', level: severity === 'warning' ? 'warning' : 'error', app, host, text: message },
         ...(log !== null && { log }),
         alerts: [...new Set(alerts.map(groupIdOf))].slice(0, 10),

@@ -196,6 +196,10 @@ describe('problems', () => {
     ]);
   });
 
+  it('do not date a crash loop from an earlier one that had no event', () => {
+    expect(eventsAfter(...Array(9).fill([]), problem('instance-failing'))).toEqual(['problem 90']);
+  });
+
   it('of two jobs of an app begin and end separately', () => {
     const [a, b] = [problem('job-failing', { subject: 'shop/a' }), problem('job-failing', { subject: 'shop/b' })];
     expect(eventsAfter(a, [...a, ...b], b, b, b, b)).toEqual(['problem 0', 'problem 0', 'resolved 20']);
