@@ -111,7 +111,11 @@ describe('a query about all hosts', () => {
 
     await nodes[1]?.startServer();
     await until(async () => fromOf(await lookByHost(nodes[0], 5), other) === 'stream', { what: 'the stream again' });
-    expect((await byHost(nodes[0], 5)).json.missing).toEqual([]);
+    const back = (await byHost(nodes[0], 5)).json;
+    expect(back.missing).toEqual([]);
+    // It has not scanned since, so only the age shows that its values are old.
+    expect(back.by_host[other].r[2][1]).not.toContain(null);
+    expect(back.sources[other].age_ms).toBeGreaterThan(10 * interval);
   });
 
   test('has its connections earlier after POST /start_remote', async () => {

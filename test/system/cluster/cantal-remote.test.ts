@@ -76,7 +76,8 @@ async function post(number: number, path: string, body: unknown): Promise<string
   return text;
 }
 
-const samples = 20;
+// One minute, so that a silence stays in the window for as long as a test waits.
+const samples = 120;
 const memory = {
   free: {
     series: { source: 'Fine', condition: ['Eq', 'metric', 'memory.MemFree'] },
@@ -96,6 +97,7 @@ const untilFrom = (id: string, from: string): Promise<ByHost> =>
   );
 
 const valuesOf = (answer: ByHost, id: string): (number | null)[] => answer.by_host[id].free[2][1];
+const timesOf = (answer: ByHost, id: string): number[] => answer.by_host[id].free[3];
 
 describe('three agents', () => {
   beforeAll(async () => {
@@ -217,12 +219,18 @@ describe('three agents', () => {
       { what: 'the connection is given up', retryErrors: true },
     );
     expect(reason).toBe('silent for 15 s');
+    const continued = Date.now();
     agents.get(2)?.kill('SIGCONT');
-    const back = await untilFrom(other, 'stream');
-    const values = valuesOf(back, other);
-    process.stdout.write(`after the silence: ${values.map((value) => (value === null ? '-' : '#')).join('')}\n`);
-    expect(values[0]).not.toBe(null);
-    expect(values).toContain(null);
+    // The stream can open before the next scan, and only that scan ends the gap.
+    const back = await until(
+      async () => {
+        const answer = await untilFrom(other, 'stream');
+        return (timesOf(answer, other)[0] ?? 0) >= continued ? answer : null;
+      },
+      { what: 'a scan after the silence' },
+    );
+    const picture = valuesOf(back, other).map((value) => (value === null ? '-' : '#'));
+    expect(picture.join('')).toMatch(/^#.*-{25}/);
   });
 
   it('close all connections 3 min after the last query, and say so', { timeout: 400_000 }, async () => {
