@@ -189,6 +189,9 @@ describe.skipIf(noCluster)('on several hosts', () => {
         urls: ['http://shop.apps.test'],
       });
       await expectPage('shop', 'KEY=first\n', '/environ');
+      expect(await output('shop', 'deploy', '--plan')).toContain(
+        'shop would keep r1 at http://shop.apps.test\nNo diff',
+      );
       expect(await output('shop', 'deploy')).toContain('Nothing has changed since shop r1');
     });
 

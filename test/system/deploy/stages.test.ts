@@ -237,6 +237,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     expect(load.report.failures).toEqual([]);
     expect([await ask(null), await rows(null)]).toEqual(['v2 live of-production', count]);
     expect(keptImagesOf(await releaseOf('shop'))).toEqual(keptImagesOf(await releaseOf('shop_staging')));
+    expect((await succeed(cluster.run([...words, '--plan']))).output).toContain('shop would keep r');
     expect((await succeed(cluster.run(words))).output).toContain('Nothing has changed');
     await output('rollback', 'shop');
     expect(await ask(null)).toBe('v1 live of-production');

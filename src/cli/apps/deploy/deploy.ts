@@ -26,7 +26,7 @@ import { historyClaim, historyDoubts } from './history.ts';
 import { httpsWarnings } from './https-warnings.ts';
 import { confirmName } from './name-doubt.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
-import { decisionLines, settingsLines, takeLines } from './plan-text.ts';
+import { decisionLines, type ShownPlan, settingsLines, takeLines } from './plan-text.ts';
 import { send } from './send.ts';
 import {
   type Connect,
@@ -200,9 +200,10 @@ async function checkProject(
     seeded,
     replaces: plan.replaces,
   });
+  const kept = serving?.id === packed.id ? serving.number : undefined;
   const isUnchanged =
     view !== null &&
-    serving?.id === packed.id &&
+    kept !== undefined &&
     view.updates[0]?.outcome !== 'running' &&
     !plan.takes &&
     lacking.length === 0;
@@ -218,7 +219,7 @@ async function checkProject(
       printPlan(
         session,
         compose?.planned(settings.all) ?? settings.all,
-        { ...plan, refusal: refusal ?? plan.refusal },
+        { ...plan, release: kept ?? plan.release, unchanged: isUnchanged, refusal: refusal ?? plan.refusal },
         serving && changes ? { from: serving.number, changes: [...changes, ...standbyChanges(standby, view)] } : null,
       );
     return { ...checked, run };
@@ -243,7 +244,7 @@ async function checkProject(
   await confirmWarnings(plan, request, dataChanges, doubts.length + undone.length > 0);
   const run = async (): Promise<number> => {
     const added = await alignPasswords(session, view, old, release);
-    const number = serving?.id === packed.id ? serving.number : plan.release + added;
+    const number = kept ?? plan.release + added;
     const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
     report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
     report.step('connect', cluster.targets()[0] ?? '', connectedMs);
@@ -312,7 +313,7 @@ export async function confirmWarnings(
 export function printPlan(
   { app, report }: Session,
   all: readonly Setting[],
-  plan: PlanAnswer,
+  plan: ShownPlan,
   difference: { readonly from: number; readonly changes: readonly string[] } | null,
 ): number {
   const lines = [

@@ -35,9 +35,17 @@ export function takeLines({ takes = {} }: PlanAnswer): readonly string[] {
   return Object.entries(takes).map(([address, app]) => `  ${address} moves here from ${app} when the release serves`);
 }
 
-export function decisionLines(app: string, plan: PlanAnswer): readonly string[] {
+export interface ShownPlan extends PlanAnswer {
+  /** The deployment would start no update, because the release serves already. */
+  readonly unchanged?: boolean;
+}
+
+export function decisionLines(app: string, plan: ShownPlan): readonly string[] {
   const { release, urls, processes, refusal } = plan;
   if (refusal !== null) return [`${app} would be refused: ${refusal}`];
+  const where = urls.length > 0 ? ` at ${urls.join(', ')}` : '';
+  // The scheduler predicts the hosts of new instances, and there would be none.
+  if (plan.unchanged) return [`${app} would keep r${release}${where}`];
   const width = Math.max(...processes.map(({ name }) => name.length));
   const placements = processes.flatMap((process) => {
     const hosts = Object.entries(process.hosts).sort();
@@ -47,9 +55,5 @@ export function decisionLines(app: string, plan: PlanAnswer): readonly string[] 
       ...unplacedLines(app, process, placed, null),
     ];
   });
-  return [
-    `${app} would get r${release}${urls.length > 0 ? ` at ${urls.join(', ')}` : ''}`,
-    ...placements,
-    ...takeLines(plan),
-  ];
+  return [`${app} would get r${release}${where}`, ...placements, ...takeLines(plan)];
 }

@@ -142,7 +142,8 @@ async function checkPromotion(
   const serving = view?.releases.find(({ number }) => number === view.release);
   const isUnchanged = view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running';
   const checked = { session: target, release, view, isUnchanged };
-  if (sign === null) return { ...checked, run: async () => printPlan(target, [], plan, null) };
+  const shown = { ...plan, release: isUnchanged ? serving.number : plan.release, unchanged: isUnchanged };
+  if (sign === null) return { ...checked, run: async () => printPlan(target, [], shown, null) };
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (isUnchanged) {
     const run = async (): Promise<number> => {
