@@ -1,4 +1,5 @@
 import { droppedText } from '../../verwalter/decide/guard.ts';
+import { isTimeLimitError } from '../../verwalter/scheduler/time-limit.ts';
 import type { ErrorKind } from '../../verwalter/verwalter.ts';
 import type { NodeFacts } from './facts.ts';
 import { type Declared, declared } from './kinds/all.ts';
@@ -68,6 +69,8 @@ const errorKinds: Readonly<Record<ErrorKind, Declared | null>> = {
 export function errorFindings({ verwalter: { errors } }: Pick<NodeFacts, 'verwalter'>): readonly Finding[] {
   return Object.entries(errors).flatMap(([part, message]) => {
     const about = errorKinds[part as ErrorKind] ?? null;
-    return about === null ? [] : [{ ...about, subject: part, message }];
+    if (about === null) return [];
+    const isLate = about.kind === 'scheduler-error' && isTimeLimitError(message);
+    return [{ ...(isLate ? declared('scheduler-error', { step: 'time' }) : about), subject: part, message }];
   });
 }

@@ -4,6 +4,7 @@ import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import type { Library } from '../scheduler/library.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import { readSources, type SchedulerSources } from '../scheduler/sources.ts';
+import { isTimeLimitError } from '../scheduler/time-limit.ts';
 import { type GoodValues, type Metadata, readMetadata } from './metadata.ts';
 import { watchFolders } from './watch.ts';
 import { problemText } from './yaml-text.ts';
@@ -33,8 +34,6 @@ export interface ConfigurationOptions {
 
 /** On a busy host, even a correct scheduler can exceed its time limit. Each attempt adds to the load. */
 const retry: Backoff = { firstMs: 10_000, maxMs: 120_000 };
-/** Matches the error of a load and that of a dry run. */
-const timeLimitText = /\btime limit of \d+ ms exceeded/;
 
 /** Reads the folder now and after every change. An invalid file keeps its previous value. */
 export function openConfiguration(options: ConfigurationOptions): Configuration {
@@ -61,7 +60,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
       const refusal = run.ok ? await refusalOf(read) : run.message;
       if (stopped || triedSources !== read.hash) return;
       const earlier = timeouts.hash === read.hash ? timeouts.count : 0;
-      timeouts = { hash: read.hash, count: timeLimitText.test(refusal ?? '') ? earlier + 1 : 0 };
+      timeouts = { hash: read.hash, count: isTimeLimitError(refusal ?? '') ? earlier + 1 : 0 };
       if (timeouts.count > 0) {
         const pauseMs = backoffMs(retry, timeouts.count);
         retryAtMs = performance.now() + pauseMs;

@@ -173,6 +173,13 @@ describe('a host', () => {
     ]);
   });
 
+  it.each(['scheduler_load', 'scheduler', 'query'])('advises to check the load after a time limit in %s', (part) => {
+    const adviceFor = (message: string) =>
+      ofNode({ verwalter: { errors: { [part]: message }, roles: [], held: null } })[0]?.advice;
+    expect(adviceFor('scheduler/v1: time limit of 5000 ms exceeded')).toMatch(/^Check the CPU load/);
+    expect(adviceFor('main.lua:3: no number')).toContain('Correct');
+  });
+
   it('reports disks and memory by their level and by their trend', () => {
     const disk = (free: number, shrinkPerMs: number | null) =>
       ofNode({ spaces: [{ what: 'disk', mount: '/', free: free * gib, all: 100 * gib, shrinkPerMs }] });

@@ -5,6 +5,7 @@ const ofScheduler = {
   load: advice`Correct the scheduler. To check it: ${stellwerk('verwalter', 'check', 'DIR')}`,
   round: 'The last schedule stays. Correct the scheduler or its metadata; its log: GET /v1/scheduler_debug_info',
   query: 'Correct query.lua. What was rendered stays.',
+  time: 'Check the CPU load and the memory of this host: even the included scheduler fails like this on an overloaded one. If you have your own Lua code, look for a long loop in it.',
 };
 
 export const schedulingKinds = {
