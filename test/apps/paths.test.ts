@@ -94,6 +94,11 @@ describe('the problem', () => {
     ]);
   });
 
+  it('blames only a firewall unless a closed port would give the same answer', () => {
+    expect(problems([[8382, 'rejected']])[0]?.message).toMatch(/rejects the packets$/);
+    expect(problems([[8382, 'refused']])[0]?.message).toMatch(/rejects the packets, or nothing listens there$/);
+  });
+
   it('is left to the other host if its own firewall explains the doors', () => {
     expect(problems([['door', 'dropped']], { cause: 'ufw' })).toEqual([]);
   });

@@ -42,13 +42,15 @@ function ports(own: string, { hostname, paths, way, isTunnelSilent, cause }: Blo
   ].join(' and ');
   const closed = [...ofAgent, ...(door === undefined ? [] : [doors])].join(' and ');
   const firewall = cause === null ? 'a firewall on one of them or between them' : `${cause} on that host`;
+  // An agent names its ports before it has opened all of them.
+  const otherwise = how === 'refused' ? ', or nothing listens there' : '';
   return [
     {
       ...declared('path-blocked', { where: cause === null ? `${hostname} and ${own}` : hostname, ports: closed }),
       host: hostname,
       from: own,
       subject: `${own} ports`,
-      message: `${own} cannot connect to ${what} on ${hostname}: ${firewall} ${verbs[how]} the packets`,
+      message: `${own} cannot connect to ${what} on ${hostname}: ${firewall} ${verbs[how]} the packets${otherwise}`,
     },
   ];
 }
