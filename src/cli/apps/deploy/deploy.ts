@@ -200,10 +200,10 @@ async function checkProject(
     seeded,
     replaces: plan.replaces,
   });
-  const kept = serving?.id === packed.id ? serving.number : undefined;
+  const reused = serving?.id === packed.id ? serving.number : undefined;
   const isUnchanged =
     view !== null &&
-    kept !== undefined &&
+    reused !== undefined &&
     view.updates[0]?.outcome !== 'running' &&
     !plan.takes &&
     lacking.length === 0;
@@ -219,7 +219,7 @@ async function checkProject(
       printPlan(
         session,
         compose?.planned(settings.all) ?? settings.all,
-        { ...plan, release: kept ?? plan.release, unchanged: isUnchanged, refusal: refusal ?? plan.refusal },
+        { ...plan, release: reused ?? plan.release, unchanged: isUnchanged, refusal: refusal ?? plan.refusal },
         serving && changes ? { from: serving.number, changes: [...changes, ...standbyChanges(standby, view)] } : null,
       );
     return { ...checked, run };
@@ -244,7 +244,7 @@ async function checkProject(
   await confirmWarnings(plan, request, dataChanges, doubts.length + undone.length > 0);
   const run = async (): Promise<number> => {
     const added = await alignPasswords(session, view, old, release);
-    const number = kept ?? plan.release + added;
+    const number = reused ?? plan.release + added;
     const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
     report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
     report.step('connect', cluster.targets()[0] ?? '', connectedMs);

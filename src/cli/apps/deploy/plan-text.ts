@@ -44,16 +44,16 @@ export function decisionLines(app: string, plan: ShownPlan): readonly string[] {
   const { release, urls, processes, refusal } = plan;
   if (refusal !== null) return [`${app} would be refused: ${refusal}`];
   const where = urls.length > 0 ? ` at ${urls.join(', ')}` : '';
-  // The scheduler predicts the hosts of new instances, and there would be none.
-  if (plan.unchanged) return [`${app} would keep r${release}${where}`];
   const width = Math.max(...processes.map(({ name }) => name.length));
   const placements = processes.flatMap((process) => {
     const hosts = Object.entries(process.hosts).sort();
     const placed = hosts.reduce((sum, [, count]) => sum + count, 0);
+    // The hosts are a prediction for new instances, but those that run would stay where they are.
+    if (plan.unchanged) return unplacedLines(app, process, placed, null);
     return [
       `  ${process.name.padEnd(width)}   ${placed} of ${process.wanted}${process.most === undefined ? '' : `, up to ${process.most}`}   ${hosts.map((each) => each.join(' ')).join(', ')}`,
       ...unplacedLines(app, process, placed, null),
     ];
   });
-  return [`${app} would get r${release}${where}`, ...placements, ...takeLines(plan)];
+  return [`${app} would ${plan.unchanged ? 'keep' : 'get'} r${release}${where}`, ...placements, ...takeLines(plan)];
 }

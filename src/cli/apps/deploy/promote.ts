@@ -140,9 +140,10 @@ async function checkPromotion(
   const dataChanges = await warnOfData(target, view, old, { release, replaces: plan.replaces });
   const packed = packRelease(release);
   const serving = view?.releases.find(({ number }) => number === view.release);
-  const isUnchanged = view !== null && serving?.id === packed.id && view.updates[0]?.outcome !== 'running';
+  const reused = serving?.id === packed.id ? serving.number : undefined;
+  const isUnchanged = view !== null && reused !== undefined && view.updates[0]?.outcome !== 'running';
   const checked = { session: target, release, view, isUnchanged };
-  const shown = { ...plan, release: isUnchanged ? serving.number : plan.release, unchanged: isUnchanged };
+  const shown = { ...plan, release: reused ?? plan.release, unchanged: isUnchanged };
   if (sign === null) return { ...checked, run: async () => printPlan(target, [], shown, null) };
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (isUnchanged) {
@@ -154,7 +155,8 @@ async function checkPromotion(
   }
   await confirmWarnings(plan, options, dataChanges, doubts.length > 0);
   const run = async (): Promise<number> => {
-    const number = plan.release + (await alignPasswords(target, view, old, release));
+    const added = await alignPasswords(target, view, old, release);
+    const number = reused ?? plan.release + added;
     report.print({ kind: 'release', app, release: number }, [
       `${app} r${number}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
     ]);
