@@ -55,7 +55,8 @@ export async function drain(session: Session, node: string, options: DrainOption
 async function empty(session: Session, host: string, apps: readonly AppView[], options: DrainOptions): Promise<number> {
   const { cluster, print } = session;
   const hasIngress = await moveAddresses(session, host, options.deadline);
-  const stall = stallText(host, await overviewOf(cluster), apps);
+  const before = await overviewOf(cluster);
+  const stall = stallText(host, before, apps);
   if (stall !== null) throw new PartlyDone(stall);
   let left = await followMoves(session, host, apps, options);
   const stopped = options.stopRest ? (left ?? []).filter(({ app }) => app !== null).map(({ name }) => name) : [];
@@ -78,8 +79,9 @@ async function empty(session: Session, host: string, apps: readonly AppView[], o
   if (copies.length > 0) print({ host, empty: false, copies }, ...copies);
   if (left.length + visitors.length > 0) return reportRest(session, host, left, visitors, options);
   if (copies.length > 0) return exits.partly;
-  for (const text of majorityWarnings(await overviewOf(cluster), host))
-    process.stderr.write(plainText([`warning: ${text}`]));
+  // The host is empty, even if this last request fails.
+  const after = await overviewOf(cluster).catch(() => before);
+  for (const text of majorityWarnings(after, host)) process.stderr.write(plainText([`warning: ${text}`]));
   const prefix = stopped.length === 0 ? '' : `${stopped.join(', ')} ${stopped.length === 1 ? 'has' : 'have'} stopped. `;
   print(
     { host, empty: true, stopped },

@@ -14,5 +14,7 @@ export function majorityWarnings(hosts: Hosts, host: string): readonly string[] 
     liveness === 'alive' || hostname === host ? [] : hostname,
   );
   const fix = away.length === 0 ? '' : ` First bring back ${away.join(', ')}.`;
-  return [`While ${host} is off, the cluster has no leader, and programs with failover: auto stop.${fix}`];
+  return [
+    `While ${host} is off, the others are no majority. By default, the cluster then has no leader, and programs with failover: auto stop.${fix}`,
+  ];
 }
