@@ -54,10 +54,10 @@ describe('the invariants of linked data centres', () => {
     expect(run().rounds).toBeGreaterThan(50);
   });
 
-  test('hold for random plans', () => {
+  test.each(isThorough ? [1, 2, 3, 4] : [1])('hold for the random plan %i', (seed) => {
     const lines: string[] = [];
     expect(
-      playSeeds(1, isThorough ? 5 : 1, { from: 2, to: 4 }, (line) => lines.push(line)),
+      playSeeds(seed, seed + 1, { from: 2, to: 4 }, (line) => lines.push(line)),
       lines.join('\n'),
     ).toBe(0);
   });
