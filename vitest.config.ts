@@ -32,6 +32,7 @@ const waiting = [
   ...['router/acme', 'router/acme-orders', 'router/upgrade', 'sync/disks'],
 ].map((name) => `test/system/${name}.test.ts`);
 const demo = 'test/system/cli/quickstart.test.ts';
+const guest = 'test/packages/guest.test.ts';
 const vagga = 'test/system/vagga/*.test.ts';
 const integration = integrationFiles();
 const isolated = isolatedFiles();
@@ -113,12 +114,15 @@ export default defineConfig({
       project('system-timed', 6, { include: timed, maxWorkers: 1, env: testEnv }),
       project('packages', 7, {
         include: ['test/packages/**/*.test.ts'],
+        exclude: [guest],
         globalSetup: 'test/packages/build-packages.ts',
         // Each of the long files boots three hosts. A fourth such file doubles the time of all, through idle daemons.
         maxWorkers: maxWorkers - 1,
         testTimeout: 120_000,
       }),
-      project('examples', 8, { include: ['test/examples/**/*.test.ts'], maxWorkers: 1 }),
+      // The emulator needs two processors to itself, or its agent misses the heartbeats of the cluster.
+      project('guest', 8, { include: [guest], globalSetup: 'test/packages/build-packages.ts' }),
+      project('examples', 9, { include: ['test/examples/**/*.test.ts'], maxWorkers: 1 }),
     ],
   },
 });

@@ -13,7 +13,16 @@ export const suites = {
   system: {
     command: 'npm run test:system',
     about: 'what needs root, other programs, a browser or packages, long simulations, and the C++ tests',
-    projects: ['system', 'system-waiting', 'system-timed', 'packages', 'integration', 'integration-isolated', 'vagga'],
+    projects: [
+      'system',
+      'system-waiting',
+      'system-timed',
+      'packages',
+      'guest',
+      'integration',
+      'integration-isolated',
+      'vagga',
+    ],
   },
   long: { command: 'npm run test:long', about: 'more seeds, sizes and distributions, and QEMU', projects: [] },
   examples: { command: 'npm run test:examples', about: 'the example projects of vagga', projects: ['examples'] },

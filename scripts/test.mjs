@@ -59,14 +59,14 @@ async function runWithSystem() {
   // One Vitest has one queue of files, so it cannot reserve a worker for a project.
   const waiting = captured(vitestWords(['system-waiting']));
   passed.push(await vitest(['system']), shown(await waiting));
-  const apart = [...suites.quick.projects, 'system', 'system-waiting', 'packages'];
+  const apart = [...suites.quick.projects, 'system', 'system-waiting', 'packages', 'guest'];
   passed.push(await vitest(projects().filter((name) => !apart.includes(name))));
 
   const hasPackages = shown(await packages);
   const nativeTests = native?.then(() => captured([process.execPath, join(root, 'scripts/test-native.mjs')]));
   return {
     tests: !passed.includes(false),
-    'package tests': hasPackages && (await vitest(['packages'])),
+    'package tests': hasPackages && (await vitest(['packages', 'guest'])),
     'native unit tests': nativeTests === undefined || shown(await nativeTests),
   };
 }

@@ -19,11 +19,11 @@ const guestAddress = '10.78.0.2';
 const manifest = `image: ./image
 memory: 64Mi
 place: { labels: { kernel: stock } }
-update: { watch: 0s }
+update: { watch: 0s, ready-within: 10min }
 processes:
   web: { port: 8080, volumes: { /data: data } }
   # A second process gives the app a dnsmasq.
-  idle: { run: exec /bin/busybox sleep 86400, http: none }
+  idle: { run: exec /bin/busybox sleep 86400, http: none, update: { ready-within: 10min } }
 `;
 /** Like Ubuntu's profiles, each allows only what the program needs on a host. */
 const profiles = `include <tunables/global>
@@ -47,6 +47,8 @@ profile busybox /{,usr/}bin/busybox {
 const enforce = `set -e
 cat > /etc/apparmor.d/of-the-host; apparmor_parser --replace /etc/apparmor.d/of-the-host
 echo kernel.apparmor_restrict_unprivileged_unconfined=1 > /etc/sysctl.d/ubuntu.conf; sysctl -p /etc/sysctl.d/ubuntu.conf`;
+/** With the default timing, the idle daemons alone take a third of an emulated processor. */
+const slowTiming = `echo 'STELLWERK_AGENT_OPTIONS="--network wan --interval 10000"' > /etc/default/stellwerk-agent`;
 const bootId = '/proc/sys/kernel/random/boot_id';
 const install = 'DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /root/stellwerk.deb';
 const curl = (url: string): string => `curl -sSf -m 60 -H 'Host: shop.apps.test' ${url}`;
@@ -127,6 +129,7 @@ describe.skipIf(longOnly(title) || skipped(reason === null, title, reason ?? '')
     web1.copyIn(debianPackage(), '/root/stellwerk.deb');
     await guest.copyIn(debianPackage(), '/root/stellwerk.deb');
     await Promise.all([onWeb1(install), guest.must(install)]);
+    await Promise.all([onWeb1(slowTiming), guest.must(slowTiming)]);
     await guest.must(enforce, { input: profiles });
     await nameMachine(web1, 'web1', ['web1', 'guest']);
     writeProject(join(web1.root, 'srv', 'shop'), join(web1.root, 'bin', 'busybox'));

@@ -122,7 +122,7 @@ function qemuOptions(folder: string, credentials: Readonly<Record<string, string
     // Not KVM: within a virtual machine, /dev/kvm can open and still fail to run a kernel.
     ...['-machine', 'pc,accel=tcg'],
     // Vector instructions of later models are slow in emulation.
-    ...['-cpu', 'Westmere', '-m', '2048', '-device', 'virtio-rng-pci'],
+    ...['-cpu', 'Westmere', '-smp', '2', '-m', '2048', '-device', 'virtio-rng-pci'],
     ...['-kernel', join(folder, 'kernel'), '-initrd', join(folder, 'initrd'), '-append', kernelArguments.join(' ')],
     ...['-drive', `file=${join(folder, 'disk')},format=raw,if=virtio,snapshot=on`],
     ...['-netdev', 'tap,id=net,ifname=guest,script=no,downscript=no', '-device', 'virtio-net-pci,netdev=net,romfile='],
