@@ -96,6 +96,31 @@ describe('orders for the keepers', () => {
     expect(cluster.namesOf(other, id)).toEqual(['b']);
   });
 
+  it.each(['home', 'other'] as const)('undo a removal that has overtaken a rename on the %s host', async (late) => {
+    const { cluster, id, act, heal, ...hosts } = await clusterWith();
+    cluster.refusing.set(hosts[late], new KeeperError('busy', 'a transfer runs'));
+    await act('rename-volume', 'a', { to: 'b' });
+    await act('remove-volume', 'b');
+    cluster.refusing.clear();
+    await heal();
+    await act('unremove-volume', 'b');
+    expect(cluster.app?.identities?.b?.id).toBe(id);
+    expect([cluster.namesOf(hosts[late], id), hosts[late].pool!.of('a')]).toEqual([['b'], []]);
+  });
+
+  it('remove a folder under its former name if a new volume has the last one', async () => {
+    const { cluster, home, id, idOf, act, heal } = await clusterWith();
+    cluster.refusing.set(home, new KeeperError('busy', 'a transfer runs'));
+    await act('rename-volume', 'a', { to: 'b' });
+    await act('remove-volume', 'b');
+    await cluster.deploy(['b']);
+    cluster.refusing.clear();
+    await heal();
+    expect([idOf('b') === id, cluster.namesOf(home, id)]).toEqual([false, []]);
+    await act('unremove-volume', 'a');
+    expect(idOf('a')).toBe(id);
+  });
+
   it('wait for a pool that is not mounted', async () => {
     const { cluster, home } = await clusterWith();
     cluster.refusing.set(home, new KeeperError('absent', 'down'));

@@ -68,12 +68,16 @@ export function stepsOf({ app, order }: OwnOrder, { volumes }: Pick<KeeperList, 
   );
   const others = [...new Set(known.flatMap((each) => (each.id === undefined || each.id === id ? [] : each.id)))];
   const to = titleOf(order.volume);
-  return Object.entries(order.names).flatMap(([name, untilMs]): OrderStep[] => {
+  const isTaken = Object.hasOwn(app.volumes, order.volume) || Boolean(volumes[to]?.live);
+  const steps = Object.entries(order.names).flatMap(([name, untilMs]): OrderStep[] => {
     const [volume, scope] = [titleOf(name), { ...(id !== undefined && { id }), others, untilMs: Math.floor(untilMs) }];
-    if (kind === 'remove') return [{ call: 'remove', volume, scope }];
+    // A removal completes a missed rename, because an undo looks only for the last name. Two folders cannot share it.
+    if (kind === 'remove' && (volume === to || (isTaken && volumes[volume]?.live)))
+      return [{ call: 'remove', volume, scope }];
     const back: OrderStep[] = kind === 'unremove' ? [{ call: 'unremove', volume, scope }] : [];
     return volume === to ? back : [...back, { call: 'rename', volume, to, scope }];
   });
+  return [...steps.filter(({ call }) => call !== 'remove'), ...steps.filter(({ call }) => call === 'remove')];
 }
 
 /** Whether the target is about to get its snapshots of one of the volumes in place. It would need a full copy before that. */

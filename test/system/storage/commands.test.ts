@@ -290,6 +290,22 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await finds('papers', 'ready');
     expect(note('papers')).toBe(before);
 
+    // This keeper misses the rename, and gets only the removal.
+    await other.killKeeper();
+    await output('volume', 'rename', 'papers', 'sheets');
+    await output('volume', 'remove', 'sheets');
+    await cluster.until('the order to arrive', async () =>
+      JSON.stringify(await other.get('/v1/schedule')).includes('"kind":"remove"'),
+    );
+    await other.startKeeper();
+    await finds('sheets', 'removed');
+    expect(await output('volume', 'list')).not.toContain('shop/papers');
+    await output('volume', 'remove', 'sheets', '--undo');
+    await finds('sheets', 'ready');
+    await output('volume', 'rename', 'sheets', 'papers');
+    await finds('papers', 'ready');
+    expect(note('papers')).toBe(before);
+
     // The command of version 0.3.0 asks the keepers itself, while they follow the order.
     await send({ action: 'rename-volume', volume: 'papers', to: 'files' });
     for (const host of both) {
