@@ -68,12 +68,12 @@ export function stepsOf({ app, order }: OwnOrder, { volumes }: Pick<KeeperList, 
   );
   const others = [...new Set(known.flatMap((each) => (each.id === undefined || each.id === id ? [] : each.id)))];
   const to = titleOf(order.volume);
-  const isTaken = Object.hasOwn(app.volumes, order.volume) || Boolean(volumes[to]?.live);
+  // A removal completes a missed rename, because an undo looks only for the last name. That name must be free.
+  const folders = Object.keys(order.names).filter((name) => volumes[titleOf(name)]?.live);
+  const isTaken = Object.hasOwn(app.volumes, order.volume) || folders.length > 1;
   const steps = Object.entries(order.names).flatMap(([name, untilMs]): OrderStep[] => {
     const [volume, scope] = [titleOf(name), { ...(id !== undefined && { id }), others, untilMs: Math.floor(untilMs) }];
-    // A removal completes a missed rename, because an undo looks only for the last name. Two folders cannot share it.
-    if (kind === 'remove' && (volume === to || (isTaken && volumes[volume]?.live)))
-      return [{ call: 'remove', volume, scope }];
+    if (kind === 'remove' && (volume === to || isTaken)) return [{ call: 'remove', volume, scope }];
     const back: OrderStep[] = kind === 'unremove' ? [{ call: 'unremove', volume, scope }] : [];
     return volume === to ? back : [...back, { call: 'rename', volume, to, scope }];
   });
