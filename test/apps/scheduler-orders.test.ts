@@ -269,10 +269,17 @@ describe('orders for the keepers', () => {
     expect(cluster.app?.orders).toBeUndefined();
   });
 
-  it('reach all hosts under random actions, silent hosts and changes of the leader', { timeout: 600_000 }, async () => {
-    const accepted: string[] = [];
-    for (let seed = 0; seed < Number(process.env.STELLWERK_MODEL_SEEDS ?? 60) / 20; seed++)
-      accepted.push(...(await playOrderSequence(seed)));
-    expect(new Set(accepted).size).toBe(3);
-  });
+  // In batches, so that the time limit does not depend on the number of seeds.
+  const seeds = Number(process.env.STELLWERK_MODEL_SEEDS ?? 60) / 20;
+  const batch = 10;
+  it.each(Array.from({ length: Math.ceil(seeds / batch) }, (_, index) => index * batch))(
+    'reach all hosts under random actions, silent hosts and changes of the leader, from seed %i',
+    { timeout: 600_000 },
+    async (first) => {
+      const accepted: string[] = [];
+      for (let seed = first; seed < Math.min(seeds, first + batch); seed++)
+        accepted.push(...(await playOrderSequence(seed)));
+      expect(new Set(accepted).size).toBe(3);
+    },
+  );
 });
