@@ -93,7 +93,6 @@ describe.skipIf(noBrowser('the output of a container in a browser'))(
       await page.goto(`${agents.all[0]?.origin}/container-log?name=box`);
       await page.getByText('this needs the token').waitFor();
       await page.goto(`${agents.all[0]?.origin}/container-log?name=bxo#token=${token}`);
-      await page.reload();
       await page.getByText('no container "bxo" on any host; the nearest names: box').waitFor();
       await context.close();
     });
