@@ -38,6 +38,7 @@ import { isThorough } from '../../support/thorough.ts';
 import { launch, noBrowser, openPage } from '../../web/browser.ts';
 import { agree, finish, press } from '../app-page.ts';
 import { patiently } from '../deploy/deployed-shop.ts';
+import { cheapRepository, keysInFiler, keysInFolder, makeKeyCheap } from './cheap-key.ts';
 
 const obstacle =
   clusterObstacle() ?? poolsObstacle() ?? (findProgram('restic') ? null : 'it is missing (apt-get install restic)');
@@ -66,6 +67,10 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
   const view = () => host.get<BackupsView>('/v1/cluster-backups');
   const inRepository = <T>(use: (restic: Restic) => Promise<T>) =>
     withRestic(access, { workDir: join(cluster.home, 'restic'), stalledMs: 60_000 }, use);
+  const keyFiles = () =>
+    kind === 'S3'
+      ? keysInFiler(`http://${cluster.network.prefix}.254:8888/buckets/backups`)
+      : keysInFolder(access.repository);
   const problems = async () =>
     (await host.get<{ readonly problems: readonly Problem[] }>('/v1/problems')).problems
       .filter((each) => each.kind.startsWith('backup'))
@@ -136,6 +141,8 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     );
     expect(excluded).toEqual(['notes/cache']);
     expect(tasks.verify?.last?.bytes).toBe(Number(tasks.state?.last?.bytes) + Number(tasks['notes/data']?.last?.bytes));
+    // For the following tests. No task runs now.
+    await makeKeyCheap(keyFiles(), access.password);
   });
 
   it('show their credentials nowhere', async () => {
@@ -242,10 +249,12 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       expect((await succeed(backups('setup', `rest:http://${addr}/`, ...password))).output).toContain('is append-only');
       await cluster.until('the test restore', async () => (await view()).tasks.verify?.last);
       expect(Object.keys((await view()).tasks)).toEqual(['notes/data', 'state', 'verify']);
+      await makeKeyCheap(keysInFolder(folder), access.password);
       expect(await backups('prune')).toMatchObject({ code: 1, output: expect.stringContaining('backups expire') });
       // The following lines still use the former password.
       for (const _time of ['first', 'repeated'])
         expect(await changePassword('another one')).toEqual({ kept: [expect.any(String)], others: [], sharedWith: [] });
+      await makeKeyCheap(keysInFolder(folder), 'another one');
 
       const options = { workDir: join(cluster.home, 'restic'), stalledMs: 60_000 };
       await withRestic({ ...access, repository: folder }, options, async (restic) => {
@@ -363,9 +372,7 @@ it.skipIf(obstacle !== null)(
       }),
     );
     await succeed(cluster.run(['deploy'], { cwd }));
-    const repository = join(cluster.dir, 'shared');
-    mkdirSync(repository);
-    chmodSync(repository, 0o777);
+    const repository = await cheapRepository(join(cluster.dir, 'shared'));
     const backups = (name: string, ...words: readonly string[]) =>
       succeed(cluster.exec([...stellwerk, 'backups', name, '--to', cluster.entry.addr, ...words]));
     const log = () => readFileSync(cluster.entry.path('data/volumes/diary/data/log'), 'utf8');
@@ -373,10 +380,11 @@ it.skipIf(obstacle !== null)(
 
     const status = async () => (await cluster.run(['status', 'diary'])).output;
     const letEnd = async () => {
+      await cluster.until('the stop', async () => JSON.stringify(await cluster.app('diary')).includes('for a backup'));
       await expect.poll(status, patiently).toContain('is stopped for a backup');
       writeFileSync(cluster.entry.path('data/volumes/diary/data/go'), '');
     };
-    await Promise.all([backups('setup', repository), letEnd()]);
+    await Promise.all([backups('setup', ...repository), letEnd()]);
     await cluster.until('the backup', async () => {
       const { last, failure } = (await task()) ?? {};
       return last ?? failure;
