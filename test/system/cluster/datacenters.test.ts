@@ -9,6 +9,7 @@ import { quickAgent } from '../../support/cluster/sandboxes.ts';
 import { linkSites, Site, settle, timeUntil } from '../../support/cluster/sites/site.ts';
 import { filter, sitesObstacle, Wire } from '../../support/cluster/sites/wide-network.ts';
 import { skipped } from '../../support/skipped.ts';
+import { isThorough } from '../../support/thorough.ts';
 
 const run = promisify(execFile);
 const obstacle = sitesObstacle();
@@ -37,6 +38,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     let ams: Site;
     let wire: Wire;
     let nyc: Site | undefined;
+    let powerCutAtMs = 0;
     const wires: Wire[] = [];
 
     const status = (site: Site) => site.entry.run(['status']);
@@ -181,6 +183,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
 
     test('9, 20: fra takes over when ams loses power, and shows its last figures', async () => {
       await until(async () => (await fra.sees(ams))?.figures?.roles.web?.running === 6);
+      powerCutAtMs = Date.now();
       await ams.switchOff();
       const firstMs = await until(async () => (await fra.running()).length > 6);
       say('first replacement', firstMs);
@@ -195,9 +198,12 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     });
 
     test('23: the recorded takeover replays byte for byte, and comes later with more patience', async () => {
-      const recordings = (await fra.leader()).path('storage/recordings');
+      const rounds = [
+        (await fra.leader()).path('storage/recordings'),
+        ...(isThorough ? [] : ['--from', `${powerCutAtMs}`]),
+      ];
       const replay = (...words: string[]) =>
-        run(process.execPath, [join(packageRoot(), 'bin/stellwerk.js'), 'verwalter', 'replay', recordings, ...words]);
+        run(process.execPath, [join(packageRoot(), 'bin/stellwerk.js'), 'verwalter', 'replay', ...rounds, ...words]);
       await replay('--verify');
       const patient = join(fra.dir, 'patient');
       await run('cp', ['-r', join(fra.configDir, 'scheduler/v1'), patient]);

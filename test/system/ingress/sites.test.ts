@@ -144,6 +144,9 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
   it('takes the returning site back, and updates it with the next deployment', async () => {
     await fra.switchOn();
     await expect.poll(listed, { interval: 500 }).toEqual([fra.ip, ams.ip]);
+    await cluster.until('the problem in the API', async () =>
+      (await fra.overview()).problems.some(({ message }) => message.includes('run twice')),
+    );
     const isReported = async () => (await run('status --to fra')).stdout.includes('The jobs of shop run twice');
     await cluster.until('the problem', isReported);
     expect((await succeed(run('deploy'))).stdout).toMatch(

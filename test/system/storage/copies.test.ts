@@ -17,6 +17,7 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { flipBit, numberedLines } from '../../support/flip-bit.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { isThorough } from '../../support/thorough.ts';
 import { patiently, rarely } from '../deploy/deployed-shop.ts';
 
 const version = postgresVersion();
@@ -81,7 +82,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
     async function underWrites<T>(work: () => Promise<T>): Promise<T> {
       let isDone = false;
       const writer = (async () => {
-        for (; !isDone; await sleep(100)) await write();
+        for (; !isDone; await sleep(isThorough ? 100 : 250)) await write();
       })();
       return work().finally(() => {
         isDone = true;

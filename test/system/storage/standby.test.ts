@@ -21,6 +21,7 @@ import { installSite, standbyOn } from '../../support/cluster/paired-sites.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { isThorough } from '../../support/thorough.ts';
 import { checkLayout, launch, noBrowser, openPage, screenshot } from '../../web/browser.ts';
 import { openTab } from '../app-page.ts';
 import { startKnot } from '../router/knot.ts';
@@ -99,7 +100,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
     async function underWrites<T>(work: () => Promise<T>): Promise<T> {
       let isDone = false;
       const writer = (async () => {
-        for (; !isDone; await sleep(100)) await write();
+        for (; !isDone; await sleep(isThorough ? 100 : 250)) await write();
       })();
       return work().finally(() => {
         isDone = true;
