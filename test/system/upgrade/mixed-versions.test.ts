@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -9,7 +9,6 @@ import type { AppHost } from '../../support/cluster/app-host.ts';
 import { type DeployCluster, tunnelObstacle } from '../../support/cluster/deploy-cluster.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
-import { cheapRepository } from '../storage/cheap-key.ts';
 import { current, expectVersions, letLead } from './mixed-cluster.ts';
 import { MixedShop, shopManifest, url } from './mixed-shop.ts';
 import { buildReleased, lastRelease, releasedObstacle } from './released.ts';
@@ -82,7 +81,10 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
 
   async function makeBackup(): Promise<Saved> {
     await shop.expectData(released, 1);
-    await shop.run(released, 1, ['backups setup', ...(await cheapRepository(join(cluster.dir, 'shared')))]);
+    const shared = join(cluster.dir, 'shared');
+    mkdirSync(shared);
+    chmodSync(shared, 0o777);
+    await shop.run(released, 1, ['backups setup', join(shared, 'repository')]);
     return { id: await cluster.until('the first backup', lastBackup), lines: [...shop.written] };
   }
 
