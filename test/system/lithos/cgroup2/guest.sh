@@ -18,6 +18,7 @@ mount -t cgroup2 cgroup /sys/fs/cgroup
 ip link set lo up
 cd "$STELLWERK_ROOT" || halt -f -p
 echo "GUEST STARTED"
-"$STELLWERK_NODE_PROGRAM" node_modules/vitest/vitest.mjs run --project system test/system/lithos/limits.test.ts --no-color
+"$STELLWERK_NODE_PROGRAM" node_modules/vitest/vitest.mjs run --no-color \
+  --config test/system/lithos/cgroup2/vitest.config.mjs --configLoader native
 echo "GUEST ENDED WITH $?"
 halt -f -p
