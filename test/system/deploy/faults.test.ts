@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { LogAnswer } from '../../../src/agent/logs/api.ts';
 import type { InstanceView } from '../../../src/apps/model/api.ts';
 import { groupBy } from '../../../src/base/group-by.ts';
 import { fallbackAddresses } from '../../../src/lithos/doors/api.ts';
@@ -137,12 +138,11 @@ jobs:
     });
 
     it('has neither lost, doubled nor overlapped a job', async () => {
-      await expect
-        .poll(async () => (await logs('clock/slow')).match(/(begin|end)$/gm)?.join(' '), {
-          timeout: 150_000,
-          interval: 2_000,
-        })
-        .toMatch(/begin.*begin/);
+      const begun = async () => {
+        const { lines } = await shop.cluster.entry.get<LogAnswer>('/v1/logs/app@clock/slow?lines=1000');
+        return lines.filter(({ text }) => text === 'begin').length;
+      };
+      await expect.poll(begun, { timeout: 150_000, interval: 1_000 }).toBeGreaterThan(1);
       expect((await logs('clock/slow')).match(/(begin|end)$/gm)?.join(' ')).toMatch(/^begin( end begin)+( end)?$/);
       const minutes = Array.from((await logs('clock/tick')).matchAll(/tick (\d+)$/gm), ([, seconds]) =>
         Math.floor(Number(seconds) / 60),

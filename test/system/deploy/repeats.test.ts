@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
 import { skipped } from '../../support/skipped.ts';
+import { isThorough } from '../../support/thorough.ts';
 
 const obstacle = clusterObstacle();
 const common = 'tls: off\nmemory: 32Mi\nupdate: {watch: 0s}\n';
@@ -77,8 +78,13 @@ describe.skipIf(skipped(obstacle === null, 'repeated requests', obstacle ?? ''))
     await cluster.until('load', async () => load.report.sent > 100);
     await lost.switchOff();
     const { sent } = load.report;
-    await cluster.until('more load', async () => load.report.sent > sent + 3_000);
-    expect((await load.stop()).failures.filter(({ method }) => method === 'GET')).toEqual([]);
+    // The high rate uses all kept connections. A lower one covers the time until the host counts as lost.
+    const lasting = cluster.load('http://shop.test/', 30, [host]);
+    await cluster.until('more load', async () => load.report.sent > sent + (isThorough ? 3_000 : 400));
+    const early = await load.stop();
+    await cluster.until('15 s of load', async () => lasting.report.sent > 450);
+    for (const { failures } of [early, await lasting.stop()])
+      expect(failures.filter(({ method }) => method === 'GET')).toEqual([]);
     await lost.switchOn();
     await untilAnswering(lost, 'shop', 2);
   });
