@@ -82,7 +82,30 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     ...formerRemoteLines.map((name) => ({ name, words: name.split(' '), unreachable: 3 })),
   ];
 
-  it.each(lines)('$name reads the project, and explains a refused connection and a failed login', async (each) => {
+  // Other system tests run these against a cluster, and they connect in the same way as a command that is not listed.
+  const furtherVerbs = {
+    apps: 'variables outdated stop start lock remove',
+    releases: 'diff',
+    secrets: 'list import remove',
+    jobs: 'history logs run cancel suspend resume',
+    db: 'url dump load',
+    volumes: 'snapshots snapshot restore fetch import rename remove',
+    backups: 'status run off',
+    hosts: 'disk undrain',
+    users: 'change remove distrust sessions logout',
+    sites: 'name join key off accept',
+    certificates: 'add remove',
+    acme: 'bind',
+    receivers: 'remove test',
+    connections: 'list revoke',
+  };
+  const variants = [
+    ...Object.entries(furtherVerbs).flatMap(([noun, verbs]) => verbs.split(' ').map((verb) => `${noun} ${verb}`)),
+    ...formerRemoteLines.filter((line) => !/^(allow$|forget|forward|notify|volume)/.test(line)),
+  ];
+
+  const chosen = lines.filter(({ name }) => isThorough || !variants.includes(name));
+  it.each(chosen)('$name reads the project, and explains a refused connection and a failed login', async (each) => {
     const { code, output } = await run(each.words, project('closed', `cluster: [${closedPort}, ${login}:9]\n`));
     for (const text of [`ECONNREFUSED ${closedPort}`, `${login}:9: ssh has ended with status 255`])
       expect(output).toContain(text);

@@ -14,6 +14,16 @@ import { type Answers, answerAfter, type Project, readProjects, type Step, scrip
 
 const obstacle = clusterObstacle() ?? missingPrograms('dnsmasq', 'docker-registry', 'git');
 const quick = { update: { watch: '0s', drain: '1s' } };
+/** They keep their writes in the same way as `named-volume`, `shared-volume` or `unchanged`. */
+const variants = [
+  'long-volumes',
+  'anonymous-volume',
+  'data-folder',
+  'volume-of-a-user',
+  'volumes-from',
+  'user',
+  'crash',
+];
 
 it.skipIf(skipped(obstacle === null, 'Compose projects beside Docker', obstacle ?? ''))(
   'Compose projects answer as under Docker after a write, a restart, a reboot and a deployment of edits',
@@ -27,9 +37,9 @@ it.skipIf(skipped(obstacle === null, 'Compose projects beside Docker', obstacle 
     const stellwerk = async ({ name }: Pick<Project, 'name'>, ...words: readonly string[]) =>
       (await succeed(cluster.run(words, { cwd: join(cluster.home, name), env }))).output;
 
-    /** The other projects would only repeat these steps with nothing to lose. The reboot still restarts all of them. */
+    /** The other projects would only repeat these steps. The reboot still restarts all of them. */
     const showsChange = ({ name, write }: Project, step: Step): boolean =>
-      isThorough || write !== undefined || ofDocker[name]?.[step] !== undefined;
+      isThorough || (write !== undefined && !variants.includes(name)) || ofDocker[name]?.[step] !== undefined;
 
     await takeSteps(
       {
