@@ -14,6 +14,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../../support/skipped.ts';
 import { isThorough, longOnly } from '../../support/thorough.ts';
 import { type Ended, missingForRootless, mode, type Project, vaggaHost } from './host.ts';
+import { pipAnswers, registrySettings } from './language-registries.ts';
 import { type Repositories, repositoryTools, serveRepositories } from './repositories.ts';
 
 // Builds real distributions from real mirrors. The Debian container is built once and used by the following tests.
@@ -42,6 +43,7 @@ const missing =
     : `${missingTool} is missing (apt-get install apt-utils gpg gpgv openssl xz-utils)`) ??
   (await unreachable(mirrors.debian));
 const noDebian = skipped(missing === null, 'roots of Debian', missing ?? '');
+const noPip = skipped(noDebian || pipAnswers(), 'pip of vagga on Debian', 'the index of pip does not answer');
 const noUbuntuReason = isThorough ? (missing ?? (await unreachable(mirrors.ubuntu))) : null;
 const noUbuntu =
   longOnly('roots of Ubuntu') || skipped(noUbuntuReason === null, 'roots of Ubuntu', noUbuntuReason ?? '');
@@ -61,8 +63,11 @@ afterAll(() => {
 }, longMs);
 
 const built = ({ status, stderr }: Ended): string => (status === 0 ? 'built' : `${status}\n${stderr}`);
+/** A list in the folder next to the root. */
+const listOf = (project: Project, name: string, file: string): string =>
+  readFileSync(join(dirname(realpathSync(project.file(`.vagga/${name}`))), file), 'utf8');
 const packagesOf = (project: Project, name: string): readonly string[] =>
-  readFileSync(join(dirname(realpathSync(project.file(`.vagga/${name}`))), 'debian-packages.txt'), 'utf8')
+  listOf(project, name, 'debian-packages.txt')
     .split('\n')
     .map((line) => line.split(' ')[0] ?? '');
 
@@ -74,6 +79,7 @@ describe.skipIf(noDebian)('a Debian root', () => {
 
   beforeAll(async () => {
     const { address, fingerprint } = served;
+    const registry = registrySettings();
     const release = '"ID=debian\\nVERSION_CODENAME=bookworm\\n"';
     const looksLike = `!EnsureDir /usr/bin, !Text { /etc/os-release: ${release}, /usr/bin/apt-get: "" }`;
     project = host.project(
@@ -102,6 +108,11 @@ containers:
     - !Container base
     - !UbuntuRepo { url: "${address}/signed", suite: stable, components: [main] }
     - !Install [tool-signed]
+  python:
+    setup:
+    - !Debian bookworm
+    - !Env ${JSON.stringify(registry.env)}
+    - !Py3Install [six==1.16.0]
   unknown: { setup: [ !Container base, !Install [no-such-package-at-all] ] }
   wrong-key: { setup: [ ${looksLike}, !AptTrust { server: "${address}", keys: [${'1'.repeat(40)}] } ] }
   twice: { setup: [ ${looksLike}, !Debian bookworm ] }
@@ -116,6 +127,7 @@ containers:
   nothing-either: { setup: [ !UbuntuUniverse ] }
   nowhere: { setup: [ !Debian no-such-release ] }
 `,
+      registry.files,
     );
     const done = await project.vaggaServed(['_build', 'base']);
     stderr = done.stderr;
@@ -252,6 +264,29 @@ containers:
     },
     longMs,
   );
+
+  // Its first step is a layer of `base`.
+  describe.skipIf(noPip)('with packages of pip', { timeout: longMs }, () => {
+    const python = (code: string): string => project.vagga(['_run', 'python', 'python3', '-c', code]).stdout;
+
+    it('keeps Python and removes build dependencies', async () => {
+      const done = await project.vaggaServed(['_build', 'python']);
+      expect(built(done)).toBe('built');
+      expect(python('import six; print(six.__version__)')).toBe('1.16.0\n');
+      expect(done.stderr).toMatch(/python3-pip-whl/);
+      // All packages were installed as wheels.
+      expect(done.stderr).not.toMatch(/build-essential/);
+      expect(packagesOf(project, 'python')).toContain('python3');
+      expect(packagesOf(project, 'python')).not.toContain('python3-pip-whl');
+      expect(listOf(project, 'python', 'pip3-freeze.txt')).toBe('six==1.16.0\n');
+      expect(readdirSync(project.file('.vagga/.cache'))).toContain('pip-cache-wheels-debian-bookworm');
+    });
+
+    it('keeps the CA certificates', () => {
+      const count = python("import ssl; print(ssl.create_default_context().cert_store_stats()['x509_ca'])");
+      expect(Number(count)).toBeGreaterThan(100);
+    });
+  });
 
   it.each([
     ['nothing', 'step 1 of 1, !Install: no distribution is selected; put one before this step: !Debian bookworm'],

@@ -1,11 +1,10 @@
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { skipped } from '../../support/skipped.ts';
 import { missingForRootless, type Project, vaggaHost } from './host.ts';
 import { missingForLanguages, packLanguageBase } from './language-base.ts';
+import { npmView, pipAnswers, registrySettings } from './language-registries.ts';
 import { type Repositories, serveRepositories } from './language-repositories.ts';
 
 // Uses the real package managers in a root made of this machine's files. npm and pip use the registries configured on
@@ -17,60 +16,9 @@ const noLanguages = skipped(missing === null, 'steps of languages', missing ?? '
 const longMs = 600_000; // a busy machine, slow registries
 vi.setConfig({ testTimeout: longMs });
 
-const quick = { encoding: 'utf8', timeout: 30_000 } as const;
-
-/** The data that `npm view` prints for a package; null: the registry does not answer. */
-function npmView(spec: string): { readonly tarball: string; readonly integrity: string } | null {
-  const shown = spawnSync('npm', ['view', spec, 'dist', '--json', '--fetch-retries=0'], quick);
-  return shown.status === 0 ? JSON.parse(shown.stdout) : null;
-}
-
-function pipAnswers(): boolean {
-  const folder = mkdtempSync(join(tmpdir(), 'pip-answers-'));
-  const words = ['-m', 'pip', 'download', '--quiet', '--no-deps', '--retries=0', `--dest=${folder}`, 'six==1.16.0'];
-  const done = spawnSync('python3', words, quick);
-  rmSync(folder, { recursive: true });
-  return done.status === 0;
-}
-
 const isNumber = noLanguages ? null : npmView('is-number@7.0.0');
 const noNpm = skipped(noLanguages || isNumber !== null, 'npm and yarn of vagga', 'the registry of npm does not answer');
 const noPip = skipped(noLanguages || pipAnswers(), 'pip of vagga', 'the index of pip does not answer');
-
-const mirror = 'http://deb.debian.org/debian/dists/bookworm/InRelease';
-const mirrorAnswers = await fetch(mirror, { method: 'HEAD', signal: AbortSignal.timeout(15_000) }).then(
-  (answer) => answer.ok,
-  () => false,
-);
-const noDebian = skipped(noLanguages || mirrorAnswers, 'pip of vagga on Debian', 'no mirror of Debian answers');
-
-/** If a value is a file, such as a certificate, the file is copied into the project. */
-interface RegistrySettings {
-  readonly env: Readonly<Record<string, string>>;
-  readonly files: Readonly<Record<string, string>>;
-}
-
-/** Settings for users whose registry needs more than the defaults. */
-function registrySettings(): RegistrySettings {
-  const pip = spawnSync('python3', ['-m', 'pip', 'config', 'list'], quick).stdout ?? '';
-  const ofPip = [...pip.matchAll(/^\S+?\.(index-url|extra-index-url|cert|trusted-host)='(.*)'$/gm)].map(
-    ([, key = '', value = '']) => [`PIP_${key.toUpperCase().replaceAll('-', '_')}`, value] as const,
-  );
-  const npm = (key: string): string => spawnSync('npm', ['config', 'get', key], quick).stdout.trim();
-  const ofNpm = ['registry', 'cafile'].map((key) => [`npm_config_${key}`, npm(key)] as const);
-  const all = [...ofPip, ...ofNpm, ['NODE_EXTRA_CA_CERTS', process.env.NODE_EXTRA_CA_CERTS ?? ''] as const].filter(
-    ([, value]) => value !== '' && value !== 'null',
-  );
-  const isFile = (value: string): boolean => value.startsWith('/') && existsSync(value);
-  return {
-    env: Object.fromEntries(all.map(([key, value]) => [key, isFile(value) ? `/work/settings/${key}` : value])),
-    files: Object.fromEntries(
-      all
-        .filter(([, value]) => isFile(value))
-        .map(([key, value]) => [`settings/${key}`, readFileSync(value, 'utf8')] as const),
-    ),
-  };
-}
 
 const yarnLock = (registry: { readonly tarball: string; readonly integrity: string }): string => `# yarn lockfile v1
 
@@ -136,17 +84,11 @@ containers:
     setup:
     - !Container base
     - !GemBundle { gemfile: locked/Gemfile }
-  debian:
-    setup:
-    - !Debian bookworm
-    - !Env ${JSON.stringify(registry.env)}
-    - !Py3Install [six==1.16.0]
   bad-policy: { setup: [!Sh 'echo never', !GemBundle { gemfile: ruby/Gemfile, trust-policy: Blind }] }
   bad-prefer: { setup: [!Sh 'echo never', !ComposerDependencies { working-dir: php, prefer: both }] }
   no-python: { setup: [!PipConfig { install-python: false, python-exe: python4 }, !Py3Install [six]] }
 commands:
   six: !Command { container: all, run: [python3, -c, "import six, toml; print(six.__version__, six.__file__)"] }
-  debian-six: !Command { container: debian, run: [python3, -c, "import six; print(six.__version__)"] }
   odd: !Command { container: all, run: [node, -p, "require('is-odd')(3)"] }
   semver: !Command { container: all, run: [semver, 1.2.3] }
   hello: !Command { container: all, run: [vagga-hello] }
@@ -155,9 +97,6 @@ commands:
   imported: !Command
     container: ci
     run: [node, --input-type=module, -e, "import isNumber from 'is-number'; console.log(isNumber(5))"]
-  trusted: !Command
-    container: debian
-    run: [python3, -c, "import ssl; print(ssl.create_default_context().cert_store_stats()['x509_ca'])"]
   bundled: !Command { container: projects, run: [ruby, -e, "require 'vagga-hello'; puts VERSION_OF_VAGGA_HELLO"] }
   php: !Command
     container: projects
@@ -257,24 +196,6 @@ describe.skipIf(noLanguages || noPip)('pip', () => {
     const done = await project.vaggaServed(['_build', 'no-python']);
     expect(done.status).toBe(121);
     expect(done.stderr).toContain('step 2 of 2, !Py3Install: python4: no such program in the container');
-  });
-});
-
-describe.skipIf(noLanguages || noPip || noDebian)('pip on a distribution', () => {
-  it('keeps Python and removes build dependencies', async () => {
-    expect(await says('debian-six')).toBe('1.16.0');
-    expect(buildOf('debian')).toMatch(/python3-pip-whl/);
-    // All packages were installed as wheels.
-    expect(buildOf('debian')).not.toMatch(/build-essential/);
-    const packages = list('debian', 'debian-packages.txt');
-    expect(packages).toMatch(/^python3 /m);
-    expect(packages).not.toMatch(/^python3-pip-whl /m);
-    expect(list('debian', 'pip3-freeze.txt')).toBe('six==1.16.0\n');
-    expect(readdirSync(project.file('.vagga/.cache'))).toContain('pip-cache-wheels-debian-bookworm');
-  });
-
-  it('keeps the CA certificates', async () => {
-    expect(Number(await says('trusted'))).toBeGreaterThan(100);
   });
 });
 
