@@ -135,6 +135,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
   it(
     'installs the services of an unpacked archive, and lets the user choose among several addresses',
     async () => {
+      await Promise.all([one(), two(), three()].map((machine) => machine.stop()));
       const setup = '/opt/stellwerk/bin/stellwerk setup';
       await four().must('ip address add 10.78.1.4/24 dev eth0');
       const { code, output } = await four().run(setup, { timeoutMs });

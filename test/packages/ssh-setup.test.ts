@@ -152,7 +152,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         await lab.laptop.until(`for host in web1 web2 web3; do ${request} --fail $host || exit; done`);
         const output = await ends(
           0,
-          `while [ ! -e upgraded ]; do for host in web1 web2 web3; do ${request} $host; done; sleep 0.2; done > codes &
+          `while [ ! -e upgraded ]; do ${request} 'http://web[1-3]/'; sleep 0.2; done > codes &
            ${upgrade} ${release} root@web3 &&
            ${upgrade} --package 90.0.0 ${all}; code=$?; touch upgraded; wait; exit $code`,
         );
