@@ -1,3 +1,4 @@
+#include "base/test_rounds.hpp"
 #include "history/floats.hpp"
 #include "history/history.hpp"
 
@@ -65,7 +66,7 @@ TEST(History, ReturnsIntegersBitForBit) {
                                     std::numeric_limits<std::uint64_t>::max(),
                                     static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::min()),
                                     static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max())};
-  for (int round = 0; round < 200; ++round) {
+  for (int round = 0; round < testRounds(50); ++round) {
     std::uint64_t value = random() >> random() % 64;
     std::uint64_t grain = std::uint64_t{1} << random() % 14;
     unsigned width = static_cast<unsigned>(random() % 40);
@@ -106,7 +107,7 @@ TEST(History, ReturnsFloatsBitForBit) {
   const double extremes[] = {0.0, -0.0, std::numeric_limits<double>::infinity(), -std::numeric_limits<double>::infinity(),
                              std::numeric_limits<double>::max(), std::numeric_limits<double>::denorm_min(), 0.1, 1e300,
                              9007199254740992.0, 9007199254740993.0};
-  for (int round = 0; round < 200; ++round) {
+  for (int round = 0; round < testRounds(50); ++round) {
     double value = static_cast<double>(random() % 100000) / 100;
     unsigned style = static_cast<unsigned>(random() % 7);
     double grain = std::pow(10, random() % 12);

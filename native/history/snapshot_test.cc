@@ -1,9 +1,9 @@
+#include "base/test_rounds.hpp"
 #include "history/snapshot.hpp"
 
 #include <gtest/gtest.h>
 
 #include <bit>
-#include <cstdlib>
 #include <cstring>
 #include <map>
 #include <random>
@@ -135,7 +135,7 @@ TEST(Snapshot, SurvivesBytesOfAnyKindBehindARightChecksum) {
   std::mt19937_64 random(7);
   const auto bytes = Recorded(3, 200).save();
   int taken = 0;
-  const int rounds = std::getenv("STELLWERK_THOROUGH") != nullptr ? 20'000 : 2'000;
+  const int rounds = testRounds(2'000);
   for (int round = 0; round < rounds; ++round) {
     auto damaged = bytes;
     if (round % 4 == 0) {

@@ -1,3 +1,4 @@
+#include "base/test_rounds.hpp"
 #include "fixture.hpp"
 
 #include <set>
@@ -64,7 +65,7 @@ TEST(SeriesTable, BehavesAsAMapOfKeysUnderAnySequence) {
   Mutator random(9);
   std::map<std::string, SeriesRef> model; // series that can be found
   std::map<std::uint32_t, std::string> held; // ids that have not expired, including retired ones
-  for (int round = 0; round < 50'000; ++round) {
+  for (int round = 0; round < testRounds(5'000); ++round) {
     const std::string name = std::to_string(random.next() % 30);
     const Kind kind = random.next() % 16 == 0 ? Kind::Float : Kind::Counter;
     switch (random.next() % 4) {

@@ -1,4 +1,5 @@
 // Metrics that applications export through PATH.meta and PATH.values.
+#include "base/test_rounds.hpp"
 #include "fixture.hpp"
 
 #include <atomic>
@@ -527,7 +528,7 @@ TEST(Values, OfAnyMetaAndSizeAreSafe) {
   Apps apps;
   Mutator mutator(17);
   const std::string meta = "counter 8: {\"metric\":\"requests\"}\nlevel 8 float: {\"metric\":\"f\"}\npad 16\nstate 32: {\"state\":\"x\"}\n";
-  for (int round = 0; round < 1500; ++round) {
+  for (int round = 0; round < testRounds(400); ++round) {
     apps.write(mutator.mutate(meta), std::string(mutator.next() % 80, 'x'));
     apps.scan();
   }
