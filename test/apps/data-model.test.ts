@@ -1,19 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { type Defects, type Invariant, Violation } from './data-model/cluster.ts';
+import type { Defects, Invariant } from './data-model/cluster.ts';
 import { edited } from './data-model/defects.ts';
+import { findsViolation, seedBatches } from './data-model/seeds.ts';
 import { playSequence } from './data-model/sequence.ts';
 
-/** The first 80 sequences find all the defects below. `npm run test:long` plays 5000. */
-const sequences = Number(process.env.STELLWERK_MODEL_SEEDS ?? 10);
-const batch = 10;
-
 describe('the data of apps under random edits, actions and faults', { timeout: 240_000 }, () => {
-  it.each(Array.from({ length: Math.ceil(sequences / batch) }, (_, index) => index * batch))(
-    `keeps all invariants in ${batch} sequences from seed %d`,
-    async (first) => {
-      for (let seed = first; seed < first + batch; seed++) await playSequence(seed);
-    },
-  );
+  // The first 80 sequences find all the defects below. `npm run test:long` plays 5000.
+  it.each(seedBatches(10))('keeps all invariants in the sequences from seed $first', async ({ seeds }) => {
+    for (const seed of seeds) await playSequence(seed);
+  });
 
   // The number is a seed that finds the defect. It only saves time: if the model changes, the search continues from it.
   it.each<[Invariant, string, number, Defects]>([
@@ -60,14 +55,7 @@ describe('the data of apps under random edits, actions and faults', { timeout: 2
       edited('move', 'assign_all(round, app, host, claims)\n  if', 'if'),
     ],
   ])('finds a violation of "%s" if %s', async (invariant, _, first, defects) => {
-    let found = false;
-    for (let seed = first; seed < first + 100 && !found; seed++) {
-      found = await playSequence(seed, defects).then(
-        () => false,
-        (error) => error instanceof Violation && error.invariant === invariant,
-      );
-    }
-    expect(found).toBe(true);
+    expect(await findsViolation(invariant, first, (seed) => playSequence(seed, defects))).toBe(true);
   });
 
   it.each([

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { type Defects, type Invariant, Violation } from './data-model/cluster.ts';
+import type { Defects, Invariant } from './data-model/cluster.ts';
 import { edited } from './data-model/defects.ts';
 import { playPoolSequence } from './data-model/pool-sequence.ts';
+import { findsViolation, seedBatches } from './data-model/seeds.ts';
 
-const sequences = Math.ceil(Number(process.env.STELLWERK_MODEL_SEEDS ?? 20) / 5);
 const twoHolders = 'never two running holders after an automatic failover';
 const deletion = 'no data is deleted that exists nowhere else';
 
-describe('volumes with copies under partitions, pauses, clock jumps and leader changes', { timeout: 3_600_000 }, () => {
-  it(`keep all invariants in ${sequences} sequences`, async () => {
+describe('volumes with copies under partitions, pauses, clock jumps and leader changes', { timeout: 600_000 }, () => {
+  it.each(seedBatches(4, 5))('keep all invariants in the sequences from seed $first', async ({ seeds }) => {
     let failovers = 0;
-    for (let seed = 0; seed < sequences; seed++) failovers += await playPoolSequence(seed);
+    for (const seed of seeds) failovers += await playPoolSequence(seed);
     expect(failovers).toBeGreaterThan(0);
   });
 
@@ -29,13 +29,6 @@ describe('volumes with copies under partitions, pauses, clock jumps and leader c
       edited('transfer', 'sent.phase == moving.phase', 'true', edited('transfer', 'folder.used ~= each.used', 'false')),
     ],
   ])('find a violation of "%s" if %s', async (invariant, _, first, defects) => {
-    let found = false;
-    for (let seed = first; seed < first + 100 && !found; seed++) {
-      found = await playPoolSequence(seed, defects).then(
-        () => false,
-        (error) => error instanceof Violation && error.invariant === invariant,
-      );
-    }
-    expect(found).toBe(true);
+    expect(await findsViolation(invariant, first, (seed) => playPoolSequence(seed, defects))).toBe(true);
   });
 });

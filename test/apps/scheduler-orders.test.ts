@@ -5,6 +5,7 @@ import { KeeperError } from '../../src/apps/storage/pool/api.ts';
 import { dueOrders } from '../../src/apps/storage/replication/plan.ts';
 import { OrderCluster } from './data-model/order-cluster.ts';
 import { playOrderSequence } from './data-model/order-sequence.ts';
+import { seedBatches } from './data-model/seeds.ts';
 
 /** No program uses the volumes any more. `other` has their copies. */
 async function clusterWith(volumes = ['a']) {
@@ -269,16 +270,12 @@ describe('orders for the keepers', () => {
     expect(cluster.app?.orders).toBeUndefined();
   });
 
-  // In batches, so that the time limit does not depend on the number of seeds.
-  const seeds = Number(process.env.STELLWERK_MODEL_SEEDS ?? 60) / 20;
-  const batch = 10;
-  it.each(Array.from({ length: Math.ceil(seeds / batch) }, (_, index) => index * batch))(
-    'reach all hosts under random actions, silent hosts and changes of the leader, from seed %i',
+  it.each(seedBatches(3, 20))(
+    'reach all hosts under random actions, silent hosts and changes of the leader, from seed $first',
     { timeout: 600_000 },
-    async (first) => {
+    async ({ seeds }) => {
       const accepted: string[] = [];
-      for (let seed = first; seed < Math.min(seeds, first + batch); seed++)
-        accepted.push(...(await playOrderSequence(seed)));
+      for (const seed of seeds) accepted.push(...(await playOrderSequence(seed)));
       expect(new Set(accepted).size).toBe(3);
     },
   );
