@@ -39,7 +39,7 @@ import {
 } from './session.ts';
 import { type Checked, deployToSites } from './sites.ts';
 import { applyStandby, noteStandby, standbyChanges, standbyDoubts, standbyWish } from './standby.ts';
-import { deployUnchanged, warnOfEndedConnections } from './unchanged.ts';
+import { deployUnchanged, reuseOf, warnOfEndedConnections } from './unchanged.ts';
 
 export type DeployOptions = ReleaseOptions & RequestOptions;
 
@@ -200,13 +200,8 @@ async function checkProject(
     seeded,
     replaces: plan.replaces,
   });
-  const reused = serving?.id === packed.id ? serving.number : undefined;
-  const isUnchanged =
-    view !== null &&
-    reused !== undefined &&
-    view.updates[0]?.outcome !== 'running' &&
-    !plan.takes &&
-    lacking.length === 0;
+  const { reused, isServing } = reuseOf(view, packed.id);
+  const isUnchanged = view !== null && isServing && !plan.takes && lacking.length === 0;
   if (isUnchanged) await warnOfEndedConnections(session, plan);
   const checked = { session, release, view, isUnchanged, buildOutput: built.buildOutput };
   if (sign === null) {

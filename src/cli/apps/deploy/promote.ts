@@ -35,7 +35,7 @@ import {
 } from './session.ts';
 import { type Checked, deployToSites } from './sites.ts';
 import { checkStage, printExpiry, renewExpiry } from './stage.ts';
-import { deployUnchanged } from './unchanged.ts';
+import { deployUnchanged, reuseOf } from './unchanged.ts';
 
 export interface PromoteOptions extends ReleaseOptions {
   readonly app?: string;
@@ -139,9 +139,8 @@ async function checkPromotion(
   const plan = await planOf(target, { release, bytes });
   const dataChanges = await warnOfData(target, view, old, { release, replaces: plan.replaces });
   const packed = packRelease(release);
-  const serving = view?.releases.find(({ number }) => number === view.release);
-  const reused = serving?.id === packed.id ? serving.number : undefined;
-  const isUnchanged = view !== null && reused !== undefined && view.updates[0]?.outcome !== 'running';
+  const { reused, isServing } = reuseOf(view, packed.id);
+  const isUnchanged = view !== null && isServing;
   const checked = { session: target, release, view, isUnchanged };
   const shown = { ...plan, release: reused ?? plan.release, unchanged: isUnchanged };
   if (sign === null) return { ...checked, run: async () => printPlan(target, [], shown, null) };

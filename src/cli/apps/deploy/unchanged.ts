@@ -21,6 +21,18 @@ const pollMs = 250;
 /** For the distribution of the images, in addition to the time that the release allows for a start. */
 const arrivalMs = 30_000;
 
+interface Reuse {
+  /** The number of the serving release, if it has the same content. */
+  readonly reused: number | undefined;
+  /** It has, and no update is replacing it. */
+  readonly isServing: boolean;
+}
+
+export function reuseOf(view: AppView | null, releaseId: string): Reuse {
+  const reused = view?.releases.find(({ number, id }) => number === view.release && id === releaseId)?.number;
+  return { reused, isServing: reused !== undefined && view?.updates[0]?.outcome !== 'running' };
+}
+
 /** Uploads what the cluster has lost, and waits for the app in that case. Returns the exit code. */
 export async function deployUnchanged(session: Session, sign: Signers, built: Built, view: AppView): Promise<number> {
   const { app, report, options } = session;
