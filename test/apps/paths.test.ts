@@ -97,6 +97,8 @@ describe('the problem', () => {
   it('blames only a firewall unless a closed port would give the same answer', () => {
     expect(problems([[8382, 'rejected']])[0]?.message).toMatch(/rejects the packets$/);
     expect(problems([[8382, 'refused']])[0]?.message).toMatch(/rejects the packets, or nothing listens there$/);
+    expect(problems([[8382, 'rejected']])[0]?.advice).toMatch(/^Fix for ufw/);
+    expect(problems([[8382, 'refused']])[0]?.advice).toMatch(/^See on web2 whether the agent .*Fix for ufw/);
   });
 
   it('is left to the other host if its own firewall explains the doors', () => {

@@ -43,10 +43,15 @@ function ports(own: string, { hostname, paths, way, isTunnelSilent, cause }: Blo
   const closed = [...ofAgent, ...(door === undefined ? [] : [doors])].join(' and ');
   const firewall = cause === null ? 'a firewall on one of them or between them' : `${cause} on that host`;
   // An agent names its ports before it has opened all of them.
-  const otherwise = numbers.some((port) => paths.get(port) === 'refused') ? ', or nothing listens there' : '';
+  const mayBeClosed = numbers.some((port) => paths.get(port) === 'refused');
+  const otherwise = mayBeClosed ? ', or nothing listens there' : '';
   return [
     {
-      ...declared('path-blocked', { where: cause === null ? `${hostname} and ${own}` : hostname, ports: closed }),
+      ...declared('path-blocked', {
+        where: cause === null ? `${hostname} and ${own}` : hostname,
+        ports: closed,
+        ...(mayBeClosed && { closedOn: hostname }),
+      }),
       host: hostname,
       from: own,
       subject: `${own} ports`,

@@ -44,7 +44,10 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'records-unverified': [{ file: '/records-unverified.json' }],
   'file-damaged': [{ originalName: 'schedule.json', keptPath: '/schedule.json.damaged' }],
   firewall: [{ fix: 'accept the packets' }],
-  'path-blocked': [{ where: 'web2', ports: 'TCP 8379' }],
+  'path-blocked': [
+    { where: 'web2', ports: 'TCP 8379' },
+    { where: 'web2', ports: 'TCP 8382', closedOn: 'web2' },
+  ],
   'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel, outdated: [] })),
   'address-hook': [{ ip: '192.0.2.80' }],
   'address-obstacle': (['no-keepalived', 'not-set-up', 'no-interface', 'failed'] as const).map((obstacle) => ({

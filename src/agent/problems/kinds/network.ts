@@ -17,11 +17,15 @@ export const networkKinds = {
     advice: ({ fix }) => `Fix, as root on that host: ${fix}`,
     manual: 'a firewall blocks the [test connections](firewalls.md#path-tests) within a host',
   }),
-  'path-blocked': kind<{ readonly where: string; readonly ports: string }>({
+  'path-blocked': kind<{ readonly where: string; readonly ports: string; readonly closedOn?: string }>({
     severity: 'error',
     page: 'peers',
-    advice: ({ where, ports }) =>
+    advice: ({ where, ports, closedOn }) => [
+      closedOn === undefined
+        ? ''
+        : advice`See on ${closedOn} whether the agent has opened its ports: ${command('ss', '-ltnp')}. If not, read its log: ${command('journalctl', '-u', 'stellwerk-agent')}. `,
       advice`Fix for ufw, firewalld and Docker, as root on ${where}: ${stellwerk('setup')}. In another firewall, such as that of the provider, allow ${ports} between the hosts (docs/reference/firewalls.md).`,
+    ],
     manual:
       'a host cannot connect to the ports or the doors of another one, or gets no gossip from it although its agent answers',
   }),
