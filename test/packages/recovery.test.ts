@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { TreeStatus } from '../../src/lithos/tree/status.ts';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { type Booted, cannotBoot } from './booted.ts';
@@ -13,6 +14,7 @@ const blocks = blocksOf('docs/guides/recovery.md');
 const hosts = ['web1', 'web2', 'web3'];
 const reason = cannotBoot() ?? missingPrograms('ip');
 const withVolume = 'config: /config/web.yaml, port: 8080, memory: 32Mi, volumes: { /data: data }';
+const treeStatus = 'curl -sSf --unix-socket /run/lithos/tree.sock http://tree/v1/status';
 const projects = {
   wiki: `update: { watch: 0s }\nprocesses:\n  web: { memory: 32Mi }\n  db: { ${withVolume} }\n`,
   // It has a volume on the host that takes over.
@@ -125,6 +127,24 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
       expect(await rowsOf('wiki/db')).toBe('saved\nlater\n');
       await follow(only('back'));
       expect(await rowsOf('wiki/db')).toBe('saved\n');
+    });
+
+    it('moves a volume with its last write, and keeps its process running without the agent', async () => {
+      await addRow('wiki/db', 'last');
+      await on('web1', 'stellwerk volumes move wiki/db web2');
+      expect(await rowsOf('wiki/db')).toBe('saved\nlast\n');
+      expect(await on('web2', 'cat /var/lib/stellwerk/volumes/wiki/data/rows')).toBe('saved\nlast\n');
+
+      const database = async () => {
+        const { containers }: TreeStatus = JSON.parse(await on('web2', treeStatus));
+        return containers.find(({ name, phase }) => name.includes('wiki/db') && phase === 'running')?.pid;
+      };
+      const pid = await database();
+      expect(pid).toBeGreaterThan(0);
+      await on('web2', 'systemctl stop stellwerk-agent');
+      await machine('web1').until('stellwerk status --json | grep agent-down');
+      expect(await database()).toBe(pid);
+      for (const name of hosts) expect(await on(name, curl('wiki'))).toBe('v1');
     });
 
     it('recovers from the loss of all hosts, and reports the missing images until then', async () => {

@@ -4,11 +4,12 @@ import { expect, it } from 'vitest';
 import { soakObstacle } from '../soak/apps/obstacle.ts';
 import { follow } from '../support/running.ts';
 import { skipped } from '../support/skipped.ts';
+import { longOnly } from '../support/thorough.ts';
 import { debianPackage, repository } from './place.ts';
 
 const obstacle = soakObstacle();
 
-it.skipIf(skipped(obstacle === null, 'the soak of apps', obstacle ?? ''))(
+it.skipIf(longOnly('a seed of the soak of apps') || skipped(obstacle === null, 'the soak of apps', obstacle ?? ''))(
   'no instance stops and no write is lost while an agent is down and the database moves',
   { timeout: 900_000 },
   async () => {
