@@ -1,5 +1,6 @@
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { CertificateView, UsageView } from '../../../src/apps/model/api.ts';
 import { packageRoot } from '../../../src/native/load.ts';
@@ -180,7 +181,8 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   it('renews a certificate of two minutes while the app is paused', async () => {
     await succeed('pause', 'shop');
     const end = (await certificateOf(cluster.entry, 'shop.test'))?.notAfter ?? Number.NaN;
-    await cluster.until('the end of the certificate', async () => Date.now() > end + 1_000);
+    expect(end).toBeGreaterThan(0);
+    await sleep(Math.max(0, end + 1_000 - Date.now()));
     await onAllHosts('https', (host) => host.http('https://shop.test/', { ca: pebble.root }));
     await succeed('resume', 'shop');
     await onAllHosts('the app', async (host) => (await host.http(plain)).status === 200);
