@@ -1,7 +1,7 @@
 // The key `databases` and the commands of `stellwerk db`, with real servers. The tags 16 and 17 both have the installed
 // PostgreSQL, so this tests the steps of an upgrade, and not the differences between versions.
 
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -12,6 +12,7 @@ import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-clu
 import { stellwerk } from '../../support/cluster/host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { serveImages } from '../../support/cluster/registry.ts';
+import { cheapRepository } from '../../support/restic-key.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { postgresImage, psqlImage, redisImage } from '../../support/stack-images.ts';
@@ -160,10 +161,8 @@ stages: {"*": {environ: {MODE: test}}}
   });
 
   it('starts the servers on their backups in a test restore', async () => {
-    const shared = join(cluster.dir, 'shared');
-    mkdirSync(shared);
-    chmodSync(shared, 0o777);
-    await output(`backups setup ${shared}/repository`);
+    const repository = await cheapRepository(join(cluster.dir, 'shared'));
+    await output(`backups setup ${repository.join(' ')}`);
     await cluster.until('the test restore', async () => {
       const { failure, last } = (await cluster.entry.get<BackupsView>(backupsPath)).tasks.verify ?? {};
       return failure ?? last;

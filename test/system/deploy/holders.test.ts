@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
@@ -10,6 +10,7 @@ import { holdersOf } from '../../../src/sync/holders.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
+import { cheapRepository } from '../../support/restic-key.ts';
 import { succeed } from '../../support/running.ts';
 import { shortWaits } from '../../support/short-waits.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -69,10 +70,8 @@ it.skipIf(skipped(obstacle === null, 'holders of images', obstacle ?? ''))(
     await succeed(cluster.run(['deploy'], { cwd: site, to: [entry.addr] }));
     for (const host of cluster.hosts) await expect.poll(() => answer(host, 'site'), slowly).toBe('static');
 
-    const repository = join(cluster.dir, 'shared');
-    mkdirSync(repository);
-    chmodSync(repository, 0o777);
-    for (const words of [['setup', join(repository, 'backups')], ['run']])
+    const repository = await cheapRepository(join(cluster.dir, 'shared'));
+    for (const words of [['setup', ...repository], ['run']])
       await succeed(cluster.exec([...stellwerk, 'backups', ...words, '--to', entry.addr]));
     expect(await copies(2)).toContain((await cluster.leader()).name);
 

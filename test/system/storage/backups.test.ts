@@ -32,13 +32,13 @@ import type { AppHost } from '../../support/cluster/app-host.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { cheapRepository, keysInFiler, keysInFolder, makeKeyCheap } from '../../support/restic-key.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
 import { isThorough } from '../../support/thorough.ts';
 import { launch, noBrowser, openPage } from '../../web/browser.ts';
 import { agree, finish, press } from '../app-page.ts';
 import { patiently } from '../deploy/deployed-shop.ts';
-import { cheapRepository, keysInFiler, keysInFolder, makeKeyCheap } from './cheap-key.ts';
 
 const obstacle =
   clusterObstacle() ?? poolsObstacle() ?? (findProgram('restic') ? null : 'it is missing (apt-get install restic)');
