@@ -109,6 +109,25 @@ describe('orders for the keepers', () => {
     expect([cluster.namesOf(hosts[late], id), hosts[late].pool!.of('a')]).toEqual([['b'], []]);
   });
 
+  it.each(['home', 'other'] as const)(
+    'undo a removal that the %s host has made under the former name',
+    async (late) => {
+      const { cluster, id, idOf, act, heal, ...hosts } = await clusterWith();
+      cluster.refusing.set(hosts[late], new KeeperError('busy', 'a transfer runs'));
+      await act('rename-volume', 'a', { to: 'b' });
+      await act('remove-volume', 'b');
+      await cluster.deploy(['b']);
+      cluster.refusing.clear();
+      await heal();
+      await cluster.deploy([]);
+      const newId = idOf('b');
+      await act('rename-volume', 'b', { to: 'c' });
+      await act('unremove-volume', 'b');
+      expect([cluster.app?.identities?.b?.id, idOf('c')]).toEqual([id, newId]);
+      expect([cluster.namesOf(hosts[late], id), hosts[late].pool!.of('a')]).toEqual([['b'], []]);
+    },
+  );
+
   it('remove a folder under its former name if a new volume has the last one', async () => {
     const { cluster, home, id, idOf, act, heal } = await clusterWith();
     cluster.refusing.set(home, new KeeperError('busy', 'a transfer runs'));

@@ -68,7 +68,7 @@ export function stepsOf({ app, order }: OwnOrder, { volumes }: Pick<KeeperList, 
   );
   const others = [...new Set(known.flatMap((each) => (each.id === undefined || each.id === id ? [] : each.id)))];
   const to = titleOf(order.volume);
-  // A removal completes a missed rename, because an undo looks only for the last name. That name must be free.
+  // A removal completes a missed rename, so that all hosts list the data under the last name. That name must be free.
   const folders = Object.keys(order.names).filter((name) => volumes[titleOf(name)]?.live);
   const isTaken = Object.hasOwn(app.volumes, order.volume) || folders.length > 1;
   const steps = Object.entries(order.names).flatMap(([name, untilMs]): OrderStep[] => {
