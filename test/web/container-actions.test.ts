@@ -66,11 +66,19 @@ describe.skipIf(noBrowser('containers in a browser'))('the row of a container', 
     );
     expect((await host.running()).get('box/sleeper.0')?.restarts).toBe(0);
 
+    // The connection opens only after the first line is entered.
+    let open = () => {};
+    const entered = new Promise<void>((resolve) => {
+      open = resolve;
+    });
+    await page.routeWebSocket(/\/v1\/exec\//, (socket) => entered.then(() => socket.connectToServer()));
+    await page.reload();
     await row.getByRole('link', { name: 'terminal' }).click();
     const output = page.getByRole('log', { name: 'Output' });
     const input = page.getByRole('textbox', { name: 'Input' });
     await input.fill('echo hello $((40 + 2)) from $(hostname)');
     await input.press('Enter');
+    open();
     await output.getByText('hello 42 from sleeper-1.box').waitFor();
     await photograph(page, 'terminal');
     await page.getByRole('button', { name: 'Ctrl-D' }).click();

@@ -31,10 +31,13 @@ export function connect({ name, host, argv }: Asked, events: TerminalEvents): Re
     isOver = true;
     events.ended(why);
   };
+  // The input line accepts text before the connection is open.
+  const waiting: FromClient[] = [{ start: { argv, terminal } }];
   const send = (message: FromClient): void => {
-    if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
+    if (socket.readyState === WebSocket.CONNECTING) waiting.push(message);
+    else if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
   };
-  socket.onopen = () => send({ start: { argv, terminal } });
+  socket.onopen = () => waiting.splice(0).forEach(send);
   socket.onmessage = ({ data }) => {
     const message = JSON.parse(String(data)) as ToClient;
     if ('stdout' in message) {
