@@ -203,3 +203,9 @@ export async function walkByKeyboard({ page }: Watched, steps: number): Promise<
   }
   return names;
 }
+
+/** Sends the login form with a valid token. The app appears briefly before the page loads again, so this waits for that. */
+export async function logInWith(page: Page, token: string): Promise<void> {
+  await page.getByLabel('Access token').fill(token);
+  await Promise.all([page.waitForEvent('load'), page.keyboard.press('Enter')]);
+}

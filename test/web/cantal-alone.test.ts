@@ -24,9 +24,9 @@ describe.skipIf(noBrowser('the pages of an agent in no cluster'))(
       const { page } = watched;
       await page.waitForURL(`${agent.origin}/local/status`);
       await page.getByText('MemTotal').waitFor();
-      expect(await page.title()).toBe('Status · Stellwerk');
+      await expect.poll(() => page.title()).toBe('Status · Stellwerk');
       expect(await page.getByRole('navigation').getByRole('link', { name: 'Cluster' }).count()).toBe(0);
-      expect(await page.locator('.facts').textContent()).toContain('clusterstandalone');
+      await expect.poll(() => page.locator('.facts').textContent()).toContain('clusterstandalone');
       await page.getByRole('link', { name: 'Stellwerk', exact: true }).click();
       await page.waitForURL(`${agent.origin}/local/status`);
       expect(watched.asked.filter((path) => /overview|plots|peer|remote/.test(path))).toEqual([]);
@@ -43,7 +43,7 @@ describe.skipIf(noBrowser('the pages of an agent in no cluster'))(
       );
       // If the agent runs as another user, the test itself is a process that it cannot read.
       if (process.getuid?.() === 0) expect(unreadable).toHaveLength(1);
-      expect(await line.count()).toBe(unreadable.length);
+      await expect.poll(() => line.count()).toBe(unreadable.length);
       await photograph(watched, 'alone');
       expect(watched.complaints).toEqual([]);
       await watched.page.close();

@@ -87,7 +87,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       expect(await page.getByRole('link', { name: 'Pressure' }).count()).toBe(0);
       await page.goBack();
       await page.getByRole('heading', { name: 'Status', level: 1 }).waitFor();
-      expect(await page.title()).toBe('Status · Stellwerk');
+      await expect.poll(() => page.title()).toBe('Status · Stellwerk');
       expect(watched.complaints).toEqual([]);
       await page.close();
     });
@@ -109,12 +109,13 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await until(async () => /now \d[\d.]* %, highest \d/.test((await total.getAttribute('aria-label')) ?? ''), {
         what: 'the strip has a figure',
       });
-      const painted = await page.evaluate<number>(`(() => {
+      const painted = () =>
+        page.evaluate<number>(`(() => {
       const canvas = document.querySelector('.strips canvas');
       const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
       return data.filter((byte) => byte !== 0).length;
     })()`);
-      expect(painted).toBeGreaterThan(0);
+      await expect.poll(painted).toBeGreaterThan(0);
       const walked = await walkByKeyboard(watched, 20);
       expect(walked[0]).toMatch(/^\d+ more$/);
       expect(walked).toEqual(expect.arrayContaining(['5 min', '15 min', '1 hour', 'CPU', 'Network']));
@@ -334,7 +335,10 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       expect(
         asked
           .slice(askedBefore)
-          .filter((path) => !['/status', '/v1/anomalies', '/v1/peers', '/v1/events'].includes(path)),
+          .filter(
+            (path) =>
+              !['/status', '/v1/anomalies', '/v1/peers', '/v1/events', '/v1/session', '/v1/apps'].includes(path),
+          ),
       ).toEqual([]);
       for (const { after, values } of deltas()) {
         // Contains only newer samples, because the page already has the older ones.
@@ -385,7 +389,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await until(async () => (await peers.getByText(/^[\d.]+ ms$/).count()) >= 2, { what: 'both were probed' });
       const link = peers.getByRole('link', { name: 'a.example.org' });
       expect(await link.getAttribute('href')).toBe(`${origin(2)}/local/status`);
-      expect(await peers.getByRole('row', { name: /^a\.example\.org/ }).textContent()).toMatch(/alive127\.0\.0\.3:\d+/);
+      await expect
+        .poll(() => peers.getByRole('row', { name: /^a\.example\.org/ }).textContent())
+        .toMatch(/alive127\.0\.0\.3:\d+/);
       await walkByKeyboard(watched, 2).then((names) => expect(names).toContain('a.example.org'));
       await finish(watched, 'peers');
     });
@@ -399,8 +405,10 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await until(async () => (await names()).join() === 'c.example.com,a.example.org,b.example.org', {
         what: 'they are named',
       });
-      expect(await hosts.getByRole('img', { name: /^CPU of a\.example\.org, now \d/ }).count()).toBe(1);
-      expect(await hosts.getByRole('row', { name: /c\.example\.com/ }).textContent()).toMatch(/GiB of [\d.]+ GiB\d+/);
+      await expect.poll(() => hosts.getByRole('img', { name: /^CPU of a\.example\.org, now \d/ }).count()).toBe(1);
+      await expect
+        .poll(() => hosts.getByRole('row', { name: /c\.example\.com/ }).textContent())
+        .toMatch(/GiB of [\d.]+ GiB\d+/);
       expect(await hosts.getByRole('rowheader', { name: 'b.example.org' }).getAttribute('title')).toMatch(
         /^b\.example\.org: this agent’s own history/,
       );

@@ -193,11 +193,12 @@ describe.skipIf(noBrowser('pages of large hosts and clusters'))(
       await page.getByRole('searchbox').fill('host250');
       await hosts.getByRole('row', { name: /host250\.example\.com/ }).waitFor();
       expect(await hosts.locator('tbody tr').count()).toBe(1);
-      const painted = await page.evaluate<number>(`(() => {
+      const painted = () =>
+        page.evaluate<number>(`(() => {
       const canvas = document.querySelector('.long-list canvas');
       return canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data.filter((byte) => byte !== 0).length;
     })()`);
-      expect(painted).toBeGreaterThan(0);
+      await expect.poll(painted).toBeGreaterThan(0);
       expect(watched.complaints).toEqual([]);
       await page.close();
     });

@@ -9,7 +9,7 @@ import { digestOf } from '../../src/http/access/token.ts';
 import { peerHttp } from '../../src/http/peers/peer-http.ts';
 import { until } from '../support/until.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
-import { connected, launch, noBrowser, pageTestMs, patienceMs, screenshot } from './browser.ts';
+import { connected, launch, logInWith, noBrowser, pageTestMs, patienceMs, screenshot } from './browser.ts';
 
 interface Refusal {
   readonly error: string | null;
@@ -51,11 +51,6 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     return page;
   }
 
-  async function logIn(page: Page, secret: string): Promise<void> {
-    await page.getByLabel('Access token').fill(secret);
-    await page.keyboard.press('Enter');
-  }
-
   async function looks(page: Page, name: string): Promise<void> {
     for (const width of [1280, 390]) {
       await page.setViewportSize({ width, height: 800 });
@@ -70,10 +65,11 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     const page = await newPage();
     await page.goto(`${origin(0)}/servers?x=1`);
     await looks(page, 'form');
-    await logIn(page, 'wrong');
+    await page.getByLabel('Access token').fill('wrong');
+    await page.keyboard.press('Enter');
     await page.getByText('This agent does not know the token.').waitFor();
     await looks(page, 'refused');
-    await logIn(page, token);
+    await logInWith(page, token);
     await page.getByRole('heading', { name: 'Members', level: 1 }).waitFor();
     await connected(page);
     expect(page.url()).toBe(`${origin(0)}/servers?x=1`);
@@ -107,7 +103,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     const context = await browser.newContext();
     const [first, second] = [await newPage(context), await newPage(context)];
     await first.goto(`${origin(0)}/servers`);
-    await logIn(first, token);
+    await logInWith(first, token);
     await first.getByRole('button', { name: 'Log out' }).waitFor();
     await second.goto(`${origin(0)}/servers`);
     await second.getByRole('button', { name: 'Log out' }).waitFor();
@@ -123,7 +119,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     const pages = [await newPage(context), await newPage(context)];
     for (const [index, page] of pages.entries()) {
       await page.goto(`${origin(index)}/role?name=sample`);
-      await logIn(page, 'annas-secret');
+      await logInWith(page, 'annas-secret');
       await page.locator('.account').getByText('anna').waitFor();
     }
     const [page = await newPage(), other = page] = pages;
@@ -141,7 +137,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
     for (const each of [page, other]) await each.getByText('Your session has ended').waitFor();
     await looks(page, 'ended');
     expect(page.url()).toBe(`${origin(0)}/role?name=sample`);
-    await logIn(page, token);
+    await logInWith(page, token);
     await page.getByRole('button', { name: 'Refuse me' }).waitFor();
     await context.close();
   });

@@ -5,7 +5,16 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sections } from '../../web/src/navigation/sections.ts';
 import { until } from '../support/until.ts';
 import { startAgents, type TestAgents, token } from './agents.ts';
-import { checkAccessibility, connected, launch, noBrowser, openPage, pageTestMs, photograph } from './browser.ts';
+import {
+  checkAccessibility,
+  connected,
+  launch,
+  logInWith,
+  noBrowser,
+  openPage,
+  pageTestMs,
+  photograph,
+} from './browser.ts';
 
 describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: pageTestMs }, () => {
   let browser: Browser;
@@ -136,8 +145,7 @@ describe.skipIf(noBrowser('navigation in a browser'))('navigation', { timeout: p
     const watched = await open('/alerts');
     const { page } = watched;
     await page.getByRole('button', { name: 'Log in' }).click();
-    await page.locator('input[type=password]').fill(token);
-    await page.keyboard.press('Enter');
+    await logInWith(page, token);
     const row = page.getByRole('listitem').filter({ hasText: 'Orders wait' });
     await row.locator('summary').click();
     await row.getByRole('button', { name: 'Silence 1 hour' }).click();

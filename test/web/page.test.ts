@@ -95,8 +95,10 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
     await page.keyboard.press('Enter');
     await page.keyboard.press('Tab');
     expect(await button.evaluate((element) => element.matches(':focus'))).toBe(true);
+    const waiting = page.getByText('waiting for the scheduler’s next round').waitFor();
+    await page.route('**/v1/wait_action', (route) => waiting.then(() => route.continue()));
     await page.keyboard.press('Enter');
-    await page.getByText('waiting for the scheduler’s next round').waitFor();
+    await waiting;
     await page.getByText(/factor 2 after/).waitFor();
     expect(server.actions).toEqual([{ button: { role: 'quickstart', action: 'double' } }]);
     expect(await button.evaluate((element) => element.matches(':focus'))).toBe(true);

@@ -89,7 +89,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
         .getByText(/failed on (east, west|east|west)/)
         .waitFor();
       const facts = page.locator('.scheduling');
-      expect(await facts.textContent()).toMatch(/6 roles on 2 hosts.*leads · .*leading: schedule ok/);
+      await expect.poll(() => facts.textContent()).toMatch(/6 roles on 2 hosts.*leads · .*leading: schedule ok/);
       await page.getByText(`Failing on ${leader.hostname}`).waitFor();
       await page.getByText('Failing hosts:').waitFor();
       await page.getByLabel('also 1 without a page').click();
@@ -120,7 +120,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       const { page } = watched;
       const main = page.locator('main');
       await page.getByRole('heading', { name: 'Sample', exact: true }).waitFor();
-      expect(await page.title()).toBe('Sample · Stellwerk');
+      await expect.poll(() => page.title()).toBe('Sample · Stellwerk');
       expect(await main.textContent()).toMatch(/limits\{"cpu":2\}ownerAdaports80, 443/);
       await page.getByText('two instances have no place').waitFor();
       await page.getByText('Whatever the scheduler wants to say below.').waitFor();

@@ -5,7 +5,6 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { extname, join } from 'node:path';
 import { json as bodyOf } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { simulatedOverview, simulatedPlots, simulatedStatus } from './simulated.ts';
 
@@ -61,7 +60,6 @@ export function serve(folder: string, token: string): Promise<TestServer> {
     if (!isLoggedIn) return json(response, 401, { error: 'nobody is logged in' });
     actions.push(action);
     factor = action.button?.action === 'double' ? 2 : 1;
-    await sleep(700);
     json(response, 200, { factor });
   });
   server.on('upgrade', (request, stream, head) => {

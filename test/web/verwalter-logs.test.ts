@@ -165,7 +165,7 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
       expect(from).toBeGreaterThan(0);
       expect(shown).toMatch(/^\S+Z \w{24} -+ web: RoleStart -+\n/);
       expect(shown).toContain(html);
-      expect(await page.title()).toBe('Render log · Stellwerk');
+      await expect.poll(() => page.title()).toBe('Render log · Stellwerk');
       expect(await text.locator('img, script').count()).toBe(0);
       await page.getByRole('button', { name: 'Load previous' }).click();
       await until(async () => /bytes 0 to/.test((await page.locator('.tail .bar').textContent()) ?? ''), {

@@ -13,7 +13,7 @@ import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { sshdSettings } from '../../support/sshd.ts';
 import { until } from '../../support/until.ts';
-import { checkAccessibility, checkLayout, launch, noBrowser, openPage, results } from '../../web/browser.ts';
+import { checkAccessibility, checkLayout, launch, logInWith, noBrowser, openPage, results } from '../../web/browser.ts';
 import { agree, confirm, finish, openTab, press } from '../app-page.ts';
 
 const what = 'stellwerk volumes';
@@ -183,8 +183,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     const browser = await launch();
     try {
       const { page, complaints } = await openPage(browser, `http://${other.addr}/apps/shop/data`);
-      await page.locator('input[type=password]').fill(cluster.token);
-      await page.keyboard.press('Enter');
+      await logInWith(page, cluster.token);
       const section = page.getByRole('region', { name: 'Volumes', exact: true });
       await section.getByRole('button', { name: 'Take snapshot' }).first().click();
       expect(await finish(page)).toContain('taken');

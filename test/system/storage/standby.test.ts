@@ -22,7 +22,7 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
 import { isThorough } from '../../support/thorough.ts';
-import { checkLayout, launch, noBrowser, openPage, screenshot } from '../../web/browser.ts';
+import { checkLayout, launch, logInWith, noBrowser, openPage, screenshot } from '../../web/browser.ts';
 import { openTab } from '../app-page.ts';
 import { startKnot } from '../router/knot.ts';
 
@@ -204,8 +204,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       const browser = await launch();
       try {
         const { page } = await openPage(browser, `http://${ams.addr}/app?name=ledger`);
-        await page.locator('input[type=password]').fill(cluster.token);
-        await page.keyboard.press('Enter');
+        await logInWith(page, cluster.token);
         await page.getByText('standby for fra: ready').waitFor();
         for (const [tab, name] of Object.entries({
           Settings: 'Variables and secrets',
