@@ -173,7 +173,13 @@ describe('the facts of an instance', () => {
   });
 
   it.each([
-    ['waits for PORT', [2000], 2000, 90_000, { detail: 'does not answer yet on port 8080, which is in PORT' }],
+    [
+      'waits for PORT',
+      [2000],
+      2000,
+      90_000,
+      { detail: 'does not answer yet on port 8080, which is in PORT, but listens on port 2000' },
+    ],
     ['takes another port in the end', [2000], 2000, 3_000, { port: 2000 }],
     ['asks for the door to change', [2000, 8080], 2000, 0, { target: 8080, detail: expect.any(String) }],
     ['checks PORT among several', [2000, 8080], 8080, 0, { target: 8080, port: 8080 }],

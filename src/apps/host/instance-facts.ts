@@ -111,8 +111,7 @@ function whileRunning(
   };
   const port = portOf(container, process, nowMs);
   if (port !== null) return { ready: network?.door === 'open' || undefined, port, ...checked };
-  if (awaitsPreferred(container, process, nowMs))
-    return { detail: `does not answer yet on port ${process.preferredPort}, which is in PORT` };
+  if (awaitsPreferred(container, process, nowMs)) return { detail: awaitedPortText(process, network?.listens ?? []) };
   const ageMs = nowMs - (startedAtMs ?? nowMs);
   const usualMs = usualPortWaitMs(process);
   if (ageMs < (process.portWaitMs ?? usualMs))
@@ -121,6 +120,14 @@ function whileRunning(
   if (problem !== null) return problem;
   if (!hasCommand || check?.hasPassed) return { ready: true, ...checked };
   return { detail: checked.detail ?? 'waits for the command of its check' };
+}
+
+/** After a slow start, this can be the reason that a failed update gives. */
+function awaitedPortText({ preferredPort }: CheckedProcess, listens: readonly string[]): string {
+  const text = `does not answer yet on port ${preferredPort}, which is in PORT`;
+  const ports = reachablePorts(listens);
+  if (ports.some((port) => port === preferredPort)) return text;
+  return `${text}, but listens on ${ports.length === 1 ? 'port' : 'ports'} ${ports.join(' and ')}`;
 }
 
 /** Why a process without a port is not ready. Null: it needs none. */
