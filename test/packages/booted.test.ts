@@ -40,6 +40,7 @@ test.skipIf(reason !== null)(
       expect(await machine.must('curl -sSf http://127.0.0.1:8379/v1/status')).toContain('"schedule"');
       // A second tree must fail with one message and not be restarted.
       await machine.run('systemd-run --unit=second --service-type=notify lithos tree');
+      await machine.until('journalctl -u second | grep "Master pid"');
       expect((await machine.run('systemctl show -P ExecMainStatus second; journalctl -u second')).output).toMatch(
         /^78\n(?:.*\n)*.*Master pid is \d+\. And there is alive process/,
       );

@@ -194,7 +194,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     // An error in the master config.
     await machine.must(`echo 'runtime-dri: /run/x' > /etc/lithos/master.yaml`);
     await machine.run('systemctl restart lithos-tree');
-    await machine.until('systemctl is-failed lithos-tree');
+    await machine.until('systemctl is-failed lithos-tree && journalctl -u lithos-tree | grep runtime-dri');
     const status = (await machine.run('systemctl status --no-pager lithos-tree')).output;
     expect(status).toMatch(/master\.yaml:1:1: runtime-dri: .*runtime-dir/);
     expect(status).toContain('status=78');
@@ -227,7 +227,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     // An error in the agent's options.
     await machine.must(`echo 'prot: 8379' > /etc/verwalter/verwalter.yaml`);
     await machine.run('systemctl restart stellwerk-agent');
-    await machine.until('systemctl is-failed stellwerk-agent');
+    await machine.until('systemctl is-failed stellwerk-agent && journalctl -u stellwerk-agent | grep :1:1:.prot');
     expect((await machine.run('systemctl status --no-pager stellwerk-agent')).output).toMatch(
       /verwalter\.yaml:1:1: prot: .*port/,
     );

@@ -140,11 +140,12 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       const [before, leader] = [await ams.running(), await fra.leader()];
       await leader.kill('agent');
       await leader.start('agent');
-      const asked = new Set<number | undefined>();
+      const asked = new Set<number>();
+      // A view has no deals if the host that keeps the links answers late.
       for (const endMs = performance.now() + (isTrue ? 45_000 : 14_000); performance.now() < endMs; await sleep(300))
-        asked.add((await ams.view()).deals[0]?.asked);
+        asked.add((await ams.view()).deals[0]?.asked ?? 0);
       await until(areLinked);
-      expect(Math.max(...[...asked].map(Number))).toBe(6);
+      expect(Math.max(...asked)).toBe(6);
       expect(await ams.running()).toEqual(before);
     });
 

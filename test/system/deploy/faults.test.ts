@@ -52,15 +52,18 @@ jobs:
 
     it('repeats the GET requests of a killed instance, but no POST', async () => {
       const { host, container } = await first();
+      const pid = await host.pidOf(container);
       const send = (method: string) =>
         Promise.all(Array.from({ length: 12 }, (_, id) => host.http(`${url}?ms=6000&id=kill${id}`, { method })));
       const [gets, posts] = [send('GET'), send('POST')];
-      const taken = async (method: string) => (await logs('shop')).split(`${method} kill`).length - 1;
-      await expect.poll(() => taken('POST'), patiently).toBe(12);
-      process.kill(await host.pidOf(container), 'SIGKILL');
+      // The kill must come while the requests last, which leaves no time for a command.
+      const written = () => shop.cluster.hosts.map((each) => each.log('stdio/app@shop')).join('');
+      const takenPosts = () => written().split('POST kill').length - 1;
+      await expect.poll(takenPosts).toBe(12);
+      process.kill(pid, 'SIGKILL');
       expect(new Set((await gets).map(({ status }) => status))).toEqual(new Set([200]));
       expect(new Set((await posts).map(({ status }) => status))).toEqual(new Set([200, 502]));
-      expect(await taken('POST')).toBe(12);
+      expect(takenPosts()).toBe(12);
     });
 
     it('shuts the door of the one instance that fails its check', async () => {

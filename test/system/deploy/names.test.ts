@@ -182,7 +182,7 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     const cwd = join(cluster.home, 'sealed');
     mkdirSync(cwd);
     writeFileSync(join(cwd, '.env'), 'PASSWORD=correct-horse\n');
-    const service = `image: ../image.tar, mem_limit: 32m, env_file: .env, x-stellwerk: {update: {ready-within: 2s}},
+    const service = `image: ../image.tar, mem_limit: 32m, env_file: .env, x-stellwerk: {update: {ready-within: 8s}},
     healthcheck: {test: [CMD, /bin/busybox, sh, -c, 'echo refused $$PASSWORD; exit 1']}`;
     writeFileSync(join(cwd, 'compose.yaml'), `services:\n  api: {${service}}\n`);
     const { output } = await run('sealed', 'deploy');

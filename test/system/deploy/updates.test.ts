@@ -116,12 +116,19 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
         return String(await once(socket, 'data'));
       };
       const closed = new Promise((resolve) => socket.on('close', resolve));
-      expect(
-        await say('GET / HTTP/1.1\r\nHost: shop.apps.test\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n'),
-      ).toContain(' 101 ');
+      const head = await say(
+        'GET / HTTP/1.1\r\nHost: shop.apps.test\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n',
+      );
+      expect(head).toContain(' 101 ');
+      const serves = async () => (await shop.instances()).some(({ container }) => head.includes(container));
+      expect(await serves()).toBe(true);
       const post = entry.http(`${url}?ms=8000`, { method: 'POST', body: 'order' });
-      await shop.deploy({ version: 'new' });
-      expect([await say('still there'), await shop.version()]).toEqual(['still there', 'new']);
+      const deployed = shop.deploy({ version: 'new' });
+      await expect.poll(serves, patiently).toBe(false);
+      // The limit may pass before the command ends, so this waits only until the doors have changed.
+      await expect.poll(() => shop.version(), patiently).toBe('new');
+      expect(await say('still there')).toBe('still there');
+      await deployed;
       expect(await post).toMatchObject({ status: 200, body: 'old' });
       await closed;
     });
