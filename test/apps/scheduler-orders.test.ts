@@ -122,9 +122,11 @@ describe('orders for the keepers', () => {
       await cluster.deploy([]);
       const newId = idOf('b');
       await act('rename-volume', 'b', { to: 'c' });
+      // An import has no id, and may belong to another volume.
+      const imported = Object.assign(hosts[late].pool!.take('a', 'import'), { atMs: 1 });
       await act('unremove-volume', 'b');
       expect([cluster.app?.identities?.b?.id, idOf('c')]).toEqual([id, newId]);
-      expect([cluster.namesOf(hosts[late], id), hosts[late].pool!.of('a')]).toEqual([['b'], []]);
+      expect([cluster.namesOf(hosts[late], id), hosts[late].pool!.of('a')]).toEqual([['b'], [imported]]);
     },
   );
 

@@ -445,7 +445,7 @@ const app = record<AppState>({
   was_wiped: flag,
   renamed: optional(table(text)),
   dropped: optional(table(number)),
-  removals: optional(table(record<Removal>({ id: text, generation: number, names: optional(table(number)) }))),
+  removals: optional(table(record<Removal>({ id: text, generation: number }))),
   source_volumes: optional(table(text)),
   hostname_stems: optional(table(text)),
   orders: optional(list(order)),

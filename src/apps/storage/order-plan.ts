@@ -71,13 +71,33 @@ export function stepsOf({ app, order }: OwnOrder, { volumes }: Pick<KeeperList, 
   // A removal completes a missed rename, so that all hosts list the data under the last name. That name must be free.
   const folders = Object.keys(order.names).filter((name) => volumes[titleOf(name)]?.live);
   const isTaken = Object.hasOwn(app.volumes, order.volume) || folders.length > 1;
-  const steps = Object.entries(order.names).flatMap(([name, untilMs]): OrderStep[] => {
+  const stray = kind === 'unremove' ? strayName({ app, order }, volumes) : undefined;
+  // Under that name, only the id tells what belongs to this volume.
+  const names = stray === undefined ? order.names : { ...order.names, [stray]: 0 };
+  const steps = Object.entries(names).flatMap(([name, untilMs]): OrderStep[] => {
     const [volume, scope] = [titleOf(name), { ...(id !== undefined && { id }), others, untilMs: Math.floor(untilMs) }];
     if (kind === 'remove' && (volume === to || isTaken)) return [{ call: 'remove', volume, scope }];
     const back: OrderStep[] = kind === 'unremove' ? [{ call: 'unremove', volume, scope }] : [];
     return volume === to ? back : [...back, { call: 'rename', volume, to, scope }];
   });
   return [...steps.filter(({ call }) => call !== 'remove'), ...steps.filter(({ call }) => call === 'remove')];
+}
+
+/**
+ * A host that has missed a rename removes the volume under its former name if the last one is taken. Returns that name,
+ * unless the host has data of the volume under a name of the order.
+ */
+function strayName({ app, order }: Omit<OwnOrder, 'entry'>, volumes: KeeperList['volumes']): string | undefined {
+  if (order.id === undefined) return undefined;
+  const found = Object.entries(volumes).flatMap(([title, { live, snapshots }]) => {
+    const [owner, name = ''] = title.split('/');
+    const records = owner === app.name ? [live?.identity, ...snapshots.map(({ volume }) => volume)] : [];
+    return records.flatMap((record) =>
+      record && record.id === order.id ? { name, generation: record.generation } : [],
+    );
+  });
+  if (found.some(({ name }) => Object.hasOwn(order.names, name))) return undefined;
+  return found.sort((a, b) => b.generation - a.generation)[0]?.name;
 }
 
 /** Whether the target is about to get its snapshots of one of the volumes in place. It would need a full copy before that. */

@@ -208,8 +208,7 @@ function naming.remove(round, app, button)
   local order = orders.give(round, app, { kind = 'remove', volume = name, id = removal.id })
   -- A repetition knows less than the first action.
   if not order or removal.generation or not removal.id and func.filter(round.host_list, function(host) return has_data(host, app, name) end)[1] then
-    local given = order and orders.of(app, removal.id)
-    note(app, 'removals', name, given and { id = removal.id, generation = removal.generation, names = given.names } or nil)
+    note(app, 'removals', name, order and removal.id and { id = removal.id, generation = removal.generation } or nil)
   end
   return { order = order }
 end
@@ -219,7 +218,7 @@ end
 ---@param round Round
 ---@param app AppState
 ---@param name string
----@return { id: string?, generation: number?, names: table<string, number>? }?
+---@return { id: string?, generation: number? }?
 local function last_removal(round, app, name)
   local known = (app.removals or {})[name] or orders.find(app, function(order) return order.kind == 'remove' and order.volume == name end)
   if known then return known --[[@as Removal]] end
@@ -260,7 +259,7 @@ function naming.unremove(round, app, button)
   for other, each in pairs(app.identities) do
     if each.id == removal.id then return refusal('That volume is back, and is now called "%s".', other) end
   end
-  return { order = orders.give(round, app, { kind = 'unremove', volume = name, id = removal.id, awaits = removal.generation or 0, names = removal.names }) }
+  return { order = orders.give(round, app, { kind = 'unremove', volume = name, id = removal.id, awaits = removal.generation or 0 }) }
 end
 
 --- Orders the hosts to delete a snapshot.

@@ -59,7 +59,7 @@ end
 --- Orders all hosts, because a silent one may have anything. Returns the token, or nil if a host lacks the capability.
 ---@param round Round
 ---@param app AppState
----@param wish { kind: 'rename'|'remove'|'unremove'|'discard', volume: string, id: string?, from: string?, snapshot: string?, awaits: number?, names: table<string, number>? }
+---@param wish { kind: 'rename'|'remove'|'unremove'|'discard', volume: string, id: string?, from: string?, snapshot: string?, awaits: number? }
 ---@return string?
 function orders.give(round, app, wish)
   if not orders.are_known(round) then return nil end
@@ -68,7 +68,6 @@ function orders.give(round, app, wish)
     token = volumes.new_id(round), kind = wish.kind, volume = wish.volume, id = wish.id, snapshot = wish.snapshot, awaits = wish.awaits,
     names = { [wish.volume] = round.now, [wish.from or wish.volume] = round.now }, pending = round:mark(), hosts = {},
   }
-  for name, time in pairs(wish.names or {}) do order.names[name] = order.names[name] or time end
   for name, known in pairs(round.state.hosts) do order.hosts[known.id] = { name = name } end
   app.orders = app.orders or json.array {}
   local position = #app.orders + 1

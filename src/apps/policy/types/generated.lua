@@ -1127,8 +1127,6 @@
 ---@class Removal
 ---@field id string
 ---@field generation number
---- As in its order. A host that has missed a rename may keep the removed data under a former name.
----@field names? table<string, number>
 
 ---@class Replica: VolumeIdentity
 ---@field snapshot string

@@ -42,6 +42,4 @@ export interface OrderReport {
 export interface Removal {
   readonly id: string;
   readonly generation: number;
-  /** As in its order. A host that has missed a rename may keep the removed data under a former name. */
-  readonly names?: VolumeOrder['names'];
 }

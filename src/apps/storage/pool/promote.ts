@@ -210,7 +210,7 @@ export async function unremove(context: Context, volume: string, scope?: Scope):
   if (snapshot !== undefined && present !== null && present.id !== snapshot.volume?.id)
     throw new KeeperError(
       'conflict',
-      `there is a new volume ${volume}; restore it from the snapshot ${snapshot.id} instead`,
+      `there is a new volume ${volume}; rename it first, or export the removed snapshot ${snapshot.id}`,
     );
   if (snapshot !== undefined && present === null) {
     const next = {
