@@ -42,6 +42,19 @@ describe('orders for the keepers', () => {
     expect(dueOrders(cluster.state, home.id).map((each) => isPremature(cluster.state, each))).toEqual([false]);
   });
 
+  it('are refused for the removal of a volume that the serving release has under its former name', async () => {
+    const { cluster, act } = await clusterWith();
+    await cluster.deploy(['a']);
+    await act('rename-volume', 'a', { to: 'b' });
+    await act('rename-volume', 'b', { to: 'c' });
+    expect(await cluster.round({ action: 'remove-volume', volume: 'c' })).toMatchObject({
+      error: expect.stringContaining('uses the volume "c" under its former name "a"'),
+    });
+    await cluster.deploy([]);
+    await act('remove-volume', 'c');
+    expect(cluster.app?.volumes).toEqual({});
+  });
+
   it('spare a new volume with the name of a removed one on a host that returns', async () => {
     const { cluster, other, id, idOf, act, heal } = await clusterWith();
     other.link = 'cut';

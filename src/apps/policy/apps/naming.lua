@@ -181,8 +181,13 @@ function naming.remove(round, app, button)
   if type(name) ~= 'string' or #name > 64 then return refusal('volume must be the name of a volume.') end
   if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
   for _, number in pairs { serving = app.release, coming = update and update.release } do
-    local user = volumes.users(releases.spec(app, number))[name]
-    if user then return refusal('%s of r%d uses the volume "%s". Deploy a release without it first.', user, number, name) end
+    local users = volumes.users(releases.spec(app, number))
+    if users[name] then return refusal('%s of r%d uses the volume "%s". Deploy a release without it first.', users[name], number, name) end
+    -- The removal frees the former names, so this release would start with an empty volume.
+    local former = func.filter(func.keys(users), function(each) return (app.renamed or {})[each] == name end)[1]
+    if former then
+      return refusal('%s of r%d uses the volume "%s" under its former name "%s". Deploy a release without it first.', users[former], number, name, former)
+    end
   end
   if instances.holder(app, { volumes = { name } }) then return { error = ('The volume "%s" is still in use.'):format(name), retry = true } end
   local problem = app.volumes[name] and round.hosts[app.volumes[name]] and obstacle(round, app, name)
