@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { HostOrders, type OrderKeeper } from '../../src/apps/storage/host-orders.ts';
-import { isPremature, orderProblem, ownOrders } from '../../src/apps/storage/order-plan.ts';
+import { isPremature, orderProblem, ownOrders, stepsOf } from '../../src/apps/storage/order-plan.ts';
 import { KeeperError } from '../../src/apps/storage/pool/api.ts';
 import { dueOrders } from '../../src/apps/storage/replication/plan.ts';
 import { OrderCluster } from './data-model/order-cluster.ts';
@@ -142,6 +142,21 @@ describe('orders for the keepers', () => {
       expect([cluster.namesOf(hosts[late], id), hosts[late].pool!.of('a')]).toEqual([['b'], [imported]]);
     },
   );
+
+  const removed = (id: string) => ({ volume: { id, generation: 1 }, removedAtMs: 5 });
+  it.each([
+    ['nothing else', {}, {}, true],
+    ['a folder without a record', { live: { identity: null } }, {}, false],
+    ['another removed volume', { snapshots: [removed('x'), removed('y')] }, {}, false],
+    ['a release that has adopted it', {}, { a: { id: 'x' } }, false],
+  ])('decide whether an undo takes data from a name with %s', (_, kept, identities, takes) => {
+    const own = {
+      app: { name: 'shop', volumes: {}, identities },
+      order: { kind: 'unremove', volume: 'b', id: 'x', names: { b: 9 } },
+    };
+    const volumes = { 'shop/a': { live: null, snapshots: [removed('x')], ...kept } };
+    expect(JSON.stringify(stepsOf(own as never, { volumes } as never)).includes('shop/a')).toBe(takes);
+  });
 
   it('remove a folder under its former name if a new volume has the last one', async () => {
     const { cluster, home, id, idOf, act, heal } = await clusterWith();

@@ -1,9 +1,11 @@
 // Decides what the keeper of a host does for the scheduler's orders.
+
 import { adviceText, stellwerk } from '../../base/advice.ts';
 import type { StoredFacts } from '../host/facts.ts';
 import { type AppState, type AppsState, volumesOf } from '../model/state.ts';
 import type { OrderedHost, VolumeOrder } from './model/orders.ts';
-import type { KeeperList, Scope, Snapshot } from './pool/api.ts';
+import type { KeeperList, KeptVolume, Scope, Snapshot } from './pool/api.ts';
+import { removedSnapshots } from './pool/scope.ts';
 
 export interface OwnOrder {
   readonly app: AppState;
@@ -88,16 +90,24 @@ export function stepsOf({ app, order }: OwnOrder, { volumes }: Pick<KeeperList, 
  * unless the host has data of the volume under a name of the order.
  */
 function strayName({ app, order }: Omit<OwnOrder, 'entry'>, volumes: KeeperList['volumes']): string | undefined {
-  if (order.id === undefined) return undefined;
+  const { id } = order;
+  if (id === undefined) return undefined;
   const found = Object.entries(volumes).flatMap(([title, { live, snapshots }]) => {
     const [owner, name = ''] = title.split('/');
     const records = owner === app.name ? [live?.identity, ...snapshots.map(({ volume }) => volume)] : [];
-    return records.flatMap((record) =>
-      record && record.id === order.id ? { name, generation: record.generation } : [],
-    );
+    return records.flatMap((record) => (record?.id === id ? { name, generation: record.generation } : []));
   });
   if (found.some(({ name }) => Object.hasOwn(order.names, name))) return undefined;
-  return found.sort((a, b) => b.generation - a.generation)[0]?.name;
+  const free = found.filter(({ name }) => app.identities?.[name]?.id !== id);
+  const name = free.sort((a, b) => b.generation - a.generation)[0]?.name;
+  const kept = name === undefined ? undefined : volumes[`${app.name}/${name}`];
+  return kept === undefined || mayBeOfAnother(id, kept) ? undefined : name;
+}
+
+/** A folder without a record has no known owner, and another removed volume can contain a fetched backup with this id. */
+function mayBeOfAnother(id: string, { live, snapshots }: KeptVolume): boolean {
+  const removed = removedSnapshots({ id, others: [], untilMs: 0 }, snapshots);
+  return live?.identity === null || removed.some(({ volume }) => volume !== null && volume.id !== id);
 }
 
 /** Whether the target is about to get its snapshots of one of the volumes in place. It would need a full copy before that. */
