@@ -76,6 +76,7 @@ describe.skipIf(noBrowser('containers in a browser'))('the row of a container', 
     await row.getByRole('link', { name: 'terminal' }).click();
     const output = page.getByRole('log', { name: 'Output' });
     const input = page.getByRole('textbox', { name: 'Input' });
+    await expect.poll(() => input.evaluate((field) => field.matches(':focus'))).toBe(true);
     await input.fill('echo hello $((40 + 2)) from $(hostname)');
     await input.press('Enter');
     open();

@@ -56,11 +56,11 @@ function Shell({ name, host }: ShellProps) {
     remote.current = mine;
     return () => mine.close();
   }, [name, host, round]);
-  // The router moves the focus to the page, so this waits for the prompt.
-  const isPrompting = text !== '' && ended === null;
-  useEffect(() => {
-    if (isPrompting) input.current?.focus();
-  }, [isPrompting]);
+  // A focus that came while somebody types would run the rest of the line as a command.
+  const focus = (): void => input.current?.focus();
+  useLayoutEffect(focus, [ended]);
+  // The router's effect moves the focus to the page, so this takes it back afterwards.
+  useEffect(() => queueMicrotask(focus), []);
   useLayoutEffect(() => output.current?.scrollTo(0, output.current.scrollHeight), [text]);
 
   const enter = (event: Event): void => {
