@@ -18,7 +18,7 @@ export const datacenterKinds = {
     advice: ({ name, standbys = [] }) =>
       standbys.length === 0
         ? advice`Check it and the network. If it is gone for good: ${stellwerk('sites', 'remove', name)}`
-        : advice`Check it and the network. This site is its standby for ${standbys.join(', ')}. If it is switched off, you can continue here, without its last writes: ${stellwerk('sites', 'takeover', standbys.length === 1 ? standbys.join() : 'APP')}`,
+        : advice`Check it and the network. This site is its standby for ${standbys.join(', ')}. If it is switched off, you can continue here, with only the data that was copied: ${stellwerk('sites', 'takeover', standbys.length === 1 ? standbys.join() : 'APP')}`,
     manual: '[another data centre](datacenters.md#see-all-sites) is silent',
   }),
   'datacenter-leaderless': kind<OfSite>({
