@@ -322,6 +322,21 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(note('files')).toBe(before);
   });
 
+  it('warns that an undo starts the serving release with the removed data', async () => {
+    await succeed(deploy('/tmp: store, /files: files'));
+    await succeed(cluster.run(['exec', 'shop', '--', 'sh', '-c', 'echo old > /files/age']));
+    await succeed(deploy('/tmp: store'));
+    await output('volume', 'remove', 'files');
+    await succeed(deploy('/tmp: store, /files: files'));
+    await output('volume', 'rename', 'files', 'newer');
+    expect(await output('volume', 'remove', 'files', '--undo')).toContain('starts web with the data that returns');
+    await cluster.until(
+      'the old data',
+      async () => (await cluster.run(['exec', 'shop', '--', 'cat', '/files/age'])).stdout === 'old\n',
+    );
+    await succeed(deploy('/tmp: store'));
+  });
+
   it('removes the folder of an app that the scheduler has never known', async () => {
     const folder = home.path('data/volumes/ghost/data');
     mkdirSync(folder, { recursive: true });

@@ -58,7 +58,10 @@ export async function undo(
   await change.send();
   await inSteps(partlyDoneText, async () => {
     for (const { name } of volumes.filter(({ state }) => state !== 'ready'))
-      if ((await unremove(quietSession(session), name, { ...options, deadline: volumeDeadlineMs })) !== exits.fine)
+      if (
+        (await unremove(quietSession(session), name, { ...options, yes: true, deadline: volumeDeadlineMs })) !==
+        exits.fine
+      )
         throw new PartlyDone(
           `no host has the folder of "${name}". First run:  stellwerk volumes restore ${app}/${name} --at now`,
         );

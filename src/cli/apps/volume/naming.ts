@@ -7,7 +7,6 @@ import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.t
 import { timeText } from '../../../base/time-text.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
-import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
@@ -126,7 +125,7 @@ export function hostsOfLastRemoval({ snapshots }: Pick<VolumeView, 'snapshots'>)
   return [...new Set(last.flatMap(({ hosts }) => hosts))];
 }
 
-export async function unremove(session: Session, word: string, { deadline }: WaitOptions): Promise<number> {
+export async function unremove(session: Session, word: string, { yes, deadline }: ReplaceOptions): Promise<number> {
   const { cluster, print } = session;
   const { view, volume } = await oneVolume(session, word);
   const { app, name, state } = volume;
@@ -134,10 +133,16 @@ export async function unremove(session: Session, word: string, { deadline }: Wai
   const hosts = hostsOfLastRemoval(volume);
   if (volume.generation !== null && hosts.length > 0 && open?.kind !== 'unremove')
     throw new Error(
-      `there is a new volume ${titleOf(volume)}; rename it first, or export a removed snapshot with --at`,
+      `there is a new volume ${titleOf(volume)}; rename it first and deploy with its new name, or export a removed snapshot with --at`,
     );
   const isRemoved = hosts.length > 0 || open !== undefined;
   if (!isRemoved && state !== 'unlisted') throw new Error(`${titleOf(volume)} is not removed`);
+  // After the rename of a newer volume, the serving release still has this name.
+  const starts = usersOf(await appView(cluster, app), [name]);
+  if (starts.length > 0 && volume.generation === null) {
+    warn(`the serving release uses the name "${name}", so this starts ${starts.join(', ')} with the data that returns`);
+    if (!yes && canAsk()) await confirm(`Bring back ${titleOf(volume)}?`);
+  }
   const action = { action: 'unremove-volume', volume: name } as const;
   const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnanswered) : null;
   const refusals = await followOrder(cluster, app, answer, deadline);
