@@ -2,7 +2,6 @@ import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
@@ -17,8 +16,8 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { flipBit, numberedLines } from '../../support/flip-bit.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
-import { isThorough } from '../../support/thorough.ts';
 import { patiently, rarely } from '../deploy/deployed-shop.ts';
+import { whileWriting } from './while-writing.ts';
 
 const version = postgresVersion();
 const reason = tunnelObstacle() ?? poolsObstacle() ?? (version === null ? 'needs the package postgresql' : null);
@@ -79,16 +78,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       if (isStored) acknowledged.set(id, Date.now());
       return isStored;
     }
-    async function underWrites<T>(work: () => Promise<T>): Promise<T> {
-      let isDone = false;
-      const writer = (async () => {
-        for (; !isDone; await sleep(isThorough ? 100 : 250)) await write();
-      })();
-      return work().finally(() => {
-        isDone = true;
-        return writer;
-      });
-    }
+    const underWrites = <T>(work: () => Promise<T>) => whileWriting(write, work);
     /** The times of the acknowledged writes that the database lacks. It forgets them. */
     async function lostWrites(): Promise<readonly number[]> {
       const rows = (await cluster.until('the database', () => sql('all'))).split('\n').map(Number);

@@ -4,7 +4,6 @@ import { spawnSync } from 'node:child_process';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { IngressView } from '../../../src/apps/ingress/api.ts';
@@ -21,10 +20,10 @@ import { installSite, standbyOn } from '../../support/cluster/paired-sites.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
-import { isThorough } from '../../support/thorough.ts';
 import { checkLayout, launch, logInWith, noBrowser, openPage, screenshot } from '../../web/browser.ts';
 import { openTab } from '../app-page.ts';
 import { startKnot } from '../router/knot.ts';
+import { whileWriting } from './while-writing.ts';
 
 const version = postgresVersion();
 const obstacle =
@@ -97,16 +96,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       if (isStored) acknowledged.set(id, Date.now());
       return isStored;
     }
-    async function underWrites<T>(work: () => Promise<T>): Promise<T> {
-      let isDone = false;
-      const writer = (async () => {
-        for (; !isDone; await sleep(isThorough ? 100 : 250)) await write();
-      })();
-      return work().finally(() => {
-        isDone = true;
-        return writer;
-      });
-    }
+    const underWrites = <T>(work: () => Promise<T>) => whileWriting(write, work);
     /** The times of the acknowledged writes that the database lacks. It forgets them. */
     async function lostWrites(): Promise<readonly number[]> {
       const rows = (await cluster.until('the database', () => sql('all'))).split('\n').map(Number);
