@@ -142,8 +142,11 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await leader.start('agent');
       const asked = new Set<number>();
       // A view has no deals if the host that keeps the links answers late.
-      for (const endMs = performance.now() + (isTrue ? 45_000 : 14_000); performance.now() < endMs; await sleep(300))
-        asked.add((await ams.view()).deals[0]?.asked ?? 0);
+      for (const endMs = performance.now() + (isTrue ? 45_000 : 14_000); performance.now() < endMs; await sleep(300)) {
+        const { deals, problems } = await ams.view();
+        if (!problems.some((text) => text.includes('keeps the links does not answer')))
+          asked.add(Number(deals[0]?.asked));
+      }
       await until(areLinked);
       expect(Math.max(...asked)).toBe(6);
       expect(await ams.running()).toEqual(before);

@@ -129,6 +129,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       await expect.poll(() => shop.version(), patiently).toBe('new');
       expect(await say('still there')).toBe('still there');
       await deployed;
+      expect(await shop.version()).toBe('new');
       expect(await post).toMatchObject({ status: 200, body: 'old' });
       await closed;
     });
