@@ -8,6 +8,7 @@ import { parseArgs } from 'node:util';
 import { buildAll, buildTools } from './build.mjs';
 import { fuzzNative, nativeFuzzers } from './fuzz-native.mjs';
 import { fail, root, succeeds } from './run.mjs';
+import { tierOf } from './tests/tiers.mjs';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -22,7 +23,7 @@ function wanted(path) {
 }
 const files = readdirSync(join(root, 'test'), { recursive: true })
   .map((name) => join('test', name))
-  .filter((path) => path.endsWith('.test.ts') && !/^test\/(system|packages|examples)\//.test(path) && wanted(path))
+  .filter((path) => path.endsWith('.test.ts') && ['unit', 'integration'].includes(tierOf(path).name) && wanted(path))
   .map((path) => ({ path, properties: readFileSync(join(root, path), 'utf8').split('fc.assert(').length - 1 }))
   .filter(({ properties }) => properties > 0);
 const fuzzers = nativeFuzzers().filter(({ path }) => wanted(path));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { runInBackground } from './background.mjs';
 import { cmake } from './prerequisites.mjs';
 import { root, succeeds } from './run.mjs';
-import { nativeSkips } from './skipped.mjs';
+import { nativeSkips } from './tests/skipped.mjs';
 
 const folder = 'build/asan';
 const jobs = String(availableParallelism());

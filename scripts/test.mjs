@@ -1,147 +1,131 @@
-// node scripts/test.mjs SUITE[,SUITE] [ARGUMENT]...: builds what is missing, runs the suites of test-suites.mjs, and prints a
-// summary. The arguments go to Vitest. If they select tests, they select among those of all suites.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+// node scripts/test.mjs SUITE [ARGUMENT]...: builds what is missing, runs tests, records their results, and prints a report.
+import { availableParallelism } from 'node:os';
+import { join, resolve } from 'node:path';
 import { buildAll, buildTools } from './build.mjs';
 import { cacheDaemonsOfTests } from './code-caches.mjs';
-import { fail, root, succeeds } from './run.mjs';
-import { readSkips, skippedSummary, unexpectedSkips, unexpectedSummary } from './skipped.mjs';
-import { buildNativeTests } from './test-native.mjs';
-import { preparePackageTests } from './test-packages.mjs';
-import { notRunSummary, suites } from './test-suites.mjs';
-import { readRecords, timesSummary } from './test-times.mjs';
+import { fail, root } from './run.mjs';
 import { useTestTools } from './test-tools.mjs';
+import { readOptions } from './tests/options.mjs';
+import { pendingFiles, usualResult } from './tests/pending.mjs';
+import { duration, leftOutSummary, summary } from './tests/report.mjs';
+import { Results } from './tests/results.mjs';
+import { Run } from './tests/run.mjs';
+import { unexpectedSkips } from './tests/skipped.mjs';
+import { changedPaths, readSource, recentChanges } from './tests/source.mjs';
+import { filesOf, longEnv, suites } from './tests/suites.mjs';
+import { tierOf } from './tests/tiers.mjs';
+import { longestFirst, lookUp, readTimes, shardsOf, slowdownOf, withinBudget, writeTimes } from './tests/times.mjs';
+import { usedBy } from './tests/uses.mjs';
 
-const [list = '', ...args] = process.argv.slice(2);
-const names = list.split(',');
-if (!names.every((name) => name in suites)) fail(`the first argument names suites: ${Object.keys(suites).join(', ')}`);
-await buildAll();
-await Promise.all([buildTools(), cacheDaemonsOfTests()]);
-useTestTools();
-// The build installs Vitest.
-const { filter, options } = (await import('vitest/node')).parseCLI(['vitest', 'run', ...args]);
-const isWhole = filter.length === 0 && options.project === undefined && options.testNamePattern === undefined;
+const options = readOptions(process.argv.slice(2));
+if (options.suite === 'long') Object.assign(process.env, { ...longEnv, ...process.env });
+const variant = options.suite === 'long' ? 'long' : 'usual';
+const results = new Results(resolve(process.env.STELLWERK_TEST_RESULTS ?? join(root, 'test-results')));
+const times = readTimes();
+const timeOf = lookUp(times);
+const checkout = readSource(root);
+const isGate = options.suite === 'gate';
+if (checkout === null && (isGate || options.resumes)) fail('this needs git, and a clone of the repository');
 
-// test/support/skipped.ts and test-times.mjs add their lines to these files.
-const endSkips = startList('STELLWERK_SKIPPED', 'skipped.tsv');
-const endTimes = startList('STELLWERK_TIMES', 'times.jsonl');
-const results = isWhole && names.includes('system') ? await runWithSystem() : { tests: await vitest(projects()) };
-const times = endTimes();
-const skips = readSkips(endSkips(), readRecords(times));
-const unexpected = isWhole && process.env.CI ? unexpectedSkips(skips) : [];
-process.stdout.write(timesSummary(times) + skippedSummary(skips) + unexpectedSummary(unexpected));
-if (isWhole) process.stdout.write(notRunSummary(names));
-const failed = Object.keys(results).filter((part) => !results[part]);
-if (unexpected.length > 0) failed.push('the check of skipped tests');
-if (failed.length > 0) fail(`${failed.join(' and ')} failed; see above`);
+if (options.savesTimes) saveTimes();
+else {
+  const { fixed, selected } = chooseFiles();
+  if (options.lists) process.stdout.write([...fixed, ...selected].map((file) => `${file}\n`).join(''));
+  else await runFiles(fixed, selected);
+}
+
+/** @returns {{ fixed: string[], selected: string[] }} The gate runs the latter as far as the time allows. */
+function chooseFiles() {
+  const matching = filesOf(options.suite, options.filters);
+  if (matching.length === 0)
+    fail(`no file of "${suites[options.suite].command}" has ${options.filters.join(' or ')} in its path`);
+  const files = shardsOf(matching, options.shard.count, timeOf)[options.shard.index];
+  if (!isGate && !options.resumes) return { fixed: files, selected: [] };
+  const pending = pendingFiles(new Map(files.map((file) => [file, usedBy(file)])), history());
+  if (!isGate) {
+    const passed = `${files.length - pending.size} of ${files.length} files have passed, and no later change selects them\n`;
+    if (!options.lists) process.stdout.write(passed);
+    return { fixed: [...pending.keys()], selected: [] };
+  }
+  const isCore = (/** @type {string} */ file) => tierOf(file).name === 'core';
+  const selected = [...pending.keys()].filter((file) => !isCore(file));
+  selected.sort((a, b) => pending.get(b) - pending.get(a) || timeOf(a).seconds - timeOf(b).seconds);
+  return { fixed: files.filter(isCore), selected };
+}
+
+/** @returns {import('./tests/pending.mjs').History} */
+function history() {
+  return {
+    resultOf(file) {
+      if (options.since !== undefined) return null;
+      const long = results.of(file, 'long');
+      return variant === 'long' ? long : usualResult(results.of(file, 'usual'), long);
+    },
+    changesSince(id) {
+      const tested = results.source(id);
+      return tested && changedPaths(tested, checkout.source);
+    },
+    recent: isGate ? recentPaths() : null,
+  };
+}
 
 /** @returns {string[]} */
-function projects() {
-  if (options.project !== undefined) return [];
-  // The examples install distributions, so a word such as `vagga` must not select them.
-  const examples = filter.some((word) => word.includes('test/examples')) ? ['examples'] : [];
-  const chosen = isWhole || names.includes('examples') ? names : ['quick', 'system', ...examples];
-  return chosen.flatMap((name) => suites[name].projects);
+function recentPaths() {
+  try {
+    return recentChanges(root, options.since);
+  } catch (error) {
+    return fail(`cannot list the recent changes: ${error.stderr?.trim() ?? error.message}`);
+  }
 }
 
 /**
- * The builds that later parts need run in the background, where they use the CPU time that waiting tests leave. Each
- * part runs even if an earlier one has failed.
- * @returns {Promise<Record<string, boolean>>}
+ * @param {readonly string[]} fixed
+ * @param {readonly string[]} selected
  */
-async function runWithSystem() {
-  const packages = preparePackageTests();
-  const native = (options.shard ?? '1/1').startsWith('1/') ? buildNativeTests() : null;
-  const passed = names.includes('quick') ? [await vitest(suites.quick.projects)] : [];
+async function runFiles(fixed, selected) {
+  await buildAll();
+  await Promise.all([buildTools(), cacheDaemonsOfTests()]);
+  useTestTools();
+  const run = new Run({ words: options.vitestWords, isVerbose: options.isVerbose }, timeOf, recorder());
+  await run.add(longestFirst(fixed, timeOf));
+  if (isGate) await runWithinBudget(run, selected);
 
-  // One Vitest has one queue of files, so it cannot reserve a worker for a project.
-  const waiting = captured(vitestWords(['system-waiting']));
-  passed.push(await vitest(['system']), shown(await waiting));
-  const apart = [...suites.quick.projects, 'system', 'system-waiting', 'packages', 'guest'];
-  passed.push(await vitest(projects().filter((name) => !apart.includes(name))));
-
-  const hasPackages = shown(await packages);
-  const nativeTests = native?.then(() => captured([process.execPath, join(root, 'scripts/test-native.mjs')]));
-  return {
-    tests: !passed.includes(false),
-    'package tests': hasPackages && (await vitest(['packages', 'guest'])),
-    'native unit tests': nativeTests === undefined || shown(await nativeTests),
-  };
+  const { outcomes } = run;
+  // The name has skipped the other tests.
+  if (options.isPartial) for (const outcome of outcomes) outcome.skips = outcome.skips.filter((skip) => !skip.isSilent);
+  const forbidden = process.env.CI ? unexpectedSkips(outcomes.flatMap(({ skips }) => skips)) : [];
+  process.stdout.write(summary(outcomes, forbidden, process.uptime()));
+  if (outcomes.some(({ failed }) => failed) || forbidden.length > 0) process.exitCode = 1;
+  else if (options.isPartial && !outcomes.some(({ tests }) => tests.some(({ state }) => state === 'passed')))
+    fail('no test has run; check the name');
 }
 
-function shown({ passed, output }) {
-  process.stdout.write(output);
-  return passed;
-}
-
-/**
- * Does not block, so that the jobs in the background can start their next steps.
- * @param {readonly string[]} chosen Projects.
- * @returns {Promise<boolean>}
- */
-async function vitest(chosen) {
-  const [program, ...words] = vitestWords(chosen);
-  const [code] = await once(spawn(program, words, { cwd: root, stdio: 'inherit' }), 'exit');
-  return code === 0;
+/** @returns {(outcome: import('./tests/job.mjs').Outcome) => void} */
+function recorder() {
+  if (checkout === null || options.isPartial) return () => {};
+  const tested = { variant, source: results.addSource(checkout.source), commit: checkout.commit };
+  return (outcome) => results.add({ ...outcome, ...tested, at: new Date().toISOString() });
 }
 
 /**
- * @param {readonly string[]} chosen Projects.
- * @returns {string[]}
+ * @param {Run} run
+ * @param {readonly string[]} selected
  */
-function vitestWords(chosen) {
-  const reporters = [
-    ...(args.some((word) => word.startsWith('--reporter')) ? [] : ['default']),
-    join(root, 'scripts', 'test-times.mjs'),
-  ];
-  const words = [...chosen.map((name) => `--project=${name}`), ...reporters.map((name) => `--reporter=${name}`)];
-  const program = join(root, 'node_modules', 'vitest', 'vitest.mjs');
-  return [...batchPolicy(), process.execPath, program, 'run', ...words, ...args];
+async function runWithinBudget(run, selected) {
+  const secondsLeft = () => (options.seconds - process.uptime()) / slowdownOf(run.outcomes, times);
+  const taken = withinBudget(selected, secondsLeft(), timeOf, availableParallelism());
+  const left = duration(Math.max(0, options.seconds - process.uptime()));
+  process.stdout.write(`The changes select ${selected.length} further files. ${taken.length} fit into ${left}.\n`);
+  await run.add(taken, (file) => timeOf(file).seconds <= secondsLeft());
+  process.stdout.write(leftOutSummary(selected.filter((file) => !run.outcomes.some((each) => each.file === file))));
 }
 
-/**
- * Collects the output in a file. A pipe would stay open for as long as any process of a failed test remains.
- * @param {readonly string[]} command
- * @returns {Promise<{ passed: boolean, output: string }>}
- */
-async function captured([program, ...words]) {
-  const file = join(root, 'test-results', `output.${process.pid}`);
-  const fd = openSync(file, 'w');
-  const [code] = await once(spawn(program, words, { cwd: root, stdio: ['ignore', fd, fd] }), 'exit');
-  closeSync(fd);
-  const output = readFileSync(file, 'utf8');
-  rmSync(file);
-  return { passed: code === 0, output };
-}
-
-/**
- * Under this policy of the scheduler, a process that wakes does not interrupt a running one. The daemons of the tests wake
- * often, so it saves two fifths of the context switches.
- * @returns {string[]} Words to put before a command.
- */
-function batchPolicy() {
-  const words = ['--batch', '0'];
-  return succeeds('chrt', [...words, 'true']) ? ['chrt', ...words] : [];
-}
-
-/**
- * Names an empty file in a variable. Each run has its own file until it ends, because runs may overlap.
- * @param {string} variable
- * @param {string} ending
- * @returns {() => string} Keeps the file in test-results, and returns its text.
- */
-function startList(variable, ending) {
-  const folder = join(root, 'test-results');
-  const kept = join(folder, `${isWhole ? names.at(-1) : 'selected'}-${ending}`);
-  const file = `${kept}.${process.pid}`;
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(file, '');
-  process.env[variable] = file;
-  return () => {
-    const text = readFileSync(file, 'utf8');
-    renameSync(file, kept);
-    return text;
-  };
+function saveTimes() {
+  const measured = filesOf('system', []).flatMap((file) => {
+    const result = [results.of(file, 'usual'), results.of(file, 'long')].find((each) => each?.failed === false);
+    // The start of Vitest takes about a second.
+    const time = result && { seconds: Math.ceil(result.ms / 1000) + 1, cpuSeconds: Math.ceil(result.cpuMs / 1000) + 1 };
+    return time || times.has(file) ? [[file, time || times.get(file)]] : [];
+  });
+  writeTimes(new Map(measured));
 }

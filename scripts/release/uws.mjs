@@ -35,7 +35,7 @@ export function fetchUws({ repository, tag, commit }, folder) {
 }
 
 /** The first fails if the binary does not load. */
-const httpTests = ['choose-backend', 'server', 'streams', 'peer-streams', 'wire'];
+const httpTests = ['http/choose-backend', 'integration/http/server', 'http/streams', 'http/peer-streams', 'http/wire'];
 
 /**
  * All other tests use the binary of the checkout. These run in a copy of it, with the Node.js of the packages.
@@ -50,7 +50,7 @@ export function testUws(release) {
   const { folder, abi } = bundledNode(ownArchitecture());
   const targets = [{ arch: process.arch, abi }];
   installUpstreamUws(readUpstreamUws(release, targets), targets, copy);
-  const files = httpTests.map((name) => `test/http/${name}.test.ts`);
+  const files = httpTests.map((name) => `test/${name}.test.ts`);
   run(join(folder, 'node'), ['node_modules/vitest/vitest.mjs', 'run', ...files], { cwd: copy });
   rmSync(copy, { recursive: true });
 }

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { longReason, nativeSkips, readSkips, skippedSummary, unexpectedSkips } from '../../scripts/skipped.mjs';
+import { longReason, nativeSkips, readSkips, skippedSummary, unexpectedSkips } from '../../scripts/tests/skipped.mjs';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 
 describe('the end of npm test', () => {
@@ -70,7 +70,7 @@ nft is missing
 
   it('refuses a skip without a reason, unless a failure has caused it', () => {
     expect(unexpectedSkips(readSkips('', [record('a'), record('b', true)]))).toEqual([
-      { file: 'a', what: 'one', reason: 'a gives no reason' },
+      { file: 'a', what: 'one', reason: 'a gives no reason', isSilent: true },
     ]);
   });
 });

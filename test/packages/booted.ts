@@ -7,6 +7,7 @@ import { ensureText } from '../../src/apps/setup/files.ts';
 import { poolFileOf } from '../../src/apps/storage/pool/pool.ts';
 import { kernelAlerts } from '../support/cluster/host.ts';
 import { missingPrograms } from '../support/skipped.ts';
+import { patientNetwork } from '../support/timing.ts';
 import { until } from '../support/until.ts';
 
 /** The result of a command in the machine. */
@@ -68,6 +69,8 @@ export interface BootOptions {
    */
   readonly cgroups?: 'all' | 'unified';
   readonly hostname?: string;
+  /** Its agent uses `patientNetwork`. For a host of a cluster whose test is not about timing. */
+  readonly patient?: boolean;
   /** A folder that keeps the data of Stellwerk and Docker, also after `stop`. */
   readonly disk?: string;
   /** A folder that keeps all other changes of the root, also after `stop`. It must be on the file system of `tmpdir()`. */
@@ -91,6 +94,11 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
   const { disk = join(work, 'disk') } = options;
   if (options.upper !== undefined) symlinkSync(options.upper, join(work, 'upper'));
   ensureText(join(work, 'upper/etc/cantal/kernel.alerts.yaml'), JSON.stringify({ disable: kernelAlerts }));
+  if (options.patient)
+    ensureText(
+      join(work, 'upper/etc/systemd/system/stellwerk-agent.service.d/timing.conf'),
+      `[Service]\nEnvironment="STELLWERK_AGENT_OPTIONS=--network ${patientNetwork}"\n`,
+    );
   let log = '';
   // If the test is killed, its machine ends too.
   const words = ['--pdeathsig', 'TERM', bootScript, [...layers, root].join(':'), work, name, cgroups];

@@ -25,7 +25,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
 
     beforeAll(async () => {
       const start = async (name: string): Promise<Booted> => {
-        const host = await bootInstalled();
+        const host = await bootInstalled({ patient: true });
         undo.push(host.stop);
         await on(host, `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; hostname ${name}`);
         return host;

@@ -68,7 +68,7 @@ describe.skipIf(skipped(reason === null, 'real firewalls', reason ?? ''))(
     afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
     async function start(options: BootOptions): Promise<Booted> {
-      const host = await boot({ root, ...options });
+      const host = await boot({ root, patient: true, ...options });
       onTestFinished(host.stop);
       return host;
     }

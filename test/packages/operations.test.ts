@@ -18,7 +18,7 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/reference/operati
     let remove = (): void => {};
 
     beforeAll(async () => {
-      const all = await Promise.all(hosts.map(() => bootInstalled()));
+      const all = await Promise.all(hosts.map(() => bootInstalled({ patient: true })));
       const network = connectMachines(`operations-${process.pid}`, all);
       remove = network.remove;
       for (const [index, machine] of all.entries()) {

@@ -51,7 +51,7 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
     async function replace(names: readonly string[]): Promise<void> {
       await Promise.all(names.map((name) => machines.get(name)?.stop()));
       const start = async (name: string): Promise<void> => {
-        machines.set(name, await bootInstalled());
+        machines.set(name, await bootInstalled({ patient: true }));
         if (name === 'web1') machine(name).copyIn(folder, '/srv');
         network.connect(machine(name), hosts.indexOf(name) + 1);
         await nameMachine(machine(name), name, hosts);

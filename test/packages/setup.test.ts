@@ -20,7 +20,12 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
   let joinCommand = '';
 
   beforeAll(async () => {
-    machines = await Promise.all([bootInstalled(), bootInstalled(), bootInstalled(), boot()]);
+    machines = await Promise.all([
+      bootInstalled({ patient: true }),
+      bootInstalled({ patient: true }),
+      bootInstalled({ patient: true }),
+      boot(),
+    ]);
     remove = connectMachines(`setup-${process.pid}`, machines).remove;
     four().copyIn(archive(), '/root/archive.tar.gz');
     await four().must('mkdir /opt/stellwerk; tar -xf /root/archive.tar.gz -C /opt/stellwerk --strip-components=1');

@@ -32,7 +32,9 @@ export async function sshHosts(count: number): Promise<SshHosts> {
   const names = [...Array.from({ length: count }, (_, index) => `web${index + 1}`), 'laptop'];
   const kept = mkdtempSync(join(tmpdir(), 'ssh-host-'));
   const [disk, layer] = [join(kept, 'disk'), join(kept, 'layer')];
-  const machines = await Promise.all(names.map((_, index) => boot(index === count - 1 ? { disk } : {})));
+  const machines = await Promise.all(
+    names.map((_, index) => boot({ patient: true, ...(index === count - 1 && { disk }) })),
+  );
   const network = connectMachines(`ssh-hosts-${process.pid}`, machines);
   const [hosts, laptop] = [machines.slice(0, -1), machines[count]!];
   const stop = async (): Promise<void> => {
@@ -66,7 +68,7 @@ export async function sshHosts(count: number): Promise<SshHosts> {
       last.saveDisk(layer);
       await last.stop();
       const powered: BootOptions['powered'] = (machine) => network.connect(machine, count);
-      const next = await boot({ hostname: `web${count}`, disk, layers: [layer], powered });
+      const next = await boot({ hostname: `web${count}`, disk, layers: [layer], patient: true, powered });
       [hosts[count - 1], machines[count - 1]] = [next, next];
       await next.must('systemctl start ssh');
     },

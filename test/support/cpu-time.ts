@@ -1,4 +1,4 @@
-// Setup of all tests: records the CPU time of a file and of the processes that it starts, for scripts/test-times.mjs.
+// Setup of all tests: records the CPU time of a file and of the processes that it starts, for scripts/tests/reporter.mjs.
 import { afterAll } from 'vitest';
 import { childrenOf, readProc } from './proc.ts';
 

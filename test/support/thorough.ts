@@ -1,4 +1,4 @@
-import { longReason } from '../../scripts/skipped.mjs';
+import { longReason } from '../../scripts/tests/skipped.mjs';
 import { skipped } from './skipped.ts';
 
 /** Selects more seeds, sizes or distributions. `npm run test:long` sets the variable. */

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../support/free-port.ts';
 import { node } from '../support/node.ts';
+import { networkFor } from '../support/timing.ts';
 import { until } from '../support/until.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -42,7 +43,12 @@ export async function startAgents(
   more: readonly string[] = [],
   moreOfFirst: readonly string[] = [],
 ): Promise<TestAgents> {
-  const optionsOf = (index: number) => (index === 0 ? [...more, ...moreOfFirst] : more);
+  const optionsOf = (index: number) => [
+    '--network',
+    networkFor(hostnames.length),
+    ...more,
+    ...(index === 0 ? moreOfFirst : []),
+  ];
   const folder = mkdtempSync(join(tmpdir(), 'cantal-pages-'));
   writeFileSync(join(folder, 'token'), `${token}\n`);
   // Without a key, agents do not forward actions to the leader.

@@ -4,8 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureText } from '../../../src/apps/setup/files.ts';
+import { copyProgram } from '../../long/guides-services.ts';
 import { type Booted, boot, type Said } from '../../packages/booted.ts';
-import { copyProgram } from '../../packages/guides-services.ts';
 import type { MachineNetwork } from '../../packages/network.ts';
 import { until } from '../../support/until.ts';
 

@@ -2,10 +2,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { ensureText } from '../../../src/apps/setup/files.ts';
+import type { NetworkKind } from '../../../src/cluster/network-timing.ts';
 import { Network, type NetworkOptions } from '../network.ts';
 import { follow, type Running } from '../running.ts';
 import { type Medium, type Scratch, scratchFolder } from '../scratch.ts';
 import { missingPrograms, type Program } from '../skipped.ts';
+import { networkFor } from '../timing.ts';
 import { type UntilOptions, until, untilPasses } from '../until.ts';
 import { removeSlice } from './cgroups.ts';
 import { Host } from './host.ts';
@@ -44,6 +46,8 @@ export class Cluster<Member extends Host = Host> {
   readonly token = randomBytes(20).toString('hex');
   /** Whoever changes the key of the hosts sets it, for hosts that are installed later. */
   clusterKey = randomBytes(32).toString('hex');
+  /** The `--network` of the agents. A test about timing sets it to `lan`, before the hosts are installed or started. */
+  timing: NetworkKind;
   /** Of the user. It has the token of an administrator. */
   readonly home: string;
   /** The scheduler, templates and metadata of all hosts that have no config folder of their own. */
@@ -58,6 +62,7 @@ export class Cluster<Member extends Host = Host> {
     this.home = join(this.dir, 'home');
     this.configDir = join(this.dir, 'config');
     ensureText(join(this.home, '.config/stellwerk/tokens'), `root admin ${this.token}\n`, 0o600);
+    this.timing = networkFor(hosts);
     this.network = new Network(hosts, network);
     this.hosts = Array.from({ length: hosts }, (_, index) => this.newHost(index + 1, `${names}${index + 1}`));
   }

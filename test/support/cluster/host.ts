@@ -8,6 +8,7 @@ import type { Overview } from '../../../src/agent/overview/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { joinAddr } from '../../../src/base/address.ts';
 import { type AgentClient, agentClient, errorOf } from '../../../src/client/agent.ts';
+import type { NetworkKind } from '../../../src/cluster/network-timing.ts';
 import { type TreeClient, treeClient } from '../../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import type { Network } from '../network.ts';
@@ -35,6 +36,7 @@ export interface Common {
   readonly network: Network;
   readonly token: string;
   readonly clusterKey: string;
+  readonly timing: NetworkKind;
   readonly hosts: readonly Host[];
   until(what: string, probe: () => unknown, options?: UntilOptions): Promise<unknown>;
   exec(words: readonly string[], options: { readonly on: number; readonly input: string | null }): Running;
@@ -108,6 +110,7 @@ export class Host {
     return {
       hostname: this.name,
       'machine-id': this.id,
+      network: this.cluster.timing,
       'cluster-key-file': this.path('config/cluster.key'),
       'token-file': this.path('config/tokens'),
       'lithos-master': this.path('lithos/master.yaml'),

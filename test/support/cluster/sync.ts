@@ -5,7 +5,9 @@ import { closeSync, copyFileSync, mkdirSync, openSync, readdirSync, readFileSync
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { agentClient } from '../../../src/client/agent.ts';
+import type { NetworkKind } from '../../../src/cluster/network-timing.ts';
 import type { Network } from '../network.ts';
+import { networkFor } from '../timing.ts';
 import { stellwerk } from './host.ts';
 
 export interface ClusterOptions {
@@ -15,6 +17,8 @@ export interface ClusterOptions {
   readonly port: number;
   /** Default: addresses of the loopback interface. */
   readonly network?: Network;
+  /** The `--network` of the agents, for a test about timing. */
+  readonly timing?: NetworkKind;
   /** Runs agents and commands as this user. */
   readonly uid?: number;
 }
@@ -103,6 +107,7 @@ export class SyncCluster {
         hostname: `node${node}`,
         'machine-id': String(node).padStart(32, '0'),
         join: this.addr(1),
+        network: this.#options.timing ?? networkFor(this.all.length),
         'token-file': join(this.dir, 'token'),
         'cluster-key-file': join(this.dir, 'key'),
         'lithos-master': this.path(node, 'master.yaml'),

@@ -7,6 +7,7 @@ import { packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
 import { node } from '../../support/node.ts';
 import { type Scratch, scratchFolder } from '../../support/scratch.ts';
+import { patientNetwork } from '../../support/timing.ts';
 import { until } from '../../support/until.ts';
 
 /** Four real agents on loopback addresses. Nodes are removed and taken back by the command line. */
@@ -52,6 +53,7 @@ function start(number: number, hostname = `node${number}`): void {
     ...['--machine-id', idOf(number), '--cluster-key-file', join(dir, 'key'), '--token-file', join(dir, 'tokens')],
     ...['--config-dir', join(dir, 'config'), '--carbon-dir', own('carbon'), '--storage-dir', own('storage')],
     ...['--log-dir', own('log'), '--lithos-master', own('master.yaml'), '--no-process-metrics'],
+    ...['--network', patientNetwork],
     ...numbers.flatMap((other) => ['--join', `${hostOf(other)}:${port}`]),
   ];
   const child = spawn(process.execPath, [...node.slice(1), ...words], { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -136,9 +138,7 @@ describe('stellwerk hosts remove', () => {
       ...waiting,
     });
     expect(await election(4)).toMatchObject({ is_leader: false, leader: null });
-    // A busy machine can cause an election at any moment, so only the members must be as before.
-    for (const { known, leader } of await Promise.all([1, 2, 3].map(election)))
-      expect([known, leader === idOf(4)]).toEqual([3, false]);
+    expect(await together([1, 2, 3])()).toBe(true);
 
     expect(await forget(2, '--undo', 'node4')).toMatchObject({ code: 0, err: '' });
     await until(together(numbers), { what: 'it belongs to the cluster again', ...waiting });

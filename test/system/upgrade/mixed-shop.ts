@@ -28,8 +28,7 @@ export class MixedShop {
     const { writeHostFiles }: Pick<Installation, 'writeHostFiles'> = await import(file ?? 'host-files.ts');
     for (const host of this.cluster.hosts) await host.installVersion(released);
     for (const number of [1, 2]) this.cluster.host(number).agentOptions = ['--never-leader'];
-    // Instances move away from an agent that is down for 6 s, which a restart can take on a busy machine. This allows 18 s.
-    await this.cluster.start({ ...options, writeHostFiles, agent: { network: 'wan' } });
+    await this.cluster.start({ ...options, writeHostFiles });
     this.cluster.sample('shop', { manifest });
     await this.run(released, 1, ['secret', 'KEY'], 'sealed by the release');
     await this.run(released, 1, ['deploy']);

@@ -2,10 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { downloadEnv } from '../../support/node.ts';
 
 // The registries of npm and pip that are configured on this machine.
 
-const quick = { encoding: 'utf8', timeout: 30_000 } as const;
+const quick = { encoding: 'utf8', timeout: 30_000, env: downloadEnv } as const;
 
 /** The data that `npm view` prints for a package; null: the registry does not answer. */
 export function npmView(spec: string): { readonly tarball: string; readonly integrity: string } | null {
@@ -35,7 +36,7 @@ export function registrySettings(): RegistrySettings {
   );
   const npm = (key: string): string => spawnSync('npm', ['config', 'get', key], quick).stdout.trim();
   const ofNpm = ['registry', 'cafile'].map((key) => [`npm_config_${key}`, npm(key)] as const);
-  const all = [...ofPip, ...ofNpm, ['NODE_EXTRA_CA_CERTS', process.env.NODE_EXTRA_CA_CERTS ?? ''] as const].filter(
+  const all = [...ofPip, ...ofNpm, ['NODE_EXTRA_CA_CERTS', downloadEnv.NODE_EXTRA_CA_CERTS ?? ''] as const].filter(
     ([, value]) => value !== '' && value !== 'null',
   );
   const isFile = (value: string): boolean => value.startsWith('/') && existsSync(value);

@@ -43,6 +43,7 @@ const common: Common = {
   dir,
   configDir: join(dir, 'config'),
   network: createNetwork(),
+  timing: 'lan',
   token: 'a'.repeat(40),
   clusterKey: 'b'.repeat(64),
   hosts: [],

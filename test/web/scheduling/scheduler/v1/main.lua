@@ -1,4 +1,4 @@
--- A scheduler for test/web/role-pages.test.ts with one role of each kind that the pages support, and with unusual data.
+-- A scheduler for test/integration/web/role-pages.test.ts with one role of each kind that the pages support, and with unusual data.
 local api = require 'stellwerk/api'
 local json = require 'json'
 local toolbox = require 'stellwerk/toolbox'

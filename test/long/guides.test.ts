@@ -1,0 +1,51 @@
+// Follows the guides as one story, on hosts with the installed package. The images have the programs of this host, so
+// `postgres:17` and `postgres:18` are the same server. The hosts have no package mirror, so apt finds no upgrades.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { cannotBoot } from '../packages/booted.ts';
+import { postgresVersion } from '../soak/apps/project.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
+import { GuideHosts, stepTimeoutMs } from './guides-hosts.ts';
+import { guideSteps, guides } from './guides-steps.ts';
+import { begin, runStep, sceneOf, story } from './guides-story.ts';
+
+const title = 'the commands of the guides';
+const reason =
+  cannotBoot() ??
+  missingPrograms('busybox', 'git', 'ip', 'keepalived', 'mke2fs', 'redis-server') ??
+  (postgresVersion() === null ? 'PostgreSQL is missing (apt-get install postgresql)' : null);
+
+it.each(guides)('%s.md has one block for each scene of the story, in order', (guide) => {
+  const scenes = Object.values(story[guide]);
+  expect(
+    guideSteps(guide)
+      .map(sceneOf)
+      .filter((scene) => scenes.includes(scene)),
+  ).toEqual(scenes);
+});
+
+describe.skipIf(skipped(reason === null, title, reason ?? ''))(title, { timeout: stepTimeoutMs }, () => {
+  let hosts: GuideHosts;
+  let hasFailed = false;
+  beforeAll(async () => {
+    hosts = new GuideHosts();
+    await begin(hosts);
+  }, stepTimeoutMs);
+  afterAll(() => hosts?.stop(), stepTimeoutMs);
+
+  for (const guide of guides) {
+    for (const [index, step] of guideSteps(guide).entries()) {
+      it(`${guide}.md:${step.line}: ${step.script.split('\n')[0]}`, async ({ skip, onTestFailed }) => {
+        // Each block builds on those before it.
+        if (hasFailed) skip();
+        onTestFailed(() => {
+          hasFailed = true;
+        });
+        // The reader opens a new terminal for each guide.
+        if (index === 0) await hosts.type('anna', 'cd');
+        await sceneOf(step).before?.(hosts);
+        await runStep(hosts, step);
+        await sceneOf(step).after?.(hosts);
+      });
+    }
+  }
+});
