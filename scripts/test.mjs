@@ -18,7 +18,7 @@ import { longestFirst, lookUp, readTimes, shardsOf, slowdownOf, withinBudget, wr
 import { usedBy } from './tests/uses.mjs';
 
 const options = readOptions(process.argv.slice(2));
-if (options.suite === 'long') Object.assign(process.env, { ...longEnv, ...process.env });
+if (options.suite === 'long') Object.assign(process.env, longEnv);
 const variant = options.suite === 'long' ? 'long' : 'usual';
 const results = new Results(resolve(process.env.STELLWERK_TEST_RESULTS ?? join(root, 'test-results')));
 const times = readTimes();

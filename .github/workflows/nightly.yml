@@ -26,6 +26,6 @@ jobs:
       # The tests install them on Debian 12, which lacks the libraries that Ubuntu's compiler would need.
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: { name: packages, path: dist-packages }
-      - run: >-
-          sudo env "PATH=$PATH" CI=true "STELLWERK_PACKAGES=$PWD/dist-packages" STELLWERK_OFFICIAL_IMAGES=1
-          npm run test:long
+      - run: sudo env "PATH=$PATH" CI=true "STELLWERK_PACKAGES=$PWD/dist-packages" npm run test:long
+      - if: ${{ !cancelled() }}
+        run: sudo env "PATH=$PATH" CI=true STELLWERK_OFFICIAL_IMAGES=1 npm test -- deploy/official-images

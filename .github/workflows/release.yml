@@ -9,6 +9,7 @@ permissions:
   contents: read
 
 jobs:
+  # Includes the whole of test:system, of which .ci/run selects only a part.
   test:
     uses: ./.github/workflows/test.yml
 

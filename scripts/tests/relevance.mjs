@@ -32,7 +32,7 @@ function groupsOf(path, uses) {
     .filter(([sources]) => sources.some((source) => path.startsWith(source)))
     .map(([, starts]) => tests.filter((test) => starts.some((start) => belowTier(test).startsWith(start))));
   const words = path.replace(/\.\w+$/, '').split('/');
-  const namesakes = tests.filter((test) => words.includes(basename(test, '.test.ts')) && test !== nativeTests);
+  const namesakes = [...new Set(ofSubjects.flat())].filter((test) => words.includes(basename(test, '.test.ts')));
   const native = path.startsWith('native/') ? tests.filter((test) => test === nativeTests) : [];
   return [users, namesakes, native, ...(ofSubjects.length > 0 ? ofSubjects : [tests])];
 }

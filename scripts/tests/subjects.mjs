@@ -10,6 +10,7 @@ export const subjects = [
     ['src/vagga/', 'native/vagga/', 'native/hash/', 'native/network/', 'bin/vagga'],
     ['vagga/', 'dockerfile/'],
   ],
+  [['src/lithos/sleep/'], ['deploy/sleep']],
   [['src/oci/'], ['vagga/oci', 'dockerfile/', 'lithos/oci', 'deploy/images', 'deploy/official-images', 'compose/']],
   [
     ['src/lithos/', 'native/knot/', 'native/container/'],
@@ -156,6 +157,7 @@ export const subjects = [
     [
       'archive',
       'booted',
+      'build/',
       'contents',
       'debian-package',
       'deploy.',

@@ -18,7 +18,7 @@ export const suites = {
   examples: { command: 'npm run test:examples', has: (tier) => tier === 'examples' },
 };
 
-/** The environment of `npm run test:long`. Variables that are already set win. */
+/** The environment of `npm run test:long`. */
 export const longEnv = { STELLWERK_THOROUGH: '1', STELLWERK_SWARM_SEEDS: '1000', STELLWERK_MODEL_SEEDS: '5000' };
 
 /**

@@ -27,7 +27,7 @@ Skipped:
   keys: needs root
 Packages that enable more tests: apt-get install git procps
 `);
-    expect(readSkips(readFileSync(list, 'utf8'), [])[0]?.file).toBe('test/build/skipped.test.ts');
+    expect(readSkips(readFileSync(list, 'utf8'), [])[0]?.file).toBe('test/runner/skipped.test.ts');
     rmSync(folder, { recursive: true });
   });
 
