@@ -1,7 +1,8 @@
 import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { longOnly } from '../support/thorough.ts';
 import { type Inside, inside, minimalRoot, type Suite } from './minimal-root.ts';
 import { debianPackage } from './place.ts';
@@ -34,14 +35,16 @@ for (const [index, suite] of suites.entries()) {
       });
       afterAll(() => debian?.remove());
 
-      it('apt installs it without a network, and the doctor finds nothing wrong', async () => {
+      const step = story();
+
+      step('apt installs it without a network, and the doctor finds nothing wrong', async () => {
         await debian.must(`apt-get install -y --no-install-recommends ${file}`);
         const said = await debian.must('stellwerk doctor');
         expect(said).toMatch(/^yes +node +v24\..*\/usr\/lib\/stellwerk\/bin\/node$/m);
         expect(said).toMatch(/^yes +packageFiles .* as they were packaged$/m);
       });
 
-      it('every program has its help, its manual page and its completion', async () => {
+      step('every program has its help, its manual page and its completion', async () => {
         for (const name of ['stellwerk', 'lithos', 'cantal', 'cantal-agent', 'verwalter', 'vagga']) {
           const help = await debian.must(`${name} --help && ls /usr/share/man/man1/${name}.1.gz \
           /usr/share/bash-completion/completions/${name} /usr/share/zsh/vendor-completions/_${name} \
@@ -50,7 +53,7 @@ for (const [index, suite] of suites.entries()) {
         }
       });
 
-      it('the agent serves the web UI and its state from uWebSockets.js', async () => {
+      step('the agent serves the web UI and its state from uWebSockets.js', async () => {
         const said = await debian.must(`${get}; ${until}
         stellwerk agent --storage-dir /tmp > /tmp/log 2>&1 &
         until_ get http://127.0.0.1:8379/v1/status > /tmp/status
@@ -59,7 +62,7 @@ for (const [index, suite] of suites.entries()) {
         expect(said).toContain('uWebSockets.js');
       });
 
-      it('the tree runs a container', async () => {
+      step('the tree runs a container', async () => {
         const said = await debian.must(`${until}
         image=/srv/images/one
         mkdir -p $image/config $image/usr $image/proc $image/dev $image/tmp $image/run $image/sys $image/etc
@@ -83,7 +86,7 @@ executable-paths: [/usr]' > /etc/lithos/sandboxes/app.yaml
         expect(said).toMatch(/clock/);
       });
 
-      it('vagga builds a container and runs a command in it', async () => {
+      step('vagga builds a container and runs a command in it', async () => {
         const said = await debian.must(`mkdir -p /srv/project && cd /srv/project
         tar -cf root.tar --dereference /bin/sh /bin/cat $(ldd /bin/sh /bin/cat | grep -o '/lib[^ ]*' | sort -u) 2> /dev/null
         printf 'containers: { c: { setup: [!Tar { url: ./root.tar }] } }\\ncommands: { hello: !Command { container: c, run: "echo hello from vagga" } }\\n' > vagga.yaml
@@ -91,7 +94,7 @@ executable-paths: [/usr]' > /etc/lithos/sandboxes/app.yaml
         expect(said.match(/^hello from vagga$/gm)).toHaveLength(2);
       });
 
-      it('is installed again over damaged files, and removed and purged without a trace', async () => {
+      step('is installed again over damaged files, and removed and purged without a trace', async () => {
         await debian.must(`rm /usr/lib/stellwerk/dist/main.js; echo > /usr/lib/stellwerk/bin/vagga
         apt-get install -y --reinstall --no-install-recommends ${file} && stellwerk doctor && vagga --help`);
         await debian.must('mkdir -p /var/lib/verwalter && touch /var/lib/verwalter/state; apt-get remove -y stellwerk');

@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { type Booted, cannotBoot } from './booted.ts';
 import { bootInstalled, expectPoolAndTunnel } from './installed.ts';
 import { connectMachines } from './network.ts';
@@ -39,7 +40,9 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       for (const step of undo.reverse()) await step();
     }, timeoutMs);
 
-    it('root deploys right after setup, and agent and nginx are unprivileged', async () => {
+    const step = story();
+
+    step('root deploys right after setup, and agent and nginx are unprivileged', async () => {
       const output = await on(web1, 'systemctl start ssh; umask 077; stellwerk setup --domain apps.test --acme off');
       expect(output).toContain('web1 runs apps, and answers on ports 80 and 443.\n  next host ');
       expect(output.match(/^warning.*/gm)).toBeNull();
@@ -52,7 +55,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       );
     });
 
-    it('a host joins without nginx, btrfs-progs or port 80, and gets its router and its pool later', async () => {
+    step('a host joins without nginx, btrfs-progs or port 80, and gets its router and its pool later', async () => {
       const invitation = await on(web1, 'stellwerk hosts invite 2> /dev/null');
       const joined = await on(
         web2,
@@ -76,7 +79,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       for (const host of [web1, web2]) await expectPoolAndTunnel(host, 1);
     });
 
-    it.skipIf(noNft)('doctor and status report a firewall that separates containers, until it is gone', async () => {
+    step.skipIf(noNft)('doctor and status report a firewall that separates containers, until it is gone', async () => {
       const nft = (commands: string) => execFileSync('nsenter', [`--target=${web1.pid}`, '--net', 'nft', commands]);
       nft('add table ip wall; add chain ip wall forward { type filter hook forward priority 0; }');
       nft('add rule ip wall forward reject');
@@ -91,20 +94,20 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       expect(await on(web2, curl('10.78.0.1'))).toBe('v1');
     });
 
-    it('the tree locks the code of Node.js, the router and the tunnel in memory', async () => {
+    step('the tree locks the code of Node.js, the router and the tunnel in memory', async () => {
       const locked = `awk '/^[0-9a-f]+-/ { file = $6 } /^Locked: +[1-9]/ { print file }'`;
       const tunnel = (await web1.run('pgrep wireguard-go')).code === 0 ? ['wireguard'] : [];
       for (const name of ['node', 'nginx', 'libssl', ...tunnel])
         await web1.until(`${locked} /proc/$(systemctl show -P MainPID lithos-tree)/smaps | grep '/${name}[^/]*$'`);
     });
 
-    it('a host of an existing cluster takes the keys of the others', async () => {
+    step('a host of an existing cluster takes the keys of the others', async () => {
       await on(web2, 'cd /etc/verwalter; rm secrets.key deploy.key setup.json; stellwerk setup --http 8081');
       expect(await on(web2, keys)).toBe(await on(web1, keys));
       await web1.until(`[ "$(${curl('10.78.0.2:8081')})" = v1 ]`, 90_000);
     });
 
-    it('a person deploys through ssh after allow, gets no shell, and is refused after the removal', async () => {
+    step('a person deploys through ssh after allow, gets no shell, and is refused after the removal', async () => {
       const asAnna = (script: string) =>
         web2.run('runuser -l anna -c "$(cat)" < /dev/null', { timeoutMs, input: script });
       await on(web2, 'useradd -m anna; cp -a /srv/shop /home/anna; chown -R anna /home/anna');
@@ -123,7 +126,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       expect((await asAnna('ssh deploy@10.78.0.1 id')).output).toContain('Permission denied');
     });
 
-    it('a keeper without volumes ends, and starts for the first volume without the agent', async () => {
+    step('a keeper without volumes ends, and starts for the first volume without the agent', async () => {
       const starts = 'systemctl show -P ExecMainStartTimestampMonotonic stellwerk-keeper';
       await web1.until('[ $(systemctl is-active stellwerk-keeper) = inactive ]');
       const before = await on(web1, starts);
@@ -135,7 +138,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       await on(web1, 'systemctl start stellwerk-agent');
     });
 
-    it('an idle keeper that is stopped, or cannot start, is reported', async () => {
+    step('an idle keeper that is stopped, or cannot start, is reported', async () => {
       const [disk, absent] = ['stellwerk hosts disk web2', 'the volume service does not run'];
       // Another keeper seems to run while this command has the lock.
       const noteGone = 'while [ -e /run/lithos/keeper-idle.json ]; do sleep 0.2; done';
@@ -147,13 +150,13 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
       await on(web2, 'systemctl start stellwerk-keeper');
     });
 
-    it('setup reports a login that only a trial shows to be broken', async () => {
+    step('setup reports a login that only a trial shows to be broken', async () => {
       const output = await on(web1, 'usermod --shell /usr/sbin/nologin deploy; stellwerk setup');
       expect(output).toMatch(/^warning: a test login as deploy at 127.0.0.1:22 has failed.*\n +fix: check the shell/m);
       await on(web1, '! ls /run/stellwerk-login-trial.* && [ -z "$(stellwerk _ssh-keys)" ]');
     });
 
-    it('setup gives no rights to an existing account, and --no-router stops nginx', async () => {
+    step('setup gives no rights to an existing account, and --no-router stops nginx', async () => {
       const output = await on(web2, 'stellwerk setup --ssh-user nobody --no-router');
       expect(output).toContain('the user nobody was not created by stellwerk setup');
       expect(await on(web2, 'stat -c "%U:%G %a" /etc/verwalter/receive.key')).toBe('stellwerk:deploy 440\n');

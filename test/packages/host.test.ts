@@ -1,5 +1,6 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { type Booted, cannotBoot } from './booted.ts';
 import { bootInstalled } from './installed.ts';
 
@@ -25,10 +26,12 @@ describe.skipIf(skipped(reason === null, 'an installed host', reason ?? ''))('an
   }, 240_000);
   afterAll(() => host?.stop());
 
+  const step = story();
+
   describe('doctor', () => {
     const traces = 'find /etc/lithos /run/lithos /var/log/lithos -name "*doctor*" ! -name doctor.lock';
 
-    it('runs a container through the tree, also twice at once, and leaves nothing behind', async () => {
+    step('runs a container through the tree, also twice at once, and leaves nothing behind', async () => {
       // Other tests raise the kernel's counter of kills too, but its log names the cgroup.
       const kills = async () => (await host.run(`dmesg | grep 'oom-kill:.*task_memcg=.*stellwerk-doctor'`)).output;
       const earlier = await kills();
@@ -39,7 +42,7 @@ describe.skipIf(skipped(reason === null, 'an installed host', reason ?? ''))('an
       expect(earlier).toContain(await kills());
     });
 
-    it('cleans up when it is interrupted, and after a run that was killed', async () => {
+    step('cleans up when it is interrupted, and after a run that was killed', async () => {
       const sandbox = '/etc/lithos/sandboxes/stellwerk-doctor.yaml';
       const interrupt = (signal: string) =>
         host.run(`stellwerk doctor > /dev/null & until [ -e ${sandbox} ] || ! kill -0 $!; do :; done
@@ -51,7 +54,7 @@ describe.skipIf(skipped(reason === null, 'an installed host', reason ?? ''))('an
       expect(await on(traces)).toBe('');
     });
 
-    it('exits with 1 if the user has no user namespaces', async () => {
+    step('exits with 1 if the user has no user namespaces', async () => {
       const without = 'echo 0 > /proc/sys/user/max_user_namespaces; exec stellwerk doctor';
       expect(await host.run(`runuser -u nobody -- unshare --map-root-user sh -c '${without}'`)).toEqual({
         code: 1,
@@ -59,7 +62,7 @@ describe.skipIf(skipped(reason === null, 'an installed host', reason ?? ''))('an
       });
     });
 
-    it('exits with 1 without the memory controller, and status shows that until it is repaired', async () => {
+    step('exits with 1 without the memory controller, and status shows that until it is repaired', async () => {
       const configure = (text: string) => on('cat > /etc/lithos/master.yaml; systemctl restart lithos-tree', text);
       // With cgroup v2, the tree takes all controllers, so the kernel would have to lack this one.
       if ((await host.run('test -e /sys/fs/cgroup/memory')).code === 0) {
@@ -81,27 +84,30 @@ describe.skipIf(skipped(reason === null, 'an installed host', reason ?? ''))('an
     });
   });
 
-  it('sends metrics and alerts to a server whose private authority is in the store of Debian or Red Hat', async () => {
-    const request = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2';
-    await on(
-      `cd /srv; mkdir -p got /etc/cantal; cat > receiver.cjs
+  step(
+    'sends metrics and alerts to a server whose private authority is in the store of Debian or Red Hat',
+    async () => {
+      const request = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2';
+      await on(
+        `cd /srv; mkdir -p got /etc/cantal; cat > receiver.cjs
       ${request} -subj /CN=private -keyout ca.key -out ca.crt
       ${request} -subj /CN=server -keyout server.key -out server.crt -CA ca.crt -CAkey ca.key -addext subjectAltName=IP:127.0.0.1
       systemd-run /usr/lib/stellwerk/bin/node /srv/receiver.cjs
       cd /etc/cantal
       echo '{ url: "https://127.0.0.1:8443/metrics", interval: 1 }' > main.remote-write.yaml
       systemctl reload stellwerk-agent`,
-      receiver,
-    );
-    await host.until('curl -sS http://127.0.0.1:8379/v1/sinks | grep UNABLE_TO_VERIFY');
-    await on(`cp /srv/ca.crt /usr/local/share/ca-certificates; update-ca-certificates; cd /etc/cantal
+        receiver,
+      );
+      await host.until('curl -sS http://127.0.0.1:8379/v1/sinks | grep UNABLE_TO_VERIFY');
+      await on(`cp /srv/ca.crt /usr/local/share/ca-certificates; update-ca-certificates; cd /etc/cantal
       echo 'url: https://127.0.0.1:8443/alerts' > chat.webhook.yaml
       echo 'rules: { always: { expr: vector(1), message: test } }' > test.alerts.yaml
       systemctl restart stellwerk-agent`);
-    await host.until('ls /srv/got/metrics /srv/got/alerts');
-    await on(`systemctl stop stellwerk-agent; rm /srv/got/*; mkdir -p /etc/pki/tls/certs
+      await host.until('ls /srv/got/metrics /srv/got/alerts');
+      await on(`systemctl stop stellwerk-agent; rm /srv/got/*; mkdir -p /etc/pki/tls/certs
       mv /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt; rm -r /etc/ssl/certs
       systemctl start stellwerk-agent`);
-    await host.until('ls /srv/got/metrics');
-  });
+      await host.until('ls /srv/got/metrics');
+    },
+  );
 });

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { type Booted, boot, cannotBoot, repository } from './booted.ts';
 import { connectMachines } from './network.ts';
 import { debianPackage } from './place.ts';
@@ -46,10 +47,12 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/reference/install
 
     it('are marked in the page', () => expect(blocks.length).toBeGreaterThan(5));
 
+    const step = story();
+
     // quickstart.test.ts runs the block of the demonstration with the same package, as an ordinary user.
     const chosen = blocks.filter(({ script }) => script !== 'stellwerk quickstart --check\n');
     for (const { line, script, until } of chosen) {
-      it(
+      step(
         `line ${line}: ${script.split('\n').find((each) => !each.startsWith('#'))}`,
         async () => {
           const whole = `set -e; cd /root\n${script}`;
@@ -63,7 +66,7 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/reference/install
       );
     }
 
-    it('leave neither program nor process behind', async () => {
+    step('leave neither program nor process behind', async () => {
       expect(await machine.run('ls -d /usr/lib/stellwerk /usr/bin/stellwerk /var/lib/verwalter 2>/dev/null')).toEqual({
         code: 2,
         output: '',

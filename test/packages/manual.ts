@@ -45,7 +45,7 @@ export async function runBlock(machine: Booted, block: Block, kept: Map<string, 
   const captured = into === null ? script : `{ ${script} } 2> /dev/null`;
   const whole = `set -e\n${mayEndPartly ? `{ ${captured} } || [ $? = 4 ]` : captured}`;
   const said = await (waits
-    ? machine.until(whole, 60_000)
+    ? machine.until(whole, 180_000)
     : machine.must(whole, { timeoutMs: blockTimeoutMs, ...input }));
   if (into !== null) kept.set(into, said);
   process.stdout.write(said);

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { type Booted, cannotBoot } from './booted.ts';
 import { bootInstalled } from './installed.ts';
 import { blocksOf, nameMachine, runBlock, blockTimeoutMs as timeoutMs } from './manual.ts';
@@ -34,13 +35,15 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/reference/operati
 
     it('are marked in the page', () => expect(blocks.length).toBeGreaterThan(10));
 
+    const step = story();
+
     for (const block of blocks) {
       const {
         line,
         script,
         hosts: [host = ''],
       } = block;
-      it(
+      step(
         `line ${line}, ${host}: ${script.split('\n')[0]}`,
         async () => {
           const machine = machines.get(host);

@@ -1,10 +1,11 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { TreeStatus } from '../../src/lithos/tree/status.ts';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { type Booted, cannotBoot } from './booted.ts';
 import { bootInstalled, expectPoolAndTunnel } from './installed.ts';
 import { type Block, blocksOf, nameMachine, runBlock, blockTimeoutMs as timeoutMs } from './manual.ts';
@@ -30,7 +31,7 @@ function writeProjects(folder: string): void {
 
 describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.md', reason ?? ''))(
   'the procedure of docs/guides/recovery.md',
-  { timeout: timeoutMs },
+  { timeout: 2 * timeoutMs },
   () => {
     const machines = new Map<string, Booted>();
     const backups = new Map<string, Buffer>();
@@ -95,14 +96,16 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
       await on('web1', 'stellwerk hosts undrain web1; stellwerk hosts undrain web2');
       await addRow('wiki/db', 'saved');
       await addRow('notes/web', 'own');
-    }, timeoutMs);
+    }, 2 * timeoutMs);
     afterAll(async () => {
       await Promise.all([...machines.values()].map((each) => each.stop()));
       network?.remove();
       rmSync(folder, { recursive: true });
     }, timeoutMs);
 
-    it('saves the hosts, and names what each backup lacks', async () => {
+    const step = story();
+
+    step('saves the hosts, and names what each backup lacks', async () => {
       const output = await follow(only('before'));
       expect(output).toContain('left out  the volume wiki/data, which is on web3.');
       expect(output).toContain('in use    the volume notes/data');
@@ -110,7 +113,7 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
       for (const name of hosts) backups.set(name, readFileSync(join(machine(name).root, 'root', `${name}.backup`)));
     });
 
-    it('recovers from the loss of one host, and leaves the volume of the survivor alone', async () => {
+    step('recovers from the loss of one host, and leaves the volume of the survivor alone', async () => {
       await addRow('notes/web', 'unsaved');
       await replace(['web3']);
       await follow(steps('some'), ['web3']);
@@ -118,7 +121,7 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
       expect(await rowsOf('notes/web')).toBe('own\nunsaved\n');
     });
 
-    it('takes a volume back to a backup, but not while its process runs', async () => {
+    step('takes a volume back to a backup, but not while its process runs', async () => {
       const restore = 'stellwerk hosts restore /root/web3.backup --only /var/lib/stellwerk/volumes/wiki/data';
       expect(await machine('web1').run(restore)).toEqual({
         code: 1,
@@ -129,7 +132,7 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
       expect(await rowsOf('wiki/db')).toBe('saved\n');
     });
 
-    it('moves a volume with its last write, and keeps its process running without the agent', async () => {
+    step('moves a volume with its last write, and keeps its process running without the agent', async () => {
       await addRow('wiki/db', 'last');
       await on('web1', 'stellwerk volumes move wiki/db web2');
       expect(await rowsOf('wiki/db')).toBe('saved\nlast\n');
@@ -142,12 +145,12 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
       const pid = await database();
       expect(pid).toBeGreaterThan(0);
       await on('web2', 'systemctl stop stellwerk-agent');
-      await machine('web1').until('stellwerk status --json | grep agent-down');
+      await machine('web1').until('stellwerk status --json | grep agent-down', timeoutMs);
       expect(await database()).toBe(pid);
       for (const name of hosts) expect(await on(name, curl('wiki'))).toBe('v1');
     });
 
-    it('recovers from the loss of all hosts, and reports the missing images until then', async () => {
+    step('recovers from the loss of all hosts, and reports the missing images until then', async () => {
       await replace(hosts);
       const all = steps('all');
       const upload = all.findIndex(({ script }) => script.includes('stellwerk deploy'));

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { type Booted, boot, cannotBoot, debianRoot, repository } from './booted.ts';
 import { copyVersion, imageScript } from './installed.ts';
 import { debianPackage } from './place.ts';
@@ -18,9 +18,12 @@ const services = {
   http: 'executable: /bin/busybox\narguments: [httpd, -f, -p, "127.0.0.1:8080", -h, /config]',
 };
 
-/** Sends requests to both addresses over new connections until /tmp/enough exists, then prints the failures. */
+/**
+ * Sends requests to both addresses over new connections until /tmp/enough exists, then prints the failures. Creates
+ * /tmp/busy0 or /tmp/busy1 after each 25 requests to an address.
+ */
 const load = `
-const { existsSync } = require('node:fs');
+const { existsSync, writeFileSync } = require('node:fs');
 const { get } = require('node:http');
 const ask = (url) => new Promise((resolve) => {
   const asked = get(url, { agent: false, timeout: 30000 }, (reply) => {
@@ -31,14 +34,14 @@ const ask = (url) => new Promise((resolve) => {
   asked.on('timeout', () => asked.destroy(new Error('no answer for 30 s')));
   asked.on('error', (error) => resolve(error.message));
 });
-const run = async (url) => {
+const run = async (url, index) => {
   let asked = 0, longest = 0;
   const lost = [];
   while (!existsSync('/tmp/enough')) {
     const start = Date.now();
     const problem = await ask(url);
     longest = Math.max(longest, Date.now() - start);
-    asked += 1;
+    if (++asked % 25 === 0) writeFileSync('/tmp/busy' + index, '');
     if (problem !== '') lost.push(problem);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
@@ -65,7 +68,9 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     await machine?.stop();
   });
 
-  it('is a working host without any configuration', async () => {
+  const step = story();
+
+  step('is a working host without any configuration', async () => {
     await machine.until(`curl -sf ${page} | grep -qi '<!doctype html>'`);
     expect(await machine.must('lithos ps --no-color')).toContain('nothing runs');
     expect((await machine.run('systemctl is-enabled lithos-tree stellwerk-agent cantal-agent')).output).toBe(
@@ -78,7 +83,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     await machine.until(`curl -sf 'http://127.0.0.1:8379/v1/metrics?pattern=^containers' | grep -q lithos`);
   });
 
-  it('keeps containers running whatever happens to the tree', async () => {
+  step('keeps containers running whatever happens to the tree', async () => {
     await machine.must(imageScript(services));
     await want('sleep: { image: one, config: /config/sleep.yaml, instances: 2 }');
     await machine.until('[ $(pidof sleep | wc -w) = 2 ]');
@@ -96,7 +101,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     }
   });
 
-  it('has the cgroups of containers in a delegated scope, and starts it again after it was stopped', async () => {
+  step('has the cgroups of containers in a delegated scope, and starts it again after it was stopped', async () => {
     const inScope = `[ $(for pid in $(pidof sleep); do grep -m1 /system.slice/lithos.scope/app: /proc/$pid/cgroup; done | wc -l) = 2 ]`;
     await machine.must(`systemctl daemon-reload; ${inScope}`);
     const unit = await machine.must('systemctl show lithos.scope --property=Delegate,Before,MemoryLow');
@@ -112,7 +117,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     expect(await machine.must('find /sys/fs/cgroup -path "*/system.slice/lithos.slice"')).toBe('');
   });
 
-  it('also keeps them running under an ordinary unit written by the operator', async () => {
+  step('also keeps them running under an ordinary unit written by the operator', async () => {
     const unit = '[Service]\\nExecStart=/usr/bin/stellwerk lithos tree\\nRestart=always\\n';
     const before = await containers();
     await machine.must(`systemctl stop lithos-tree; printf '${unit}' > /etc/systemd/system/own.service
@@ -132,7 +137,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     await machine.must('systemctl daemon-reload; systemctl start lithos-tree');
   });
 
-  it('renders: gives lithos its configs, writes files, runs programs as root where sudoers allows it', async () => {
+  step('renders: gives lithos its configs, writes files, runs programs as root where sudoers allows it', async () => {
     machine.copyIn(join(repository, 'test', 'packages', 'verwalter'), '/etc/verwalter');
     await machine.must(
       `echo 'stellwerk ALL=(root) NOPASSWD: /usr/bin/id -u, /usr/bin/touch' > /etc/sudoers.d/stellwerk`,
@@ -145,7 +150,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     await machine.until('[ $(pidof sleep | wc -w) = 1 ] && pidof busybox');
   });
 
-  it('is upgraded under load without a lost request or a restarted container', async () => {
+  step('is upgraded under load without a lost request or a restarted container', async () => {
     await machine.until(`curl -sf ${service}`);
     const before = await containers();
     const file = copyVersion(machine, '/root', '90.0.0');
@@ -153,11 +158,11 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     const requests = machine.must(`/usr/lib/stellwerk/bin/node /tmp/load.cjs ${service} ${page}v1`, {
       timeoutMs: 200_000,
     });
-    await sleep(500);
+    const isBusy = 'rm -f /tmp/busy?; until [ -e /tmp/busy0 ] && [ -e /tmp/busy1 ]; do sleep 0.1; done';
+    await machine.must(isBusy);
     await machine.must(`dpkg -i ${file}`, { timeoutMs: 120_000 });
     await machine.until(`lithos ps --no-color | grep -q 'stellwerk'`);
-    await sleep(500);
-    await machine.must('touch /tmp/enough');
+    await machine.must(`${isBusy}; touch /tmp/enough`);
     const results = JSON.parse(await requests);
     process.stdout.write(`upgrade: ${JSON.stringify(results)}\n`);
     for (const { asked, lost } of results) {
@@ -167,7 +172,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     expect(await containers()).toBe(before);
   });
 
-  it('survives an upgrade that is killed or finds the disk full, and completes it when it is repeated', async () => {
+  step('survives an upgrade that is killed or finds the disk full, and completes it when it is repeated', async () => {
     const before = await containers();
     const file = copyVersion(machine, '/root', '91.0.0');
     await machine.run(`dpkg -i ${file} &
@@ -189,7 +194,7 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     expect(await containers()).toBe(before);
   });
 
-  it('logs each error once in the journal, and recovers after the repair', async () => {
+  step('logs each error once in the journal, and recovers after the repair', async () => {
     const before = await containers();
     // An error in the master config.
     await machine.must(`echo 'runtime-dri: /run/x' > /etc/lithos/master.yaml`);
@@ -214,15 +219,14 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     expect(await containers()).toBe(before);
 
     // If another program uses the port, the service is restarted until it is free.
-    await machine.must(
-      `systemctl stop stellwerk-agent; systemd-run --unit=other busybox httpd -f -p 127.0.0.1:8379; sleep 0.5`,
-    );
+    await machine.must('systemctl stop stellwerk-agent; systemd-run --unit=other busybox httpd -f -p 127.0.0.1:8379');
+    await machine.until(`curl -s ${page}`);
     await machine.run('systemctl start stellwerk-agent');
     await machine.until(
       `journalctl -u stellwerk-agent | grep -q 'cannot listen on 127.0.0.1:8379: another program has it'`,
     );
     await machine.must('systemctl stop other');
-    await machine.until(`curl -sf ${page}v1`, 30_000);
+    await machine.until(`curl -sf ${page}v1`);
 
     // An error in the agent's options.
     await machine.must(`echo 'prot: 8379' > /etc/verwalter/verwalter.yaml`);
@@ -235,20 +239,23 @@ describe.skipIf(skipped(reason === null, 'services', reason ?? ''))('the install
     await machine.until(`curl -sf ${page}v1`);
   });
 
-  it('stops containers when it is removed, starts after a new installation, and leaves nothing after a purge', async () => {
-    expect(await containers()).not.toBe('');
-    // This also applies to containers of a tree that is not running.
-    await machine.must('systemctl stop lithos-tree; umount /usr/lib/stellwerk || true');
-    await machine.must('dpkg -r stellwerk', { timeoutMs: 120_000 });
-    expect(await containers()).toBe('');
-    expect((await machine.run('systemctl is-active lithos.scope')).output).toBe('inactive\n');
-    await machine.must('rm /etc/lithos/sandboxes/app.yaml; dpkg -i /root/stellwerk.deb', { timeoutMs: 120_000 });
-    await machine.must('systemctl is-active lithos-tree && systemctl is-active stellwerk-agent');
-    await machine.must('dpkg -r stellwerk; rm -r /etc/verwalter; dpkg -P stellwerk', { timeoutMs: 120_000 });
-    const left = 'ls -d /etc/lithos /etc/verwalter /var/lib/verwalter /var/log/verwalter /var/log/lithos 2>/dev/null';
-    expect((await machine.run(left)).output).toBe('');
-    expect((await machine.run('systemctl list-unit-files | grep -E "lithos|stellwerk|cantal"')).output).toBe('');
-  });
+  step(
+    'stops containers when it is removed, starts after a new installation, and leaves nothing after a purge',
+    async () => {
+      expect(await containers()).not.toBe('');
+      // This also applies to containers of a tree that is not running.
+      await machine.must('systemctl stop lithos-tree; umount /usr/lib/stellwerk || true');
+      await machine.must('dpkg -r stellwerk', { timeoutMs: 120_000 });
+      expect(await containers()).toBe('');
+      expect((await machine.run('systemctl is-active lithos.scope')).output).toBe('inactive\n');
+      await machine.must('rm /etc/lithos/sandboxes/app.yaml; dpkg -i /root/stellwerk.deb', { timeoutMs: 120_000 });
+      await machine.must('systemctl is-active lithos-tree && systemctl is-active stellwerk-agent');
+      await machine.must('dpkg -r stellwerk; rm -r /etc/verwalter; dpkg -P stellwerk', { timeoutMs: 120_000 });
+      const left = 'ls -d /etc/lithos /etc/verwalter /var/lib/verwalter /var/log/verwalter /var/log/lithos 2>/dev/null';
+      expect((await machine.run(left)).output).toBe('');
+      expect((await machine.run('systemctl list-unit-files | grep -E "lithos|stellwerk|cantal"')).output).toBe('');
+    },
+  );
 });
 
 const noAnalyzer = missingPrograms('systemd-analyze');

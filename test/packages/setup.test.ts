@@ -1,5 +1,6 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { type Booted, boot, cannotBoot } from './booted.ts';
 import { bootInstalled, expectPoolAndTunnel } from './installed.ts';
 import { connectMachines } from './network.ts';
@@ -38,7 +39,9 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
     remove();
   }, timeoutMs);
 
-  it(
+  const step = story();
+
+  step(
     'forms a cluster of three with the commands that it prints',
     async () => {
       const startMs = performance.now();
@@ -63,7 +66,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
     timeoutMs,
   );
 
-  it(
+  step(
     'lets people use all hosts, until they are removed',
     async () => {
       const token = (await one().must('stellwerk users add anna --role view 2> /dev/null')).trim();
@@ -79,7 +82,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
     timeoutMs,
   );
 
-  it(
+  step(
     'completes an interrupted setup without a new invitation, and then has nothing to do',
     async () => {
       await three().must(
@@ -93,7 +96,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
     timeoutMs,
   );
 
-  it(
+  step(
     'says what to do if a host cannot join, and changes nothing there',
     async () => {
       const aside = 'cd /etc/verwalter && mkdir /root/aside && mv cluster.key tokens verwalter.yaml /root/aside';
@@ -137,7 +140,7 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
     2 * timeoutMs,
   );
 
-  it(
+  step(
     'installs the services of an unpacked archive, and lets the user choose among several addresses',
     async () => {
       await Promise.all([one(), two(), three()].map((machine) => machine.stop()));

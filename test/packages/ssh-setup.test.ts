@@ -2,11 +2,12 @@
 // `keys replace`.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { faultsOf } from '../../src/cli/install/health.ts';
 import { readStatus } from '../../src/cli/install/status.ts';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { untilPasses } from '../support/until.ts';
 import { type Booted, cannotBoot } from './booted.ts';
 import { expectPoolAndTunnel } from './installed.ts';
@@ -63,13 +64,15 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
     }, commandTimeoutMs);
     afterAll(() => lab?.stop(), commandTimeoutMs);
 
-    it('changes no host if one of them cannot be used', async () => {
+    const step = story();
+
+    step('changes no host if one of them cannot be used', async () => {
       const output = await ends(3, `${setup} ssh://root@web1:23`);
       expect(output).toMatch(/nothing was changed.*ops@web2: sudo needs a password.*web1:23: ssh has ended/s);
       await web(1).must('[ ! -e /usr/bin/stellwerk ]');
     });
 
-    it('forms a cluster with root and sudo, and may then use it with the key that has logged in', async () => {
+    step('forms a cluster with root and sudo, and may then use it with the key that has logged in', async () => {
       const output = await ends(0, setup, `${sudoPassword}\n`);
       expect(output).toContain('web2: warning: restic cannot be installed');
       expect(output).toContain('web2: web2 runs apps, and answers on ports 80 and 8443.');
@@ -78,7 +81,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       expect(await ends(0, 'stellwerk users --to ssh://deploy@web2')).toMatch(/^anna +since .* admin$/m);
     });
 
-    it('masks only the nginx that it has installed', async () => {
+    step('masks only the nginx that it has installed', async () => {
       const states = await Promise.all([1, 2].map((number) => web(number).run('systemctl is-enabled nginx')));
       expect(states.map(({ output }) => output.trim())).toEqual(['disabled', 'masked']);
     });
@@ -90,11 +93,11 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       const versions = async (): Promise<readonly string[]> =>
         Promise.all(lab.hosts.map(async (host) => (await host.must('stellwerk --version')).slice(10).trim()));
 
-      it('keeps that nginx stopped when its package is upgraded', async () => {
+      step('keeps that nginx stopped when its package is upgraded', async () => {
         await web(2).must('apt-get install --yes --reinstall nginx nginx-common && ! systemctl is-active nginx');
       });
 
-      it('changes nothing when it is repeated, and refuses a wrong password', async () => {
+      step('changes nothing when it is repeated, and refuses a wrong password', async () => {
         const before = await agentPids(1, 2);
         expect(await ends(1, setup, 'wrong\n')).toContain('sudo does not accept the password');
         const output = await ends(0, setup, `${sudoPassword}\n`);
@@ -103,7 +106,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         expect(await agentPids(1, 2)).toEqual(before);
       });
 
-      it('waits for another package manager, and completes a host whose setup has failed', async () => {
+      step('waits for another package manager, and completes a host whose setup has failed', async () => {
         const holder =
           'apt-get update -o APT::Update::Pre-Invoke::="touch /run/held; until [ -e /run/free ]; do sleep 0.1; done"';
         await web(3).must(`systemd-run ${holder}`);
@@ -115,7 +118,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         expect(await ends(1, `stellwerk setup ${all}`)).toContain('root@web3 is in another cluster than root@web1');
       });
 
-      it('adds a host without restarting the members', async () => {
+      step('adds a host without restarting the members', async () => {
         await web(3).must('systemctl stop stellwerk-agent; rm -r /etc/verwalter/* /var/lib/verwalter/*');
         const before = await agentPids(1, 2);
         const output = await ends(0, 'stellwerk setup root@web3 root@web2');
@@ -125,7 +128,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
 
-      it('refuses a release in which a byte has changed', async () => {
+      step('refuses a release in which a byte has changed', async () => {
         lab.addVersion('90.0.0');
         release = await lab.publish('90.0.0');
         const change = (byte: string) =>
@@ -137,7 +140,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         await change('!');
       });
 
-      it('does not count a host as changed if it has refused the package', async () => {
+      step('does not count a host as changed if it has refused the package', async () => {
         const cut = 'mkdir cut; for file in 90.0.0/*.deb; do head -c 30000 $file > cut/$(basename $file); done';
         const output = await ends(4, `${cut}; ${upgrade} --package cut ${all}`);
         expect(output).toMatch(/The package is \S+cut\/stellwerk_.*\nChanged to 90\.0\.0: no host\./);
@@ -145,7 +148,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         expect(await versions()).toEqual([ownVersion, ownVersion, ownVersion]);
       });
 
-      it('upgrades from a release and a file, the leader last, while an app answers every request', async () => {
+      step('upgrades from a release and a file, the leader last, while an app answers every request', async () => {
         await ends(0, 'mkdir site; cd site; echo hello > index.html; stellwerk deploy');
         await web(3).must(`sed -i '/^allow-image-mode/d' /etc/lithos/sandboxes/app@.yaml`);
         const request = 'curl --silent --output /dev/null --write-out "%{http_code}\\n" -H "Host: site.apps.test"';
@@ -170,10 +173,10 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
 
-      it('stops at a version that breaks a host, also when repeated, and goes back only if asked', async () => {
+      step('stops at a version that breaks a host, also when repeated, and goes back only if asked', async () => {
         lab.addVersion('91.0.0', 'systemctl stop lithos-tree');
-        // The released form of the command.
-        const broken = `stellwerk upgrade --deadline 20s --package 91.0.0 ${all}`;
+        // The released form of the command. The deadline outlasts the return of a healthy agent, which takes 25 s.
+        const broken = `stellwerk upgrade --deadline 60s --package 91.0.0 ${all}`;
         const output = await ends(4, broken);
         const host = /stopped at (web\d): the cluster has new problems/.exec(output)?.[1];
         expect(output).toContain(`--downgrade --package PACKAGE_OF_90.0.0 root@${host}`);
@@ -185,7 +188,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
 
-      it('stops a reboot at a failing command, and completes it when it is repeated', async () => {
+      step('stops a reboot at a failing command, and completes it when it is repeated', async () => {
         // The broken version has stopped a tree, and an installation starts no stopped service.
         await Promise.all(lab.hosts.map((host) => host.must('systemctl start lithos-tree')));
         await untilPasses(() => expectNoErrors(), { limitMs: commandTimeoutMs, spares: true });
@@ -200,7 +203,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         expect(await web(3).must('stellwerk alerts --json')).toContain('"silences":[]');
       });
 
-      it('follows SECURITY.md after a stolen laptop', async () => {
+      step('follows SECURITY.md after a stolen laptop', async () => {
         const as = (key: string) =>
           `ssh -i ${key} -o IdentitiesOnly=yes -F /dev/null -o BatchMode=yes deploy@web1 < /dev/null`;
         const keys = `for name in ben new; do ssh-keygen -q -t ed25519 -N '' -f ../$name; done; ln -s ../new.pub .`;
@@ -211,7 +214,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         await ends(0, `rm site/new.pub; ${as('new')}`);
       });
 
-      it('follows SECURITY.md after a compromised host, through an interruption', async () => {
+      step('follows SECURITY.md after a compromised host, through an interruption', async () => {
         writeSample(join(web(1).root, 'srv/shop'), { manifest: 'memory: 32Mi\nupdate: { watch: 0s, drain: 0s }' });
         const inShop = (script: string) =>
           web(1).must(`set -e; cd /srv/shop; ${script}`, { timeoutMs: commandTimeoutMs });
@@ -248,7 +251,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
         await untilPasses(() => expectNoErrors(2), { limitMs: commandTimeoutMs, spares: true });
       });
 
-      it('replaces the password of the backups only with one that somebody knows', async () => {
+      step('replaces the password of the backups only with one that somebody knows', async () => {
         await web(1).must('install -d -o stellwerk /mnt/backups');
         // Only web1 has restic, so the cluster has errors.
         expect(await ends(1, 'cd site; RESTIC_PASSWORD=former stellwerk backups setup /srv/backups')).toContain(

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { blockTimeoutMs } from './manual.ts';
 import { cannotRunTutorial, type TutorialHosts, tutorialHosts } from './tutorial-hosts.ts';
 import { linePattern, tutorialSteps } from './tutorial-steps.ts';
@@ -21,8 +22,10 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/getting-started/t
       expect(steps.filter(({ output }) => output.length > 0).length).toBeGreaterThan(8);
     });
 
+    const addStep = story();
+
     for (const step of steps) {
-      it(`line ${step.line}: ${step.script.split('\n')[0]}`, async () => {
+      addStep(`line ${step.line}: ${step.script.split('\n')[0]}`, async () => {
         const { code, output } = await hosts.run(step);
         expect(code, output).toBe(step.exitCode);
         for (const line of step.output) expect(output).toMatch(linePattern(line));
