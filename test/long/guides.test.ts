@@ -4,9 +4,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { cannotBoot } from '../packages/booted.ts';
 import { postgresVersion } from '../soak/apps/project.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
 import { GuideHosts, stepTimeoutMs } from './guides-hosts.ts';
 import { guideSteps, guides } from './guides-steps.ts';
-import { begin, runStep, sceneOf, story } from './guides-story.ts';
+import { begin, runStep, sceneOf, story as scenesByGuide } from './guides-story.ts';
 
 const title = 'the commands of the guides';
 const reason =
@@ -15,7 +16,7 @@ const reason =
   (postgresVersion() === null ? 'PostgreSQL is missing (apt-get install postgresql)' : null);
 
 it.each(guides)('%s.md has one block for each scene of the story, in order', (guide) => {
-  const scenes = Object.values(story[guide]);
+  const scenes = Object.values(scenesByGuide[guide]);
   expect(
     guideSteps(guide)
       .map(sceneOf)
@@ -25,21 +26,17 @@ it.each(guides)('%s.md has one block for each scene of the story, in order', (gu
 
 describe.skipIf(skipped(reason === null, title, reason ?? ''))(title, { timeout: stepTimeoutMs }, () => {
   let hosts: GuideHosts;
-  let hasFailed = false;
   beforeAll(async () => {
     hosts = new GuideHosts();
     await begin(hosts);
   }, stepTimeoutMs);
   afterAll(() => hosts?.stop(), stepTimeoutMs);
 
+  const addStep = story();
+
   for (const guide of guides) {
     for (const [index, step] of guideSteps(guide).entries()) {
-      it(`${guide}.md:${step.line}: ${step.script.split('\n')[0]}`, async ({ skip, onTestFailed }) => {
-        // Each block builds on those before it.
-        if (hasFailed) skip();
-        onTestFailed(() => {
-          hasFailed = true;
-        });
+      addStep(`${guide}.md:${step.line}: ${step.script.split('\n')[0]}`, async () => {
         // The reader opens a new terminal for each guide.
         if (index === 0) await hosts.type('anna', 'cd');
         await sceneOf(step).before?.(hosts);
