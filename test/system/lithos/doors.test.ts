@@ -406,7 +406,12 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
   });
 
   it.each(['127.0.0.1', '10.0.3.7'])('resolves names with a resolver at %s', async (address) => {
-    await net.background(address === '127.0.0.1' ? a : net.world, 'resolve', `${address}:53`).prints('listens');
+    const resolver = net.background(address === '127.0.0.1' ? a : net.world, 'resolve', `${address}:53`);
+    onTestFinished(() => {
+      resolver.child.kill();
+      writeFileSync(join(a.dir, 'resolv.conf'), '');
+    });
+    await resolver.prints('listens');
     writeFileSync(join(a.dir, 'resolv.conf'), `nameserver ${address}\n`);
     await a.app('shop', { lookup: job('getent ahostsv4 shop.test') });
     expect((await a.instance('shop/lookup', hasEnded)).lastOutput?.join()).toContain('203.0.113.9');
