@@ -8,7 +8,7 @@ import { createServer, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { accountOf } from '../../../src/apps/certificates/account.ts';
 import { type Entry, type Records, readCatalog } from '../../../src/apps/certificates/catalog.ts';
 import { type Certificates, startCertificates } from '../../../src/apps/certificates/start.ts';
@@ -18,6 +18,7 @@ import { generateKey, privateKeyText, publicLineOf } from '../../../src/ssh/priv
 import { selfSigned } from '../../apps/self-signed.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { agentAt, clusterKey } from './agents.ts';
 import { startKnot } from './knot.ts';
@@ -156,7 +157,9 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     rmSync(dir, { recursive: true });
   });
 
-  it('creates its account with an external binding, and stores no wrong one', async () => {
+  const step = story();
+
+  step('creates its account with an external binding, and stores no wrong one', async () => {
     expect(await stellwerk('acme bind key-1', 'd3Jvbmc')).toMatchObject({
       code: 1,
       output: expect.stringContaining('no account was created'),
@@ -166,7 +169,7 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     expect(pebble.counts().accounts).toBe(1);
   });
 
-  it('reports credentials that the DNS server refuses, and orders at once with the right ones', async () => {
+  step('reports credentials that the DNS server refuses, and orders at once with the right ones', async () => {
     const { code, output } = await setProvider(randomBytes(32).toString('base64'));
     expect([code, output]).toEqual([
       4,
@@ -179,7 +182,7 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     expect([await knot.serial(), await knot.challenges('apps.test')]).toEqual([3, []]);
   });
 
-  it('shares the wildcard among apps, and uses DNS-01 only for the allowed names', async () => {
+  step('shares the wildcard among apps, and uses DNS-01 only for the allowed names', async () => {
     want('shop.apps.test', '*.wiki.corp.test', '*.other.test');
     await until(
       () => certificateOf('*.wiki.corp.test'),
@@ -194,7 +197,7 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     expect(pebble.counts().certificates).toBe(2);
   });
 
-  it('removes the record after a failure, and keeps the pause of a rate limit under a new leader', async () => {
+  step('removes the record after a failure, and keeps the pause of a rate limit under a new leader', async () => {
     const serial = await knot.serial();
     const retryAfter = new Date(Date.now() + 2 * hourMs).toUTCString();
     intercept = (path) => (path.startsWith('/chalZ') ? { status: 429, retryAfter } : null);
@@ -216,7 +219,7 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     );
   });
 
-  it('orders although the self-check gets no answer, and polls when the authority wants it', async () => {
+  step('orders although the self-check gets no answer, and polls when the authority wants it', async () => {
     want('nat.test');
     await until(() => entryOf('nat.test')?.failure?.text.includes(`nothing answers on port ${closedPort}`));
     intercept = (path) => (path.startsWith('/finalize') ? { retryAfter: '600' } : null);
@@ -238,28 +241,31 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     expect(entryOf('nat.test')?.issued?.digest).not.toBe(before);
   });
 
-  it.skipIf(isOld)('renews at a time in the window of the authority, and names the replaced certificate', async () => {
-    want();
-    const { start = 0, end = 0, at = 0 } = await until(() => entryOf(wildcard)?.renewal);
-    const { issued } = entryOf(wildcard) ?? {};
-    expect(start <= at && at <= end && end < Number(issued?.notAfter)).toBe(true);
-    const replacements = (): number => pebble.log().split('is a replacement of').length;
-    const before = replacements();
-    // pebble keeps the real time, so the new certificate would be due as well.
-    stops.push(
-      records.onChange(() => {
-        if (entryOf(wildcard)?.issued?.digest !== issued?.digest) aheadMs = 0;
-      }),
-    );
-    aheadMs = at - Date.now();
-    await until(
-      () => entryOf(wildcard)?.issued?.digest !== issued?.digest,
-      () => said,
-    );
-    expect(replacements()).toBe(before + 1);
-  });
+  step.skipIf(isOld)(
+    'renews at a time in the window of the authority, and names the replaced certificate',
+    async () => {
+      want();
+      const { start = 0, end = 0, at = 0 } = await until(() => entryOf(wildcard)?.renewal);
+      const { issued } = entryOf(wildcard) ?? {};
+      expect(start <= at && at <= end && end < Number(issued?.notAfter)).toBe(true);
+      const replacements = (): number => pebble.log().split('is a replacement of').length;
+      const before = replacements();
+      // pebble keeps the real time, so the new certificate would be due as well.
+      stops.push(
+        records.onChange(() => {
+          if (entryOf(wildcard)?.issued?.digest !== issued?.digest) aheadMs = 0;
+        }),
+      );
+      aheadMs = at - Date.now();
+      await until(
+        () => entryOf(wildcard)?.issued?.digest !== issued?.digest,
+        () => said,
+      );
+      expect(replacements()).toBe(before + 1);
+    },
+  );
 
-  it('shows no credentials, and deletes them with the provider', async () => {
+  step('shows no credentials, and deletes them with the provider', async () => {
     expect((await stellwerk('acme status --json')).output).toContain(
       'DNS provider rfc2136: *.apps.test, all names in corp.test',
     );

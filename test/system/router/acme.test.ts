@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { type Entry, type Records, readCatalog } from '../../../src/apps/certificates/catalog.ts';
 import { type Certificates, startCertificates } from '../../../src/apps/certificates/start.ts';
 import { drillKey } from '../../../src/apps/model/drill.ts';
@@ -9,6 +9,7 @@ import { routerPath } from '../../../src/apps/router/layout.ts';
 import { peerHttp } from '../../../src/http/peers/peer-http.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { agentAt, clusterKey } from './agents.ts';
 import { type Pebble, startPebble } from './pebble.ts';
@@ -80,7 +81,9 @@ describe.skipIf(skipped(obstacle === null, 'certificates by ACME', obstacle ?? '
     for (const stop of stops.reverse()) await stop();
   });
 
-  it('continues the order of a former leader with the same account', async () => {
+  const step = story();
+
+  step('continues the order of a former leader with the same account', async () => {
     expect((await host.ask('http://shop.test/')).status).toBe(503);
     await expect(host.ask('https://shop.test/')).rejects.toThrow('unrecognized name');
     leader = first;
@@ -95,7 +98,7 @@ describe.skipIf(skipped(obstacle === null, 'certificates by ACME', obstacle ?? '
     expect(entryOf('unknown.test')?.failure?.text).toContain('DNS has no address for unknown.test');
   });
 
-  it('renews expired certificates of a paused app in one change', async () => {
+  step('renews expired certificates of a paused app in one change', async () => {
     expect((await host.ask('http://shop.test/a?b')).headers.location).toBe(`https://shop.test:${host.https}/a?b`);
     await until(() => Object.keys(others[0]?.files() ?? {}).length === 2);
     changes = 0;
@@ -111,7 +114,7 @@ describe.skipIf(skipped(obstacle === null, 'certificates by ACME', obstacle ?? '
     );
   });
 
-  it('reports a failed order on all hosts and repeats it after a minute', async () => {
+  step('reports a failed order on all hosts and repeats it after a minute', async () => {
     acme = { ...lasting.acme, roots: brief.acme.roots };
     want('late.test');
     await until(() => Boolean(others[0]?.views()[0]?.problem), entries);
@@ -122,14 +125,14 @@ describe.skipIf(skipped(obstacle === null, 'certificates by ACME', obstacle ?? '
     expect(entryOf('late.test')?.failure).toBeUndefined();
   });
 
-  it('orders nothing in a drill', async () => {
+  step('orders nothing in a drill', async () => {
     await records.set({ [drillKey]: { cluster: 'lost', backup: 'state', atMs: 0 } });
     want('drill.test');
     await until(() => others[0]?.views()[0]?.problem?.includes('drill'), entries);
     expect(entryOf('drill.test')).toBeUndefined();
   });
 
-  it('keeps keys in private files and sends them only over TLS', async () => {
+  step('keeps keys in private files and sends them only over TLS', async () => {
     const folder = routerPath(host.settings, 'certificates');
     expect(new Set(readdirSync(folder).map((name) => statSync(join(folder, name)).mode & 0o777))).toEqual(
       new Set([0o600]),

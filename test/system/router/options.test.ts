@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { type ClientHttp2Session, connect, createServer as createHttp2Server } from 'node:http2';
 import type { Server, Socket } from 'node:net';
+import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createGunzip } from 'node:zlib';
@@ -143,6 +144,11 @@ function overHttp2(servername: string, headers: object) {
   const session = connect(`https://127.0.0.1:${host.https}`, { servername, rejectUnauthorized: false });
   sessions.push(session);
   return session.request({ ':authority': servername, ...headers });
+}
+
+/** For a test that changes what the router serves. */
+function restoreSitesAfterwards(): void {
+  onTestFinished(() => host.serve({ sites, paused: {} }));
 }
 
 async function logged(name: string, line: RegExp): Promise<void> {
@@ -328,6 +334,7 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
   ];
 
   it('asks for the password on every way into an app, and changes it without a reload', async () => {
+    restoreSitesAfterwards();
     for (const [path, headers] of everyWay) {
       for (const name of ['locked.test', 'a.locked.test'])
         expect(await statusOf(`http://${name}${path}`, { headers, auth: 'anna:wrong' }), path).toBe(401);
@@ -455,6 +462,7 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
   });
 
   it('does not serve a paused app again while its site is removed', async () => {
+    restoreSitesAfterwards();
     await host.serve({ sites, paused: { plain: '' } });
     const removal = host.serve({ sites: app('raw', {}), paused: {} });
     const statuses = new Set<number | null>();
@@ -476,8 +484,14 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
   });
 
   it('reports a restricted app that an older template does not serve', async () => {
+    const template = 'config/templates/stellwerk/router/server.hbs';
+    const original = readFileSync(join(host.tree.dir, template), 'utf8');
+    onTestFinished(() => {
+      host.put(template, original);
+      return host.serve({ sites, paused: {} });
+    });
     host.put(
-      'config/templates/stellwerk/router/server.hbs',
+      template,
       `server {
         server_name {{domain}};
         listen {{@root.machine.apps.router.http}};

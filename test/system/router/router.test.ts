@@ -13,7 +13,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { RouterRole, Site, SiteLocation } from '../../../src/apps/model/sites.ts';
 import { requestLogOf, routerPath } from '../../../src/apps/router/layout.ts';
@@ -21,6 +21,7 @@ import { fullLogBytes } from '../../../src/apps/router/request-logs.ts';
 import { sampleFile } from '../../../src/apps/router/samples.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import {
   addresses,
@@ -101,7 +102,9 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     for (const server of programs) server.close();
   });
 
-  it('starts with the first site', async () => {
+  const step = story();
+
+  step('starts with the first site', async () => {
     await host.serve({});
     expect(await host.tree.status()).toMatchObject({ containers: [], sockets: [] });
     await host.serve({ sites });
@@ -110,7 +113,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(host.output()).not.toMatch(/\[(warn|error|crit|alert|emerg)\]/);
   });
 
-  it('prefers the longest path of the exact domain, then a wildcard, and refuses unknown names', async () => {
+  step('prefers the longest path of the exact domain, then a wildcard, and refuses unknown names', async () => {
     const doors = {
       'shop.test/blog': farDoor,
       'shop.test/blog/1': farDoor,
@@ -127,7 +130,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     });
   });
 
-  it('believes forwarding headers only from a trusted proxy', async () => {
+  step('believes forwarding headers only from a trusted proxy', async () => {
     const headers = { 'x-forwarded-for': '192.0.2.7', 'x-forwarded-proto': 'https', 'x-request-id': 'mine' };
     expect((await seen('http://shop.test:8080/', { headers })).headers).toEqual({
       host: 'shop.test:8080',
@@ -141,13 +144,13 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     });
   });
 
-  it('repeats a POST only if it was not sent', async () => {
+  step('repeats a POST only if it was not sent', async () => {
     expect(await seen('http://shop.test/blog', post)).toMatchObject({ bytes: 5 });
     expect(await statusOf('http://shop.test/crash', post)).toBe(502);
     expect(received.filter((line) => line === 'POST /crash')).toHaveLength(1);
   });
 
-  it('reuses the connection of a POST that has just ended, but never one that was kept for GET', async () => {
+  step('reuses the connection of a POST that has just ended, but never one that was kept for GET', async () => {
     const portsOf = async (options: object) =>
       (await Promise.all(Array.from({ length: 20 }, () => seen('http://shop.test/', options)))).map(({ from }) => from);
     await until(async () => {
@@ -157,7 +160,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     });
   });
 
-  it('says that an app is starting while no instance is ready', async () => {
+  step('says that an app is starting while no instance is ready', async () => {
     expect(await host.ask('http://down.test/a.png', post)).toMatchObject({
       status: 503,
       headers: { 'retry-after': '5', 'content-type': 'text/html; charset=utf-8' },
@@ -167,7 +170,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await statusOf('http://down.test/', { headers: { accept: 'text/event-stream' } })).toBe(503);
   });
 
-  it('applies the limits of an app, but lets a WebSocket be silent for longer', async () => {
+  step('applies the limits of an app, but lets a WebSocket be silent for longer', async () => {
     const socket = new WebSocket(`ws://127.0.0.1:${host.http}/`, { headers: { host: 'brief.test' } });
     await once(socket, 'open');
     expect(await statusOf('http://brief.test/', { ...post, body: 'x'.repeat(11) })).toBe(413);
@@ -183,7 +186,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     socket.terminate();
   });
 
-  it('pauses an app and marks a drained host without a reload', async () => {
+  step('pauses an app and marks a drained host without a reload', async () => {
     const worker = await host.lastWorker();
     await until(() => existsSync(routerPath(host.settings, 'open')));
     const message = 'Back at <b>5</b>"; $host }';
@@ -202,7 +205,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await host.lastWorker()).toBe(worker);
   });
 
-  it('sends samples to their addresses without a reload', async () => {
+  step('sends samples to their addresses without a reload', async () => {
     const log = (): string => readFileSync(requestLogOf(host.settings, 'wild'), 'utf8');
     host.router.sample([sampleFile(door, addresses.second)]);
     await until(async () => {
@@ -212,7 +215,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     host.router.sample([]);
   });
 
-  it('switches static files when their image arrives, keeps earlier ones and does not reload', async () => {
+  step('switches static files when their image arrives, keeps earlier ones and does not reload', async () => {
     const worker = await host.lastWorker();
     expect(await statusOf('http://shop.test/assets/app.js')).toBe(503);
     for (const image of ['a', 'b', 'coming']) {
@@ -237,7 +240,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await host.lastWorker()).toBe(worker);
   });
 
-  it('serves nothing from outside a static folder', async () => {
+  step('serves nothing from outside a static folder', async () => {
     host.put('apps/docs/a/site/guide/index.html', 'guide');
     host.put('apps/docs/a/site/linked/other', '');
     host.put('apps/docs/a/private', 'private');
@@ -262,7 +265,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await statusOf('http://docs.test/nginx.conf')).toBe(404);
   });
 
-  it('counts requests and errors, but not the pause page, also across a rotation of the log', async () => {
+  step('counts requests and errors, but not the pause page, also across a rotation of the log', async () => {
     const log = requestLogOf(host.settings, 'counted');
     const counts = () => host.router.requests('counted', 'web', 0, Date.now() + 1);
     await host.serve({ paused: { counted: '' } });
@@ -285,7 +288,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     );
   });
 
-  it('omits invalid names and serves the others', async () => {
+  step('omits invalid names and serves the others', async () => {
     const longest = `${`${'a'.repeat(63)}.`.repeat(3)}${'a'.repeat(56)}.test`;
     const odd = `/~a@b+c,d=e:f/${'g'.repeat(186)}`;
     const invalid = {
@@ -302,7 +305,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await statusOf('http://unknown.test/')).toBe(200);
   });
 
-  it('keeps its configuration if a template is broken, and refuses no connection while it is restarted', async () => {
+  step('keeps its configuration if a template is broken, and refuses no connection while it is restarted', async () => {
     const template = join(host.tree.dir, 'config/templates/stellwerk/router/nginx.conf.hbs');
     const original = readFileSync(template);
     appendFileSync(template, 'nonsense on;\n');
@@ -316,7 +319,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     writeFileSync(template, original);
   });
 
-  it('is restarted by the tree if a worker is stopped', async () => {
+  step('is restarted by the tree if a worker is stopped', async () => {
     const worker = Number(await host.lastWorker());
     process.kill(worker, 'SIGSTOP');
     await until(() => !existsSync(`/proc/${worker}`), host.tree.log);
@@ -324,7 +327,7 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await statusOf('http://shop.test/')).toBe(200);
   });
 
-  it('ends with the last site and removes its logs', async () => {
+  step('ends with the last site and removes its logs', async () => {
     await host.serve({ sites: {} });
     await host.tree.until('no nginx', ({ containers, sockets }) => containers.length + sockets.length === 0);
     expect(readdirSync(routerPath(host.settings, 'log'))).toEqual([]);

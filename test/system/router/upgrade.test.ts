@@ -4,12 +4,13 @@ import { Agent, createServer, get, type IncomingMessage, type ServerResponse } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { Site } from '../../../src/apps/model/sites.ts';
 import { replacedFilesOf } from '../../../src/apps/router/masters.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { agentAt } from './agents.ts';
 import { addresses, type RouterHost, routerHost, routerObstacle } from './router-host.ts';
@@ -77,7 +78,9 @@ describe.skipIf(isSkipped)('after an upgrade of nginx, the router', () => {
     rmSync(folder, { recursive: true });
   });
 
-  it('keeps the old program and reports a new one that does not start', async () => {
+  const step = story();
+
+  step('keeps the old program and reports a new one that does not start', async () => {
     const [before] = await containers();
     install('[ "$1" = -e ] || exec /usr/sbin/nginx "$@"; echo "no start" >&2; exit 1');
     await until(() => host.router.problems().length > 0, host.output);
@@ -86,7 +89,7 @@ describe.skipIf(isSkipped)('after an upgrade of nginx, the router', () => {
     expect(await containers()).toMatchObject([{ name: before?.name, pid: before?.pid }]);
   });
 
-  it('changes to the new program without a failed request, and lets long connections end', async () => {
+  step('changes to the new program without a failed request, and lets long connections end', async () => {
     const where = { host: '127.0.0.1', port: host.http, headers: { host: 'shop.test' } };
     const socket = new WebSocket(`ws://127.0.0.1:${host.http}/`, { headers: where.headers });
     await once(socket, 'open');
