@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { seeded } from '../../../src/base/random.ts';
 import { Network } from '../../support/network.ts';
 import { isThorough } from '../../support/thorough.ts';
@@ -81,6 +81,7 @@ describe.skipIf(cannotSync('sync over faulty networks', true, 'ip'))('three node
     await nodes.reach('ready', '/images/safe', [2, 3]);
     nodes.expectCopies(root, '/images/safe', [2, 3]);
     await nodes.start([1]);
+    await nodes.settled();
   });
 
   it('keep both contents after a partition and report the conflict until a removal', async () => {
@@ -100,7 +101,13 @@ describe.skipIf(cannotSync('sync over faulty networks', true, 'ip'))('three node
   });
 
   it('send no more than --sync-up allows', async () => {
-    await nodes.kill(1, 'SIGTERM').then(() => nodes.start([1], ['--sync-up', '2M']));
+    const restart = async (...more: readonly string[]) => {
+      await nodes.kill(1, 'SIGTERM');
+      await nodes.start([1], more);
+      await nodes.settled();
+    };
+    onTestFinished(() => restart());
+    await restart('--sync-up', '2M');
     const [before, startMs] = [network.sentBytes(1), performance.now()];
     await ends(nodes.push(nodes.tree({ a: 8e6 }), '/images/limited', '--wait', '3'), 0);
     const sent = network.sentBytes(1) - before;
