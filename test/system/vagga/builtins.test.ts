@@ -183,6 +183,8 @@ describe.skipIf(noRootless).each(usualUsers)('images, as %s', (who) => {
     const warning = /WARNING: Error when unpacking image http:.*Will clean and build it locally\n/;
     await server.put(`/app.${short}`, 'this is no archive');
     expect(rebuilt()).toMatch(warning);
+    // The archive of the folder must be longer than the part that is served.
+    expect(project.vagga(['_pack_image', '-f', join(folder, 'filler'), 'app']).status).toBe(0);
     await server.put(
       `/app.${short}`,
       sh('tar -C "$1" -cJf - . | head -c 20000', join(folder, '..', folder.split('/').pop()!)),
@@ -249,6 +251,7 @@ describe.skipIf(noRootless).each(usualUsers)('built-in commands, as %s', (who) =
   });
 
   it('report a link without a command, keep regular files, and remove obsolete links', () => {
+    expect(project.vagga(['_update_symlinks', '--local-only'])).toMatchObject({ status: 0 });
     const cmd = project.file('.vagga/.cmd');
     symlinkSync(join(packageRoot(), 'bin/stellwerk.js'), join(cmd, 'of-yore'));
     expect(asWho([join(cmd, 'of-yore')])).toMatchObject({

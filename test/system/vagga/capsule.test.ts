@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePort } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { missingForRootless, type Project, usualUsers, vaggaHost } from './host.ts';
 import { playInShell } from './terminal.ts';
@@ -60,7 +61,9 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     project = host.project(who, yaml, { 'sub/file': '', 'script.sh': script });
   });
 
-  it('has the programs of the host, read-only, and the project', () => {
+  const step = story();
+
+  step('has the programs of the host, read-only, and the project', () => {
     mkdirSync(project.file('.vagga/.roots'), { recursive: true });
     if (who === 'user') spawnSync('chown', ['-R', `${host.uid}:${host.gid}`, project.file('.vagga')]);
     const look = vagga('look');
@@ -70,7 +73,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     expect(existsSync(project.file('made-inside'))).toBe(true);
   });
 
-  it('builds and runs containers, which are the same outside', () => {
+  step('builds and runs containers, which are the same outside', () => {
     const built = vagga('build');
     expect(built.stderr).toMatch(/Container c \([0-9a-f]{8}\) built in \d+ seconds\.\n$/);
     expect([built.status, built.stdout]).toEqual([0, expect.stringMatching(/^c\.[0-9a-f]{8}\nby-capsule\n$/)]);
@@ -80,7 +83,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     expect([again.status, again.stderr]).toEqual([0, '']);
   });
 
-  it('supports prerequisites, arguments, options, banner, epilog and exit codes', () => {
+  step('supports prerequisites, arguments, options, banner, epilog and exit codes', () => {
     expect(vagga('args', 'b')).toMatchObject({
       status: 0,
       stdout: 'first\na b\nEnd.\n',
@@ -94,7 +97,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     expect(vagga('alone').stdout).toBe('1\n');
   });
 
-  it('refuses recursive vagga and containers with different ids', () => {
+  step('refuses recursive vagga and containers with different ids', () => {
     for (const name of ['vagga', 'bare']) {
       expect(vagga(name)).toMatchObject({
         status: 127,
@@ -109,7 +112,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     expect(vagga('also-narrow')).toMatchObject({ status: 0, stdout: 'narrow\n' });
   });
 
-  it('has a shell that runs what it is given', () => {
+  step('has a shell that runs what it is given', () => {
     const words = project.words(['_build_shell']);
     const [program = '', ...rest] = words;
     const input = 'echo "$((40+2)) $PATH"\nvagga _capsule run c echo inside\nexit 5\n';
@@ -122,7 +125,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     expect([done.status, done.stdout, done.stderr]).toEqual([5, '42 /vagga/bin:/bin\ninside\n', '']);
   });
 
-  it('runs project scripts and reports its own errors with exit codes', () => {
+  step('runs project scripts and reports its own errors with exit codes', () => {
     expect(vagga('_capsule', 'script', './script.sh', 'x y')).toMatchObject({
       status: 0,
       stdout: 'script 1 x y\nfrom-script\n',
@@ -141,7 +144,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     expect(vagga('_capsule', 'nope').status).toBe(122);
   });
 
-  it('caches files and scripts, and fetches them again on request', async () => {
+  step('caches files and scripts, and fetches them again on request', async () => {
     const served = project.file('served');
     mkdirSync(served);
     writeFileSync(join(served, 'script.sh'), script);
@@ -178,7 +181,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     }
   });
 
-  it('passes on a socket that listens before the start', async () => {
+  step('passes on a socket that listens before the start', async () => {
     const launcher = project.start(['serve']);
     const ended = new Promise((resolve) => launcher.once('exit', resolve));
     const answer = async (): Promise<string> => {
@@ -196,7 +199,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
     expect([got, await ended]).toEqual(['from the capsule', 0]);
   });
 
-  it('leaves no process when the launcher is killed', async () => {
+  step('leaves no process when the launcher is killed', async () => {
     const sleepers = (): string => spawnSync('pgrep', ['-fx', `sleep ${nap}`], { encoding: 'utf8' }).stdout;
     const launcher = project.start(['sleeps']);
     let output = '';
@@ -204,7 +207,7 @@ describe.skipIf(noRootless).each(usualUsers)('the capsule, as %s', (who) => {
       output += text;
     });
     await until(() => output.includes('up'), { what: 'the command' });
-    expect(sleepers().trim().split('\n')).toHaveLength(2);
+    await expect.poll(() => sleepers().trim().split('\n')).toHaveLength(2);
     launcher.kill('SIGKILL');
     await until(() => sleepers() === '', { what: 'its end' });
   });

@@ -12,6 +12,7 @@ import {
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { isThorough, longOnly } from '../../support/thorough.ts';
 import { type Ended, missingForRootless, mode, type Project, vaggaHost } from './host.ts';
 import { pipAnswers, registrySettings } from './language-registries.ts';
@@ -269,7 +270,9 @@ containers:
   describe.skipIf(noPip)('with packages of pip', { timeout: longMs }, () => {
     const python = (code: string): string => project.vagga(['_run', 'python', 'python3', '-c', code]).stdout;
 
-    it('keeps Python and removes build dependencies', async () => {
+    const step = story();
+
+    step('keeps Python and removes build dependencies', async () => {
       const done = await project.vaggaServed(['_build', 'python']);
       expect(built(done)).toBe('built');
       expect(python('import six; print(six.__version__)')).toBe('1.16.0\n');
@@ -282,7 +285,7 @@ containers:
       expect(readdirSync(project.file('.vagga/.cache'))).toContain('pip-cache-wheels-debian-bookworm');
     });
 
-    it('keeps the CA certificates', () => {
+    step('keeps the CA certificates', () => {
       const count = python("import ssl; print(ssl.create_default_context().cert_store_stats()['x509_ca'])");
       expect(Number(count)).toBeGreaterThan(100);
     });

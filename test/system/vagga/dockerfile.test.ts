@@ -3,6 +3,7 @@ import { cpSync, existsSync, rmSync, statSync, utimesSync, writeFileSync } from 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { missingForRootless, type Project, vaggaHost } from './host.ts';
 import { makeLayout, missingForImages, missingRegistry, run, serveRegistry } from './images.ts';
 
@@ -43,13 +44,15 @@ ENTRYPOINT ["false"]
     rmSync(project.file('vagga.yaml'));
   });
 
-  it('explains itself, and builds nothing unless it may', () => {
+  const step = story();
+
+  step('explains itself, and builds nothing unless it may', () => {
     expect(project.vagga([])).toMatchObject({ status: 127, stderr: expect.stringMatching(/Dockerfile.*vagga sh/s) });
     const refused = project.vagga(['--no-build', 'true']);
     expect(refused).toMatchObject({ status: 29, stderr: expect.not.stringContaining('preparing') });
   });
 
-  it('runs a program in the current folder, with the variables and files of the image', () => {
+  step('runs a program in the current folder, with the variables and files of the image', () => {
     const script = `echo $GREETING $HOME $PWD; stat -c %u:%g /data/*; ls /usr/bin /node_modules/; ls -d /app/.v*;
       touch made /bin/discarded; exit 3`;
     const done = project.installed(['sh', '-c', script], { cwd: project.file('notes') });
@@ -61,11 +64,11 @@ ENTRYPOINT ["false"]
     expect(says(project, ['own'])).toMatchObject({ stdout: 'tool\n', stderr: '' });
   });
 
-  it('keeps the modes of the folders in an archive that is added to the root', () => {
+  step('keeps the modes of the folders in an archive that is added to the root', () => {
     expect(says(project, ['stat', '-c', '%a', '/', '/bin', '/usr/local']).stdout).toBe('755\n755\n755\n');
   });
 
-  it('keeps its version for comments, unused stages, times, ignored files and an empty cache', () => {
+  step('keeps its version for comments, unused stages, times, ignored files and an empty cache', () => {
     const before = version();
     writeFileSync(project.file('Dockerfile'), `# A comment.\nFROM scratch AS unused\nRUN false\n${dockerfile}`);
     writeFileSync(project.file('notes/a'), 'changed');
@@ -74,7 +77,7 @@ ENTRYPOINT ["false"]
     expect(says(project, ['_version_hash', 'app'], { env }).stdout).toBe(before);
   });
 
-  it('runs only the changed step after an edit, and shares the other files with the earlier root', () => {
+  step('runs only the changed step after an edit, and shares the other files with the earlier root', () => {
     const { ino } = statSync(project.file('.vagga/app/bin/busybox'));
     writeFileSync(project.file('src/page'), 'two');
     const done = says(project, ['cat', '/app/src/page']);
@@ -83,7 +86,7 @@ ENTRYPOINT ["false"]
     expect(statSync(project.file('.vagga/app/bin/busybox')).ino).toBe(ino);
   });
 
-  it('does not pass a write to its root on to the cache or to later builds', () => {
+  step('does not pass a write to its root on to the cache or to later builds', () => {
     writeFileSync(project.file('.vagga/app/tools/own'), '#!/bin/sh\necho damaged');
     writeFileSync(project.file('src/page'), 'three');
     expect(says(project, ['own'])).toMatchObject({
@@ -92,7 +95,7 @@ ENTRYPOINT ["false"]
     });
   });
 
-  it('names the line of a step that fails', () => {
+  step('names the line of a step that fails', () => {
     writeFileSync(project.file('Dockerfile'), `${base}RUN echo why && false`);
     const stderr = expect.stringMatching(/vagga: .*Dockerfile:3: RUN echo why.*\n +why/);
     expect(project.vagga(['true'])).toMatchObject({ status: 121, stderr });
@@ -131,18 +134,20 @@ commands:
     cpSync(project.file('root.tar.gz'), project.file('web/root.tar.gz'));
   });
 
-  it('builds with its keys, and is a base for later steps and containers', () => {
+  const step = story();
+
+  step('builds with its keys, and is a base for later steps and containers', () => {
     expect(project.vagga(['show'])).toMatchObject({ status: 121, stderr: expect.stringContaining('secret a: TOKEN') });
     expect(says(project, ['show'], { env }).stdout).toBe('given\n15\none\npage\nroot.tar.gz\ngiven\n');
   });
 
-  it('needs no secret once it is built, and gets no plan for the fast path', () => {
+  step('needs no secret once it is built, and gets no plan for the fast path', () => {
     writeFileSync(project.file('web/key'), 'other');
     const { stderr } = says(project, ['show'], { env: { VAGGA_DEBUG_FAST_PATH: '1' } });
     expect(stderr).toContain('no plan: a version with !Dockerfile depends on more than files\n');
   });
 
-  it('adds the image to the files of earlier steps, as a copy', () => {
+  step('adds the image to the files of earlier steps, as a copy', () => {
     expect(says(project, ['_run', 'mixed', 'sh', '-c', 'cat /before /length; ls /data'], { env }).stdout).toBe(
       'text15\n',
     );

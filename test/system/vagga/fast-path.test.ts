@@ -19,6 +19,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { missingForRootless, type Project, vaggaHost } from './host.ts';
 import { playInShell } from './terminal.ts';
@@ -124,8 +125,10 @@ function expectSame(project: Project, args: readonly string[], expected: string 
 
 describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %s', (who) => {
   let project: Project;
+  const step = story();
+
   /** The result does not depend on the user. */
-  const onlyOnce = who === 'root' ? () => {} : it;
+  const onlyOnce = who === 'root' ? () => {} : step;
   beforeAll(async () => {
     project = host.project(who, yaml, { file: 'one\n', 'folder/a': 'a', 'requirements.txt': 'x==1\n' });
     for (const name of ['plain', 'depends', 'copy', 'other', 'kept']) {
@@ -135,7 +138,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     await warmEndless(project, 'sleep');
   });
 
-  it('gives a command the same environment, descriptors, limits, ids, mounts and signals as Node does', () => {
+  step('gives a command the same environment, descriptors, limits, ids, mounts and signals as Node does', () => {
     const env = { VAGGAENV_B: 'b', no_proxy: 'here', LANG: 'de', A: 'caller' };
     const { stdout } = expectSame(project, ['-e', 'LANG', '-E', 'C=c', 'all'], taken, { env });
     expect(stdout).toContain('LANG=de\n');
@@ -145,7 +148,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expectSame(project, ['kept'], taken, {});
   });
 
-  it('takes an alias, arguments and folders as Node does', async () => {
+  step('takes an alias, arguments and folders as Node does', async () => {
     await warm(project, 'p');
     expect(expectSame(project, ['p'], taken)).toEqual({
       status: 0,
@@ -175,7 +178,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect(steered.stderr).toContain('not taken: the environment requires Node');
   });
 
-  it('detects a change in a variable that locates the settings', () => {
+  step('detects a change in a variable that locates the settings', () => {
     const settings = { VAGGA_SETTINGS: 'environ: { A: setting }' };
     const changed = expectSame(project, ['words'], /variable VAGGA_SETTINGS has changed/, { env: settings });
     expect(changed.stdout).toBe('first\n');
@@ -203,7 +206,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     },
   );
 
-  it('detects a removed build or a changed container link', () => {
+  step('detects a removed build or a changed container link', () => {
     const root = join(project.folder, '.vagga', '.roots');
     const link = project.file('.vagga/other');
     const name = String(spawnSync('readlink', [link], { encoding: 'utf8' }).stdout).split('/')[1] ?? '';
@@ -218,7 +221,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect(lstatSync(link).isSymbolicLink() && existsSync(link)).toBe(true);
   });
 
-  it('records the last use of the build', () => {
+  step('records the last use of the build', () => {
     const root = String(
       spawnSync('readlink', ['-f', project.file('.vagga/plain')], { encoding: 'utf8' }).stdout,
     ).trim();
@@ -228,19 +231,19 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect(statSync(used).mtimeMs).toBeGreaterThan(1e12);
   });
 
-  it('rebuilds if a file changes content but keeps its size and time', () => {
+  step('rebuilds if a file changes content but keeps its size and time', () => {
     const { atime, mtime } = statSync(project.file('file'));
     writeFileSync(project.file('file'), 'two\n');
     utimesSync(project.file('file'), atime, mtime);
     expect(expectSame(project, ['depends'], /not taken: .*\/file has changed/).stdout).toMatch(/^two\n/);
   });
 
-  it('rebuilds if a file is added to a copied folder', () => {
+  step('rebuilds if a file is added to a copied folder', () => {
     writeFileSync(project.file('folder/b'), 'b');
     expect(expectSame(project, ['copy'], /not taken: .*\/folder has changed/).stdout).toMatch(/^a\nb\n/);
   });
 
-  it('detects a new lock file, and settings that move the builds', () => {
+  step('detects a new lock file, and settings that move the builds', () => {
     expectSame(project, ['plain'], taken);
     writeFileSync(project.file('vagga.lock'), 'downloads: {}\n');
     expectSame(project, ['plain'], /not taken: .*vagga\.lock/);
@@ -250,7 +253,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect(first.stderr).toMatch(/not taken: .*VAGGA_SETTINGS/);
   });
 
-  it('returns the exit status of the command', () => {
+  step('returns the exit status of the command', () => {
     expect(expectSame(project, ['fail'], taken).status).toBe(7);
     expect(expectSame(project, ['killed'], taken).status).toBe(137);
     expect(expectSame(project, ['absent'], /not taken/).status).toBe(124);
@@ -260,7 +263,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expect([ignoring.status, ignoring.stderr]).toEqual([7, taken]);
   });
 
-  it('leaves no process when it is killed', async () => {
+  step('leaves no process when it is killed', async () => {
     const [program = '', ...args] = project.program(['sleep']);
     const home = join(project.folder, '..');
     const env = { PATH: process.env.PATH ?? '', HOME: home, ...own(project), ...debug };
@@ -282,7 +285,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     }
   });
 
-  it('rejects a plan that is writable by others or truncated', async () => {
+  step('rejects a plan that is writable by others or truncated', async () => {
     const plans = join(who === 'root' ? caches : join(project.folder, '../.cache'), 'stellwerk/vagga-plans');
     const { dev, ino } = statSync(project.folder, { bigint: true });
     const plan = join(plans, `${dev}-${ino}.plain`);
@@ -294,7 +297,7 @@ describe.skipIf(noFastPath).each(['user', 'root'] as const)('the fast path, as %
     expectSame(project, ['plain'], /not taken: .*not private to the user/);
   });
 
-  it('sees that vagga.yaml has changed', async () => {
+  step('sees that vagga.yaml has changed', async () => {
     await warm(project, 'words');
     writeFileSync(project.file('vagga.yaml'), yaml.replace('[echo, first]', '[echo, other]'));
     expect(expectSame(project, ['words'], /not taken: .*vagga.yaml has changed/).stdout).toBe('other\n');

@@ -238,6 +238,7 @@ describe.skipIf(noLanguages)('bundler', () => {
   });
 
   it('leaves no lock file in the project, so that what it built stays current', async () => {
+    await says('bundled');
     expect(buildOf('projects')).toContain('WARNING: there is no Gemfile.lock: each build takes the newest');
     expect(readdirSync(project.file('ruby'))).toEqual(['Gemfile']);
     expect((await project.vaggaServed(['_build', 'projects'])).stderr).not.toContain('built in');

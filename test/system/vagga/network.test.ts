@@ -253,6 +253,7 @@ describe.skipIf(noNetworks)('a test network', () => {
   let project: Project;
   beforeAll(() => {
     project = host.project('user', yaml);
+    expect(project.vagga(['_build', 'c']).status).toBe(0);
   });
 
   it('lets any user on a node use low ports and ping', () => {

@@ -2,6 +2,7 @@ import { chownSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { missingForRootless, type Project, vaggaHost } from './host.ts';
 
 const missing = missingForRootless();
@@ -53,7 +54,9 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
     project = host.project(who, yaml, { 'requirements.txt': 'django==1.8\n' });
   });
 
-  it('builds what a command needs, fills its volume once, and runs it', () => {
+  const step = story();
+
+  step('builds what a command needs, fills its volume once, and runs it', () => {
     const first = project.vagga(['hello']);
     expect(first.stderr).toMatch(
       /Container base \([0-9a-f]{8}\) built in \d+ seconds\.\n[\s\S]*Container app \([0-9a-f]{8}\) built/,
@@ -67,7 +70,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
     expect(again.stdout).toContain('filled\nhi set through\n');
   });
 
-  it('takes arguments, aliases and options, and gives exit codes', () => {
+  step('takes arguments, aliases and options, and gives exit codes', () => {
     expect(project.vagga(['a', 'b', 'c d']).stdout).toBe('x b c d\n');
     expect(project.vagga(['fail']).status).toBe(7);
     expect(project.vagga(['fail', 'x'])).toMatchObject({
@@ -85,14 +88,14 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
     });
   });
 
-  it('runs prerequisites once and stops at the first failure', () => {
+  step('runs prerequisites once and stops at the first failure', () => {
     expect(project.vagga(['after']).stdout).toBe('x\nafter\n');
     expect(project.vagga(['-m', 'args', 'after']).stdout).toBe('x\nafter\n');
     expect(project.vagga(['--no-prerequisites', 'after']).stdout).toBe('after\n');
     expect(project.vagga(['stop'])).toMatchObject({ status: 7, stdout: '' });
   });
 
-  it('is rebuilt with an explanation when an input changes, and reuses the old build later', () => {
+  step('is rebuilt with an explanation when an input changes, and reuses the old build later', () => {
     const before = project.vagga(['_version_hash', '--short', 'app']).stdout;
     expect(project.vagga(['_explain', 'app']).stdout).toContain('nothing has changed');
     writeFileSync(project.file('requirements.txt'), 'django==1.9\n');
@@ -106,7 +109,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
     expect(project.vagga(['args'])).toMatchObject({ stderr: '', stdout: 'x\n' });
   });
 
-  it('is cleaned of old and unused builds, transient copies and volumes', () => {
+  step('is cleaned of old and unused builds, transient copies and volumes', () => {
     const clean = (...flags: string[]) => project.vagga(['_clean', ...flags]);
     expect(clean()).toMatchObject({ status: 1, stderr: expect.stringContaining('--unused') });
     expect(clean('--global', '--everything').status).toBe(2);
@@ -135,7 +138,7 @@ describe.skipIf(noRootless).each(['user', 'root'] as const)('a project, as %s', 
     expect(project.vagga(['hello']).stdout).toContain('filled');
   });
 
-  it('runs any program in a container, read-only or in a temporary copy', () => {
+  step('runs any program in a container, read-only or in a temporary copy', () => {
     expect(project.vagga(['_run', 'base', 'cat', '/etc/hello']).stdout).toBe('Hello world!\n');
     expect(project.vagga(['_run', 'base', 'touch', '/etc/new']).status).not.toBe(0);
     expect(project.vagga(['_run', '-W', 'base', 'touch', '/etc/new']).status).toBe(0);

@@ -111,7 +111,7 @@ for (const who of ['user', 'root'] as const) {
       });
       await until(() => output.includes('ready'), { what: 'the command' });
       const running = (): string => spawnSync('pgrep', ['-fx', `sleep ${nap}`], { encoding: 'utf8' }).stdout;
-      expect(running()).not.toBe('');
+      await expect.poll(running).not.toBe('');
       launcher.kill('SIGKILL');
       await until(() => running() === '', { what: 'its end' });
     });
@@ -124,6 +124,7 @@ describe.skipIf(noRootless)('a command', () => {
   beforeAll(() => {
     project = host.project('user', commandsYaml, { 'sub/file': '' });
     mkdirSync(project.file('sub/deep'));
+    expect(run('_build', 'base').status).toBe(0);
   });
 
   it('has a layered environment without the variables of the caller', () => {

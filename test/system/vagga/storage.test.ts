@@ -20,6 +20,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { type FileServer, fileServer } from './file-server.ts';
 import { missingForRootless, type Project, usualUsers, vaggaHost } from './host.ts';
@@ -82,7 +83,9 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     });
   });
 
-  it('has a folder for each project, numbered if names collide, with links in both directions', () => {
+  const step = story();
+
+  step('has a folder for each project, numbered if names collide, with links in both directions', () => {
     expect(vagga('a/app', ['_list']).status).toBe(0);
     expect(existsSync(project.file('a/app/.vagga'))).toBe(false);
     expect(vagga('a/app', ['_build', 'app'])).toMatchObject({ status: 0, stderr: expect.stringContaining('built in') });
@@ -97,13 +100,13 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     expect(vagga('a/app', ['_build', 'app'])).toMatchObject({ status: 0, stderr: '' });
   });
 
-  it('gives a project its folder again when its .vagga was removed', () => {
+  step('gives a project its folder again when its .vagga was removed', () => {
     rmSync(project.file('b/app/.vagga'), { recursive: true });
     expect(vagga('b/app', ['_build', 'app'])).toMatchObject({ status: 0, stderr: '' });
     expect(readdirSync(store).sort()).toEqual(['app', 'app-1']);
   });
 
-  it('is refused with a hint if it is missing, or if .lnk is dangling or points elsewhere', () => {
+  step('is refused with a hint if it is missing, or if .lnk is dangling or points elsewhere', () => {
     renameSync(join(store, 'app'), join(store, 'gone'));
     expect(vagga('a/app', ['_build', 'app'])).toMatchObject({
       status: 126,
@@ -126,7 +129,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     });
   });
 
-  it('uses the folder named by a variable, without a back link, unless .lnk exists', () => {
+  step('uses the folder named by a variable, without a back link, unless .lnk exists', () => {
     const settings = `{ storage-dir: ${store}, storage-subdir-from-env-var: CI_JOB }`;
     for (const env of [{}, { CI_JOB: '' }]) {
       expect(vagga('c', ['_build', 'app'], settings, env)).toMatchObject({
@@ -140,7 +143,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     expect(existsSync(join(store, 'else'))).toBe(false);
   });
 
-  it('uses the folder named by _init_storage_dir, optionally shared', () => {
+  step('uses the folder named by _init_storage_dir, optionally shared', () => {
     const fresh = (): void => rmSync(project.file('c/.vagga'), { recursive: true, force: true });
     fresh();
     expect(vagga('c', ['_init_storage_dir', 'named'], '{}')).toMatchObject({ status: 1 });
@@ -160,7 +163,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     fresh();
   });
 
-  it('is cleaned globally, either by age or completely', () => {
+  step('is cleaned globally, either by age or completely', () => {
     const clean = (...flags: string[]) => vagga('b/app', ['_clean', '--global', ...flags]);
     expect(vagga('b/app', ['_clean', '--global', '--everything'], '{}').status).toBe(2);
     expect(clean('--old').status).toBe(1);
@@ -180,7 +183,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     expect([readdirSync(store), readdirSync(cache)]).toEqual([[], []]);
   });
 
-  it('is not needed to remove all data of a project except the files of the user', () => {
+  step('is not needed to remove all data of a project except the files of the user', () => {
     rmSync(project.file('a/app/.vagga'), { recursive: true });
     mine(project.file('a/app/.vagga'));
     renameSync(project.file('a/app/vagga.yaml'), project.file('a/app/.vagga/vagga.yaml'));
@@ -191,7 +194,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     expect(existsSync(join(store, 'app'))).toBe(false);
   });
 
-  it('keeps only the newest build of a container with auto-clean, unless settings say otherwise', () => {
+  step('keeps only the newest build of a container with auto-clean, unless settings say otherwise', () => {
     const builds = (): readonly string[] =>
       readdirSync(join(store, 'app/.roots')).filter((name) => name.startsWith('tidy.'));
     const rebuild = (dep: string, settings: string): void => {
@@ -205,7 +208,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     expect(builds()).toHaveLength(2);
   });
 
-  it('is not cleaned while something is built there', async () => {
+  step('is not cleaned while something is built there', async () => {
     const lock = join(store, 'app/.roots/.tmp.app.lock');
     touch(lock);
     const holder = spawn('flock', ['-F', lock, 'sh', '-c', 'echo held; exec sleep 100'], {
@@ -222,7 +225,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     }
   });
 
-  it('skips the version check of existing builds if version-check is off', () => {
+  step('skips the version check of existing builds if version-check is off', () => {
     touch(project.file('a/app/dep'), 'changed');
     const off = `{ storage-dir: ${store}, version-check: false }`;
     expect(vagga('a/app', ['_build', 'tidy'], off)).toMatchObject({ status: 0, stderr: '' });
@@ -233,7 +236,7 @@ describe.skipIf(noRootless).each(usualUsers)('storage-dir, of %s', (who) => {
     expect(vagga('a/app', ['_build', '--force', 'tidy'], off).stderr).toContain('built in');
   });
 
-  it('records timings for each step, and optionally separates unfinished builds by version', () => {
+  step('records timings for each step, and optionally separates unfinished builds by version', () => {
     const [build = ''] = readdirSync(join(store, 'app/.roots')).filter((name) => name.startsWith('app.'));
     expect(readFileSync(join(store, 'app/.roots', build, 'timings.log'), 'utf8')).toMatch(
       /^( +\d+\.\d{3}){2} Step 1: !Depends\n( +\d+\.\d{3}){2} Step 2: !Text\n( +\d+\.\d{3}){2} Finish\n$/,
@@ -279,12 +282,13 @@ describe.skipIf(noRootless)('cache-dir', () => {
     const cache = join(outside, 'cache');
     mkdirSync(cache);
     chmodSync(cache, 0o777);
+    const earlier = (await server.asked()).length;
     const projects = (['user', 'root', 'user'] as const).map((who, index) => project(who, index));
     const ends = projects.map((each) =>
       ended(each.start(['_build', 'app'], { env: { VAGGA_SETTINGS: `cache-dir: ${cache}` } })),
     );
     for (const end of await Promise.all(ends)) expect(end).toMatchObject({ status: 0 });
-    expect(await server.asked()).toEqual(['/file']);
+    expect((await server.asked()).slice(earlier)).toEqual(['/file']);
     for (const each of projects) expect(readFileSync(each.file('.vagga/app/file'), 'utf8')).toBe('x'.repeat(100_000));
     expect(existsSync(projects[0]!.file('.vagga/.cache'))).toBe(false);
     expect(lstatSync(join(cache, 'downloads')).mode & 0o777).toBe(0o777);

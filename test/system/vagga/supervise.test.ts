@@ -3,6 +3,7 @@ import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePort } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { missingForRootless, type Project, usualUsers, vaggaHost } from './host.ts';
 import { playInShell } from './terminal.ts';
@@ -113,7 +114,10 @@ describe.skipIf(noRootless).each(usualUsers)('a supervise, as %s', (who) => {
     expect(vagga('_build', 'c')).toMatchObject({ status: 0 });
   });
 
-  it('runs its children together after all prerequisites, and prints banner and epilog', () => {
+  // The first of these fills the volume.
+  const step = story();
+
+  step('runs its children together after all prerequisites, and prints banner and epilog', () => {
     const done = vagga('pair', '--exclude', 'three');
     expect(done.stderr).toBe('Two of them.\n');
     const lines = done.stdout.split('\n');
@@ -122,7 +126,7 @@ describe.skipIf(noRootless).each(usualUsers)('a supervise, as %s', (who) => {
     expect([done.status, lines.slice(5)]).toEqual([0, ['All well.', '']]);
   });
 
-  it('runs only those that are chosen by name or tag', () => {
+  step('runs only those that are chosen by name or tag', () => {
     const ran = (...args: readonly string[]) => {
       const { status, stdout } = project.vagga(['--no-prerequisites', 'pair', ...args]);
       const names = ['one', 'two', 'three'].filter(
@@ -232,7 +236,7 @@ describe.skipIf(noRootless).each(usualUsers)('a supervise, as %s', (who) => {
     });
     const ended = new Promise((resolve) => launcher.once('exit', resolve));
     await until(() => output.split('up\n').length === 3, { what: 'both children' });
-    expect(sleepers().trim().split('\n')).toHaveLength(2);
+    await expect.poll(() => sleepers().trim().split('\n')).toHaveLength(2);
     launcher.kill(signal);
     expect(await ended).toBe(code);
     await until(() => sleepers() === '', { what: 'their end' });
