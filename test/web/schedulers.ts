@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { freePort } from '../support/free-port.ts';
+import { networkFor } from '../support/timing.ts';
 import { until } from '../support/until.ts';
 import { token } from './agents.ts';
 
@@ -59,7 +60,7 @@ export async function startSchedulers(
             ...['--hostname', hostname, '--machine-id', id, '--token-file', join(root, 'token')],
             ...['--config-dir', join(folder, 'config'), '--carbon-dir', join(folder, 'carbon')],
             ...['--storage-dir', join(folder, 'storage'), '--log-dir', join(folder, 'log')],
-            ...['--lithos-master', join(folder, 'master.yaml')],
+            ...['--lithos-master', join(folder, 'master.yaml'), '--network', networkFor(hostnames.length)],
           ],
           { stdio: ['ignore', 'ignore', 'inherit'] },
         ),

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { until } from '../../support/until.ts';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { until, untilPasses } from '../../support/until.ts';
 import { startAgents, type TestAgents, token } from '../../web/agents.ts';
 import {
   launch,
@@ -35,7 +35,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
         launch(),
         startAgents(['b.example.org', 'c.example.com', 'a.example.org']),
       ]);
-    }, 60_000);
+    });
 
     afterAll(async () => {
       await browser?.close();
@@ -236,9 +236,12 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const { page } = watched;
       const group = page.getByRole('region', { name: `job${agents.programPid}` });
       await group.getByRole('row', { name: /idle/ }).waitFor();
-      const rows = await group.locator('tbody tr').allTextContents();
-      expect(rows[0]).toMatch(/^idle[\d a-z]+ s(6|7|8)\d %[\d\u202f]+$/);
-      expect(rows[1]).toMatch(/^reading[\d a-z]+ s(1|2|3)\d %[\d\u202f]+$/);
+      // The shares of a new agent rest on few samples.
+      await untilPasses(async () => {
+        const rows = await group.locator('tbody tr').allTextContents();
+        expect(rows[0]).toMatch(/^idle[\d a-z]+ s(6|7|8)\d %[\d\u202f]+$/);
+        expect(rows[1]).toMatch(/^reading[\d a-z]+ s(1|2|3)\d %[\d\u202f]+$/);
+      });
       expect(await page.getByRole('region', { name: 'Now' }).textContent()).toMatch(
         new RegExp(`job${agents.programPid}(idle|reading)\\d+ sshop`),
       );
@@ -449,6 +452,9 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
     });
 
     it('connections and enable: what a full mesh costs; the button needs the token', async () => {
+      // A page of all hosts opens the connections.
+      const grid = await open('/remote/grid');
+      onTestFinished(() => grid.page.close());
       const list = await open('/remote/list');
       const rows = list.page.getByRole('region', { name: 'Connections to other agents' }).getByRole('row');
       await rows.filter({ hasText: /^a\.example\.org.*connected.*127\.0\.0\.3:\d+/ }).waitFor();
@@ -526,6 +532,13 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       await grid.page.getByRole('row', { name: /a\.example\.org.*GiB/ }).waitFor();
       await lost.page.getByRole('img', { name: /^CPU, total: now \d/ }).waitFor();
       await agents.all[2]?.kill();
+      onTestFinished(async () => {
+        await agents.restart(2);
+        for (const agent of agents.all)
+          await untilPasses(async () =>
+            expect(await agent.get('/v1/peers')).toMatchObject({ peers: Array(2).fill({ liveness: 'alive' }) }),
+          );
+      });
       await lost.page.locator('header').getByText('the agent is not reachable').waitFor();
       expect(await lost.page.locator('section.memory').textContent()).toMatch(/MemTotal[\d.]+ GiB/);
       await photograph(lost, 'away');

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type LithosHost, lithosHost } from '../../support/lithos-host.ts';
+import { until } from '../../support/until.ts';
 import { startAgents, type TestAgents, token } from '../../web/agents.ts';
 import { launch, noBrowser, openPage, pageTestMs, screenshot } from '../../web/browser.ts';
 
@@ -26,6 +27,7 @@ describe.skipIf(noBrowser('the output of a container in a browser'))(
       await host.start();
       agents = await startAgents(['node1', 'node2']);
       copyFileSync(host.master, join(agents.folder, '1', 'master.yaml'));
+      await until(async () => JSON.stringify(await agents.all[0]?.get('/v1/overview')).includes('box/talker.1'));
       browser = await launch();
     }, pageTestMs);
     afterAll(async () => {

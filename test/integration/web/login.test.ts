@@ -16,10 +16,14 @@ interface Refusal {
   readonly status: number;
 }
 
+interface Status {
+  readonly schedule_status: string;
+}
+
 /** Local users need a token too, so this browser is treated like one on another host. */
 const closed = ['--read-access', 'token'];
 
-describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, () => {
+describe.skipIf(noBrowser('the login'))('the login', { timeout: 2 * pageTestMs }, () => {
   let agents: TestAgents;
   let browser: Browser;
   const origin = (index: number): string => agents.all[index]?.origin ?? '';
@@ -114,6 +118,9 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: pageTestMs }, ()
   });
 
   it('ends soon after the person is removed, on all hosts, and shows what the person may do', async () => {
+    // The page of a role needs a leader, and the election takes longer than the browser waits on a busy machine.
+    for (const agent of agents.all)
+      await until(async () => ((await agent.get('/v1/status')) as Status).schedule_status === 'ok');
     await allow('anna', { role: 'act', schedulerRoles: ['sample'], digest: digestOf('annas-secret'), at: Date.now() });
     const context = await browser.newContext();
     const pages = [await newPage(context), await newPage(context)];

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { builtUi, connected, launch, noBrowser, screenshot } from '../../web/browser.ts';
 import { serve, type TestServer } from '../../web/server.ts';
 
@@ -14,12 +14,19 @@ describe.skipIf(noBrowser('the page in a browser'))('the page in Chromium', () =
 
   beforeAll(async () => {
     browser = await launch();
+  });
+
+  // A press of a button changes what the server reports.
+  beforeEach(async () => {
     server = await serve(builtUi, token);
+  });
+
+  afterEach(() => {
+    server?.close();
   });
 
   afterAll(async () => {
     await browser?.close();
-    server?.close();
   });
 
   async function open(options: Parameters<Browser['newPage']>[0], fragment = `#token=${token}`): Promise<Page> {

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Browser, Locator } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { startLedAgents, type TestAgent, type TestAgents, token } from '../../web/agents.ts';
 import {
@@ -41,7 +42,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       const leads = (await statuses()).findIndex(({ leadership }) => leadership.role === 'leader');
       leader = agents.all[leads] as TestAgent;
       follower = agents.all[1 - leads] as TestAgent;
-    }, 90_000);
+    });
 
     afterAll(async () => {
       await browser?.close();
@@ -71,7 +72,9 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
     const agree = async ({ page }: Watched, name: string) =>
       page.getByRole('dialog').getByRole('button', { name }).click();
 
-    it('list the roles that have a page, with their badges and faults, the others behind a switch', async () => {
+    const step = story();
+
+    step('list the roles that have a page, with their badges and faults, the others behind a switch', async () => {
       const watched = await open('/roles');
       const { page } = watched;
       const rows = page.getByRole('table').locator('tbody tr');
@@ -115,7 +118,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'list');
     });
 
-    it('show an example role and the outcome of each press', async () => {
+    step('show an example role and the outcome of each press', async () => {
       const watched = await open('/role?name=sample');
       const { page } = watched;
       const main = page.locator('main');
@@ -148,7 +151,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'example');
     });
 
-    it('are read-only without a token', async () => {
+    step('are read-only without a token', async () => {
       const watched = await open('/role?name=sample', follower, false);
       const button = watched.page.getByRole('button', { name: 'Refuse me' });
       await button.waitFor();
@@ -157,13 +160,13 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched);
     });
 
-    it('report a rejected token', async () => {
+    step('report a rejected token', async () => {
       const watched = await openPage(browser, `${leader.origin}/role?name=sample#token=wrong`);
       await watched.page.getByText('This agent does not know the token.').waitFor();
       await watched.page.close();
     });
 
-    it('switch versions after confirmation, also from a follower', async () => {
+    step('switch versions after confirmation, also from a follower', async () => {
       const watched = await open('/role?name=django', follower);
       const { page } = watched;
       const versions = page.getByRole('region', { name: 'Versions' });
@@ -187,7 +190,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'version');
     });
 
-    it('show a migration, and press its buttons', async () => {
+    step('show a migration, and press its buttons', async () => {
       const watched = await open('/role?name=db');
       const { page } = watched;
       await page.getByText('paused: copying tables').waitFor();
@@ -198,7 +201,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'migration');
     });
 
-    it('report unrecognised data and show the rest', async () => {
+    step('report unrecognised data and show the rest', async () => {
       const watched = await open('/role?name=careless');
       const { page } = watched;
       await page.getByText('This page knows no kind “hologram”').waitFor();
@@ -211,7 +214,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(none);
     });
 
-    it('set up a group and update it step by step', async () => {
+    step('set up a group and update it step by step', async () => {
       const watched = await open('/role?name=shop', follower);
       const { page } = watched;
       const main = page.locator('main');
@@ -269,7 +272,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched);
     });
 
-    it('list what runs where, by host and by role', async () => {
+    step('list what runs where, by host and by role', async () => {
       const watched = await open('/services');
       const { page } = watched;
       const lines = page.locator('.service-lines > li');
@@ -292,7 +295,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'services');
     });
 
-    it('list the servers', async () => {
+    step('list the servers', async () => {
       const watched = await open('/servers', follower);
       const { page } = watched;
       const rows = page.getByRole('table').locator('tbody tr');
@@ -310,7 +313,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched, 'servers');
     });
 
-    it('hold a schedule back that would stop too much, until somebody decides, from a follower too', async () => {
+    step('hold a schedule back that would stop too much, until somebody decides, from a follower too', async () => {
       const watched = await open('/role?name=sample', follower);
       const { page } = watched;
       const instances = () =>
@@ -338,7 +341,7 @@ describe.skipIf(noBrowser('the pages of roles in a browser'))(
       await finish(watched);
     });
 
-    it('show a press even if the agent goes down meanwhile', async () => {
+    step('show a press even if the agent goes down meanwhile', async () => {
       const watched = await open('/role?name=sample', follower);
       await watched.page.getByRole('button', { name: /Say nothing/ }).waitFor();
       await follower.kill();

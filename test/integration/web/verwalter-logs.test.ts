@@ -114,7 +114,7 @@ describe.skipIf(noBrowser('the pages of logs in a browser'))(
         },
         { what: 'both have rendered the new schedule' },
       );
-    }, 120_000);
+    });
 
     afterAll(async () => {
       await browser?.close();
