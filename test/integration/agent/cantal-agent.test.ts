@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nativeFile, packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
+import { patientNetwork } from '../../support/timing.ts';
 import { until } from '../../support/until.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
@@ -104,9 +105,10 @@ describe('cantal-agent', () => {
   });
 
   it('of one cluster find each other, never lead, and store each other if they have a folder', async () => {
-    const first = await launch(['--cluster-name', 'c', '--override-machine-id', '1'.repeat(32)]);
+    const cluster = ['--cluster-name', 'c', '--network', patientNetwork];
+    const first = await launch([...cluster, '--override-machine-id', '1'.repeat(32)]);
     const more = ['--join', `127.0.0.1:${first.port}`, '-d', folder];
-    const second = await launch(['--cluster-name', 'c', '--override-machine-id', '2'.repeat(32), ...more]);
+    const second = await launch([...cluster, '--override-machine-id', '2'.repeat(32), ...more]);
     const peers = await until(async () => {
       const all = ((await (await first.get('/all_peers')).json()) as { peers: object[] }).peers;
       return all.length > 0 && all;

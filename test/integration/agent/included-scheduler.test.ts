@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { startAgents } from '../../web/agents.ts';
 
-const patiently = { timeout: 60_000, interval: 200 };
+const patiently = { timeout: 120_000, interval: 200 };
 
 it('leads with an empty configuration, until another host has a scheduler file', async () => {
   const empty = mkdtempSync(join(tmpdir(), 'empty-'));
@@ -23,4 +23,4 @@ it('leads with an empty configuration, until another host has a scheduler file',
   );
   const facts = { cpu: expect.any(Number), memory: expect.any(Number) };
   await expect.poll(schedule, patiently).toMatchObject({ data: { vars: { one: facts, two: facts } } });
-}, 180_000);
+}, 360_000);

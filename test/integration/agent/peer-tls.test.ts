@@ -7,6 +7,7 @@ import { afterEach, expect, test } from 'vitest';
 import type { PeerTlsStatus } from '../../../src/agent/peers/link.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
+import { patientNetwork } from '../../support/timing.ts';
 import { untilPasses } from '../../support/until.ts';
 
 const program = join(packageRoot(), 'bin/stellwerk.js');
@@ -31,7 +32,8 @@ function start(number: number, port: number, words: readonly string[] = []): Chi
   const all = [
     ...['cantal-agent', '--host', hostOf(number), '--port', String(port), '--override-machine-id', idOf(number)],
     ...['--cluster-name', 'tls', '--cluster-key', join(folder, 'key'), '--join', `${hostOf(3 - number)}:${port}`],
-    ...['--storage-dir', join(folder, `storage${number}`), '--config-dir', folder, ...words],
+    ...['--storage-dir', join(folder, `storage${number}`), '--config-dir', folder],
+    ...['--network', patientNetwork, ...words],
   ];
   const agent = spawn(process.execPath, [program, ...all], { stdio: 'ignore' });
   agents.push(agent);
