@@ -3,11 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer } from 'node:tls';
 import { deflateSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
+import { timingOf } from '../../../src/cluster/network-timing.ts';
 import { startCluster } from '../../../src/cluster/shell.ts';
 import { tlsServerOptions } from '../../../src/http/peers/peer-tls.ts';
 import type { Transfers } from '../../../src/sync/api.ts';
 import { Channel, type Handlers } from '../../../src/sync/channel.ts';
 import type { Nothing, PeerProtocol } from '../../../src/sync/protocols.ts';
+import { patientNetwork } from '../../support/timing.ts';
 import { cannotSync, ends, eventually, Nodes } from '../../sync/nodes.ts';
 
 it.skipIf(cannotSync('peers that send wrong data'))(
@@ -51,6 +53,7 @@ it.skipIf(cannotSync('peers that send wrong data'))(
         name: kind,
         clusterName: 'default',
         join: [nodes.addr(1)],
+        ...timingOf(patientNetwork),
         allowMinority: false,
         storageDir: null,
         log() {},

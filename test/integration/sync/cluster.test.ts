@@ -21,6 +21,7 @@ import type { ClusterImage } from '../../../src/sync/api.ts';
 import { Channel } from '../../../src/sync/channel.ts';
 import { connectMover } from '../../../src/sync/connect.ts';
 import type { PeerProtocol } from '../../../src/sync/protocols.ts';
+import { story } from '../../support/story.ts';
 import { cannotSync, ends, eventually, Nodes } from '../../sync/nodes.ts';
 import { checkLayout, launch, noBrowser, openPage, photograph } from '../../web/browser.ts';
 
@@ -46,10 +47,13 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     nodes.share('meta', `append-only: false\ncheck: ${JSON.stringify(check)}`, [1, 5]);
     await nodes.start();
     await nodes.settled();
+    await nodes.leader();
   });
   afterAll(() => nodes.end());
 
-  it('all have an image when the push ends, and the scheduler knows it', async () => {
+  const step = story();
+
+  step('all have an image when the push ends, and the scheduler knows it', async () => {
     const root = nodes.tree({ 'bin/api': 6e6, 'etc/empty': '' });
     symlinkSync('bin/api', join(root, 'link'));
     chmodSync(join(root, 'bin/api'), 0o755);
@@ -69,7 +73,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     );
   });
 
-  it('get the second image of a push only after the first is ready on all', async () => {
+  step('get the second image of a push only after the first is ready on all', async () => {
     await ends(nodes.push(nodes.tree({ file: 4e6 }), '/images/first', `${nodes.tree({ file: 1 })}:/images/second`), 0);
     const states = async (name: string) => (await nodes.get<ClusterImage>(1, `/v1/sync/image/images/${name}`)).nodes;
     const signedMs = (await states('second'))[0]!.time;
@@ -78,7 +82,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     );
   });
 
-  it('report wrong keys, options and addresses with their exit codes', async () => {
+  step('report wrong keys, options and addresses with their exit codes', async () => {
     const root = nodes.tree({ file: 1 });
     await ends(nodes.push(root, '/images/x', '-i', nodes.newKey('stranger')), 1, /may not upload/);
     await ends(nodes.push(root, '/other/x'), 1, /no share \/other/);
@@ -89,7 +93,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     await ends(nodes.push(root, '/images/x', '--to', nodes.addr(6), '--to', nodes.addr(2)), 0);
   });
 
-  it('accept keys with a passphrase and from an ssh-agent, in the signature format of OpenSSH', async () => {
+  step('accept keys with a passphrase and from an ssh-agent, in the signature format of OpenSSH', async () => {
     const root = nodes.tree({ file: 1 });
     const at = (name: string) => join(nodes.dir, name);
     const push = (name: string, env: object, ...more: string[]) =>
@@ -112,7 +116,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     expect(execFileSync('ssh-keygen', verify, { input: ticket.text, encoding: 'utf8' })).toMatch(/^Good/);
   });
 
-  it('give content only to holders of the cluster key', async () => {
+  step('give content only to holders of the cluster key', async () => {
     const { ticket, path, nodes: all } = await nodes.get<ClusterImage>(1, '/v1/sync/image/images/api-1');
     const { port, secret } = (await agentClient(`http://${nodes.addr(1)}`, null).post('/v1/sync/ticket', { ticket }))
       .value as { port: number; secret: string };
@@ -125,7 +129,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     expect((await read(nodes.clusterKey)).data.length).toBe(262_144);
   });
 
-  it('let a person of `stellwerk users` upload to their apps until they are removed', async () => {
+  step('let a person of `stellwerk users` upload to their apps until they are removed', async () => {
     const [anna, root] = [nodes.newKey('anna'), nodes.tree({ file: 1 })];
     await ends(
       nodes.ask('allow', 'anna', `${anna}.pub`, '--apps', 'shop', '-i', master),
@@ -138,7 +142,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     await ends(nodes.push(root, '/apps/shop/2', '-i', anna), 1, /may not upload/);
   });
 
-  it('keep the old tree where the check fails, and say why', async () => {
+  step('keep the old tree where the check fails, and say why', async () => {
     const [good, bad] = [nodes.tree({ 'a.yaml': 'a: 1' }), nodes.tree({ 'a.yaml': 'a: [' })];
     await ends(nodes.push(good, '/meta/shop'), 0);
     await ends(
@@ -151,7 +155,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     await ends(nodes.ask('status'), 1, /The image \/meta\/shop is not ready: refused/);
   });
 
-  it.skipIf(noBrowser('the page of images'))('show their images on a page', async () => {
+  step.skipIf(noBrowser('the page of images'))('show their images on a page', async () => {
     const browser = await launch();
     onTestFinished(() => browser.close());
     const watched = await openPage(browser, `http://${nodes.addr(1)}/images`);
@@ -165,7 +169,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     await checkLayout(watched.page, 'image');
   });
 
-  it('tell the older of two replacing uploads who has won', async () => {
+  step('tell the older of two replacing uploads who has won', async () => {
     const older = nodes.push(nodes.tree({ version: '1' }), '/meta/race', '--replace', '--wait', '6');
     await nodes.reach('ready', '/meta/race', [2]);
     const newer = nodes.tree({ version: '2' });
@@ -174,7 +178,7 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
     nodes.expectCopies(newer, '/meta/race');
   });
 
-  it('do not wait for a dead node, which catches up on uploads and removals when it returns', async () => {
+  step('do not wait for a dead node, which catches up on uploads and removals when it returns', async () => {
     await nodes.kill(5);
     const root = nodes.tree({ file: 2e6 });
     await ends(nodes.push(root, '/images/late'), 0, /ready on 4 of 4/);
