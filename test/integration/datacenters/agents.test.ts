@@ -159,6 +159,12 @@ describe('agents with the options of a data centre', () => {
     const old = play('old', linkAddr(agent), key);
     await until(old.isLinked);
     const next = randomBytes(32);
+    onTestFinished(async () => {
+      writeFileSync(keyFile, `${key.toString('hex')}\n`);
+      agent.reload();
+      const again = playedSite('again', linkAddr(agent), key);
+      await until(again.isLinked).finally(again.stop);
+    });
     writeFileSync(keyFile, `${next.toString('hex')}\n`);
     agent.reload();
     await until(() => old.view().sites[1]?.state === 'silent');
