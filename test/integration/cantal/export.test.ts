@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { exportRoutes } from '../../../src/cantal/export-routes.ts';
@@ -16,7 +15,7 @@ import { exposition } from '../../support/exposition.ts';
 import { freePort } from '../../support/free-port.ts';
 import { follow } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
-import { untilPasses } from '../../support/until.ts';
+import { until, untilPasses } from '../../support/until.ts';
 
 const hasPrometheus = spawnSync('promtool', ['--version']).error === undefined;
 const without = 'prometheus is missing (apt-get install prometheus)';
@@ -249,8 +248,10 @@ describe('/v1/metrics.json', () => {
     const known = first.metrics[0]?.samples ?? [];
     expect(known.length).toBeGreaterThan(2);
     expect(known.map(([time]) => time)).toEqual(known.map(([time]) => time).toSorted((a, b) => a - b));
-    await sleep(3 * intervalMs);
-    const next = await metrics(`?pattern=%5Euptime%24&since=${known.at(-1)?.[0]}`);
+    const next = await until(async () => {
+      const later = await metrics(`?pattern=%5Euptime%24&since=${known.at(-1)?.[0]}`);
+      return (later.metrics[0]?.samples?.length ?? 0) > 1 && later;
+    });
     const all = await metrics('?pattern=%5Euptime%24&since=0');
     const joined = [...known, ...(next.metrics[0]?.samples ?? [])];
     expect(all.metrics[0]?.samples?.slice(0, joined.length)).toEqual(joined);

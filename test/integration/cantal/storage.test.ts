@@ -348,6 +348,8 @@ it('a history above the size limit is not written, and this is reported once', a
   const scanner = createScanner({ intervalMs: 20 });
   scanner.scanOnce();
   const storage = startStorage(options(scanner, { maxBytes: 1000, everyMs: 10 }));
+  await until(() => said.length > 0);
+  // Further attempts must not report it again.
   await sleep(100);
   await storage.stop();
   expect(said).toEqual([expect.stringMatching(/is not written: the history takes \d+ bytes, and 1000 are allowed/)]);

@@ -1,7 +1,7 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { parsePromql } from '../../../../src/cantal/promql/parse.ts';
 import { promqlRoutes } from '../../../../src/cantal/promql/routes.ts';
 import { durationOf, numberOf, stringOf } from '../../../../src/cantal/promql/text.ts';
@@ -26,13 +26,15 @@ for (let scan = 0; scan < 100; scan++) {
   });
 }
 const newest = 1_000_000 + 99 * 2000;
-const cost = costLimit(() => 0);
+let cost: ReturnType<typeof costLimit>;
 let server: HttpServer;
-beforeAll(async () => {
+// The clock of the limit stands still, so a test that exhausts it would block the others.
+beforeEach(async () => {
+  cost = costLimit(() => 0);
   const cantal = startCantal({ scanner, intervalMs: 2000, version: 'test' });
   server = await startHttp({ host: '127.0.0.1', port: 0, routes: promqlRoutes(cantal, cost, () => newest) });
 });
-afterAll(() => server.stop(1));
+afterEach(() => server.stop(1));
 
 async function get(path: string, parameters: Readonly<Record<string, string>> = {}) {
   const reply = await ask({ port: server.port, path: `/api/v1/${path}?${new URLSearchParams(parameters)}` });
@@ -249,7 +251,6 @@ describe('unsupported queries', () => {
       status: 429,
       error: expect.stringMatching(/try again in 1 s/),
     });
-    cost.charge('127.0.0.1', -1);
   });
 });
 
@@ -332,7 +333,6 @@ test.skipIf(
     'prometheus is missing (apt-get install prometheus)',
   ),
 )('promtool reads from it as from Prometheus', async () => {
-  cost.charge('127.0.0.1', -1);
   const run = promisify(execFile);
   const fresh = await startHttp({
     host: '127.0.0.1',
