@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decode } from 'cborg';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
 import { until } from '../../support/until.ts';
@@ -15,15 +15,19 @@ let folder: string;
 let installed: string;
 let agent: ChildProcess | null = null;
 
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'self-contained-'));
-  installed = join(folder, 'lib');
+function install(): void {
   for (const part of parts) {
     cpSync(join(packageRoot(), part), join(installed, part), {
       recursive: true,
       filter: (path) => !path.endsWith('.map'),
     });
   }
+}
+
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'self-contained-'));
+  installed = join(folder, 'lib');
+  install();
 });
 afterAll(async () => {
   if (agent !== null && agent.exitCode === null) {
@@ -75,6 +79,7 @@ describe('an installation without node_modules', () => {
   it('has an agent that loads no files later, because they may belong to another version by then', async () => {
     const url = await startAgent();
     rmSync(installed, { recursive: true });
+    onTestFinished(install);
 
     const page = await fetch(url);
     expect([page.status, await page.text()]).toEqual([200, expect.stringContaining('<html')]);
