@@ -1,6 +1,6 @@
 // What a host can do. Hosts one version apart form one cluster, and a command may be newer than the agent that it asks.
 
-/** The released versions. The index is their level. A version that adds a capability adds the next level. */
+/** The first version of each level, which is its index. Only a version that adds a capability adds a level. */
 const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const;
 
 export const ownLevel = releases.length - 1;
@@ -69,10 +69,17 @@ export function can(level: number, capability: Capability): boolean {
   return level >= capabilities[capability].level;
 }
 
-/** A version that is unknown, or newer than all releases, counts as the own one. */
+/** A version without a level of its own has that of the release before it. An unknown one counts as the own one. */
 export function levelOfVersion(version: string | undefined): number {
-  const level = releases.findIndex((release) => version?.startsWith(release.replace(/\d+$/, '')));
+  const series = seriesOf(version);
+  const level = releases.findLastIndex((release) => seriesOf(release) <= series);
   return level < 0 ? ownLevel : level;
+}
+
+/** Orders versions by their major and minor number. NaN: the text is no version. */
+function seriesOf(version: string | undefined): number {
+  const [, major, minor] = /^(\d+)\.(\d+)\./.exec(version ?? '') ?? [];
+  return Number(major) * 1000 + Number(minor);
 }
 
 /** Of a host in the facts or the state of apps. Version 0.2.0, the first with apps, reports no level. */

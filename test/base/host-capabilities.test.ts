@@ -1,11 +1,23 @@
 import { describe, expect, it } from 'vitest';
-import { can, levelOfHost, levelOfVersion, peerFailure, reportedLevel } from '../../src/base/host-capabilities.ts';
+import {
+  can,
+  levelOfHost,
+  levelOfVersion,
+  ownLevel,
+  peerFailure,
+  reportedLevel,
+} from '../../src/base/host-capabilities.ts';
 import { offered, requireCapability } from '../../src/client/capabilities.ts';
 
 it('derives the capabilities from the version of a host', () => {
   const lacks = (version: string) => !can(levelOfVersion(version), 'encrypted-gossip');
   expect(['0.1.0', '0.2.0', '0.2.1', '0.3.0', '0.10.0', '1.2.0'].filter(lacks)).toEqual(['0.1.0', '0.2.0', '0.2.1']);
   expect([levelOfHost({}), levelOfHost({ level: 2 })].map((level) => can(level, 'stages'))).toEqual([false, true]);
+});
+
+it('gives a version that adds no capability the level of the release before it', () => {
+  expect(['0.3.9', '0.4.0', '0.5.0', '0.5.1-rc.1'].map(levelOfVersion)).toEqual([2, 3, 3, 3]);
+  expect([undefined, 'unknown', '0.0.1'].map(levelOfVersion)).toEqual([ownLevel, ownLevel, ownLevel]);
 });
 
 it('reports the level and the flag that a released leader reads', () => {

@@ -8,12 +8,13 @@ import { follow, succeed } from '../../support/running.ts';
 const commits = {
   '0.2.0': '0227f94c5ca497cd66ba5120f80c797bdc9da7fd',
   '0.3.0': '9cd83f86e3532e75d221f973dae6c3ff889ec878',
+  '0.4.0': 'd39eb701e289cc27ca66fc6e08e282f2b833e306',
 } as const;
 
 export type Released = keyof typeof commits;
 
 /** After a release, add its commit above and name it here. */
-export const lastRelease: Released = '0.3.0';
+export const lastRelease: Released = '0.4.0';
 
 /** A built checkout that replaces the last release. */
 function overrideOf(version: Released): string | null {
