@@ -10,6 +10,7 @@ import { stellwerk } from '../../support/cluster/host.ts';
 import { type Running, succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { sshdSettings } from '../../support/sshd.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen', 'curl');
@@ -128,14 +129,16 @@ Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
     await succeed(onLaptop(['ssh', '-O', 'exit', 'jump']));
   });
 
-  it('asks for a passphrase once to log in and once for all signatures', async () => {
+  const step = story();
+
+  step('asks for a passphrase once to log in and once for all signatures', async () => {
     writeFileSync(at('bin/ask'), `#!/bin/sh\necho >> ${at('asked')}; echo sesame\n`, { mode: 0o755 });
     cluster.sample('shop', { version: 'v2' });
     await succeed(run('cara', ['deploy'], { SSH_ASKPASS: at('bin/ask'), SSH_ASKPASS_REQUIRE: 'force' }));
     expect(readFileSync(at('asked'), 'utf8')).toBe('\n\n');
   });
 
-  it('forwards many connections, and follows the process to its new instance', async () => {
+  step('forwards many connections, and follows the process to its new instance', async () => {
     const { command, port } = await started('anna', 'forward', 'shop/web');
     expect(port).toBe(8080);
     const url = `http://127.0.0.1:${port}/`;

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 
@@ -13,7 +13,6 @@ let home: string;
 let server: Server;
 let port: number;
 beforeAll(async () => {
-  home = mkdtempSync(join(tmpdir(), 'quickstart-'));
   server = createServer();
   // The following ports belong to the cluster too: one for each web instance of a node.
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -21,8 +20,11 @@ beforeAll(async () => {
 });
 afterAll(() => {
   server.close();
-  rmSync(home, { recursive: true, force: true });
 });
+beforeEach(() => {
+  home = mkdtempSync(join(tmpdir(), 'quickstart-'));
+});
+afterEach(() => rmSync(home, { recursive: true, force: true }));
 
 const quickstart = (...args: readonly string[]) =>
   spawnSync(join(packageRoot(), 'bin', 'stellwerk'), ['quickstart', ...args], {

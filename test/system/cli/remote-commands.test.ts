@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { AlertsAnswer } from '../../../src/agent/alerts/api.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
 import { formerRemoteLines, remoteCommands } from '../../cli/remote-samples.ts';
@@ -158,6 +158,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
       writeFileSync(at('clusters.json'), JSON.stringify({ current: 'prod', clusters: [{ name: 'prod', ...prod }] }));
 
     it('work in any folder, and name the cluster only for a change', async () => {
+      rmSync(at('clusters.json'), { force: true });
       expect(await remembering(['clusters', 'add', 'prod', login])).toMatchObject({ code: 0 });
       const again = await remembering(['clusters', 'add', 'two', login]);
       expect([again.code, again.output]).toEqual([1, expect.stringContaining('clusters rename prod two')]);
@@ -259,6 +260,11 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
 
   it('explain that the login works but the agent is stopped', async () => {
     await cluster.host(1).kill('agent', 'SIGTERM');
+    onTestFinished(async () => {
+      await cluster.host(1).start('agent');
+      await cluster.leader();
+      await cluster.until('a round of the scheduler', () => cluster.host(1).get('/v1/scheduler_input'));
+    });
     for (const words of [['alerts'], ['sync', 'remove', '/apps/a']]) {
       const { code, output } = await run([...words, '--to', login]);
       expect([code, output]).toEqual([3, expect.stringContaining('The login works, but the agent does not answer')]);
