@@ -5,12 +5,14 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
 import { newAppKeys, writeAppKeys } from '../../../src/apps/setup/keys.ts';
 import { mailLogin, noMailServer, startMailServer } from '../../agent/alerts/mail-server.ts';
 import { freePort } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
+import { patientNetwork } from '../../support/timing.ts';
 import { until } from '../../support/until.ts';
 import { startAgents, type TestAgents } from '../../web/agents.ts';
 
@@ -57,7 +59,9 @@ afterAll(async () => {
   webhook.close();
 });
 
-it('a rule appears as a problem and reaches the webhook once, although the sender is killed', async () => {
+const step = story();
+
+step('a rule appears as a problem and reaches the webhook once, although the sender is killed', async () => {
   configure(2, 'my.alerts.yaml', rule('queue'));
   await arrives('[warning] n3: queue is 7');
   await listed('queue');
@@ -72,7 +76,7 @@ it('a rule appears as a problem and reaches the webhook once, although the sende
   expect(received.filter((line) => /queue is|n1 is gone/.test(line))).toHaveLength(4);
 });
 
-it('a silence holds on all nodes until it is ended', async () => {
+step('a silence holds on all nodes until it is ended', async () => {
   expect(await stellwerk('alerts', 'silence', 'quiet', '--for', '10m')).toMatch(/^Silenced quiet on all hosts until/);
   configure(1, 'my.alerts.yaml', rule('quiet'));
   await listed('quiet');
@@ -84,7 +88,7 @@ it('a silence holds on all nodes until it is ended', async () => {
   await arrives('quiet is 7');
 });
 
-it('a silence needs a token, a target and a limited time', async () => {
+step('a silence needs a token, a target and a limited time', async () => {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"kind":"x","for":"1h"}' };
   expect((await fetch(`${agents.all[1]?.origin}/v1/silence`, request)).status).toBe(401);
   await expect(stellwerk('alerts', 'silence')).rejects.toMatchObject({ code: 2 });
@@ -92,7 +96,7 @@ it('a silence needs a token, a target and a limited time', async () => {
   await expect(stellwerk('alerts', 'silence', 'x', '--for', '90d')).rejects.toThrow('30 days');
 });
 
-it.skipIf(noMailServer)('stellwerk receivers stores receivers for all hosts, and shows no secret', async () => {
+step.skipIf(noMailServer)('stellwerk receivers stores receivers for all hosts, and shows no secret', async () => {
   const mails = await startMailServer();
   onTestFinished(mails.stop);
   const keys = newAppKeys();
@@ -131,7 +135,7 @@ const noAlertmanager = skipped(
   'it is missing (apt-get install prometheus-alertmanager)',
 );
 
-it.skipIf(noAlertmanager)('Alertmanager gets the start and the end of an alert', async () => {
+step.skipIf(noAlertmanager)('Alertmanager gets the start and the end of an alert', async () => {
   const address = `127.0.0.1:${await freePort()}`;
   const file = join(agents.folder, 'alertmanager.yml');
   writeFileSync(file, 'route: {receiver: none}\nreceivers: [{name: none}]\n');
@@ -153,12 +157,13 @@ it.skipIf(noAlertmanager)('Alertmanager gets the start and the end of an alert',
   await until(async () => (await known()).length === 0, { what: 'it ends', limitMs: patienceMs });
 });
 
-it('a host that is only monitored reports its alerts and invalid rules to the cluster', async () => {
+step('a host that is only monitored reports its alerts and invalid rules to the cluster', async () => {
   writeFileSync(join(agents.folder, 'my.alerts.yaml'), `${rule('watched')}  bad: {expr: 'x >', message: m}\n`);
   background(process.execPath, [
     program,
     'cantal-agent',
     '--interval=500',
+    `--network=${patientNetwork}`,
     `--port=${await freePort()}`,
     '--cluster-name=pages',
     `--cluster-key=${agents.folder}/key`,

@@ -4,11 +4,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { preferSession } from '../../support/proc.ts';
 import { shortWaits, timeScale } from '../../support/short-waits.ts';
+import { story } from '../../support/story.ts';
+import { patientNetwork } from '../../support/timing.ts';
 import { until } from '../../support/until.ts';
 
 const ports = await freePorts(3);
@@ -31,6 +33,7 @@ function start(number: number): void {
     ...['--hostname', `h${number}`, '--machine-id', idOf(number), '--interval', String(intervalMs)],
     ...['--cluster-key-file', join(dir, 'key'), '--no-process-metrics', '--join', `127.0.0.1:${portOf(1)}`],
     ...['--label', `role=${number === 3 ? 'db' : 'web'}`, '--config-dir', folder('config')],
+    ...['--network', patientNetwork],
     ...[
       '--carbon-dir',
       folder('carbon'),
@@ -123,7 +126,9 @@ describe('three agents', () => {
     rmSync(dir, { recursive: true, force: true });
   });
 
-  it('answer the first query at once and later ones from streams, and announce who streams', async () => {
+  const step = story();
+
+  step('answer the first query at once and later ones from streams, and announce who streams', async () => {
     const first = await ask(10_000);
     expect(Object.keys(first.by_host).sort()).toEqual([own, other, third]);
     expect(first.sources[other]?.from).toBe('asked');
@@ -150,7 +155,7 @@ describe('three agents', () => {
     ]);
   });
 
-  it('send a beacon and the changes at each scan, in a few hundred bytes per message', async () => {
+  step('send a beacon and the changes at each scan, in a few hundred bytes per message', async () => {
     const received = async (): Promise<{ readonly messages: number; readonly bytes: number }> => {
       const { peers } = await get(1, '/remote_stats');
       return peers.find(({ id }: { id: string }) => id === other).received;
@@ -168,7 +173,7 @@ describe('three agents', () => {
     expect(bytes).toBeLessThan(600);
   });
 
-  it('sum the processors of the hosts of one role', async () => {
+  step('sum the processors of the hosts of one role', async () => {
     const rules = {
       cpu: {
         series: { source: 'Fine', condition: ['RegexLike', 'metric', '^cpu\\.(user|system)$'] },
@@ -191,7 +196,7 @@ describe('three agents', () => {
     expect(Math.max(...answer.hosts_per_bucket.cpu)).toBe(2);
   });
 
-  it('report a killed agent as missing until it runs again', async () => {
+  step('report a killed agent as missing until it runs again', async () => {
     await end(3, 'SIGKILL');
     // It is listed as missing until gossip declares it dead. Its last known data may be shown in the meantime.
     await until(
@@ -205,7 +210,7 @@ describe('three agents', () => {
     await untilFrom(third, 'stream');
   });
 
-  it('reconnect to one that is silent for 15 s, and show nulls for that time', async () => {
+  step('reconnect to one that is silent for 15 s, and show nulls for that time', async () => {
     await untilFrom(other, 'stream');
     agents.get(2)?.kill('SIGSTOP');
     const silent = await untilFrom(other, 'mirror');
@@ -233,19 +238,23 @@ describe('three agents', () => {
     expect(picture.join('')).toMatch(/^#.*-{25}/);
   });
 
-  it('close all connections 3 min after the last query, and say so', { timeout: 400_000 }, async () => {
-    const asked = Date.now();
-    await ask();
-    await until(
-      async () => {
-        await sleep(2_000);
-        const { peers } = await get(2, '/peers_with_remote');
-        return peers.length === 0 ? true : null;
-      },
-      { what: 'nobody holds connections', retryErrors: true, limitMs: 300_000 },
-    );
-    expect(Date.now() - asked).toBeGreaterThan(180_000 * timeScale - 1_000);
-    expect(await get(1, '/remote/mem_info')).toBe(null);
-    for (const number of [2, 3]) expect((await get(number, '/remote_stats')).clients).toBe(0);
-  });
+  step(
+    'close all connections 3 min after the last query, and say so',
+    async () => {
+      const asked = Date.now();
+      await ask();
+      await until(
+        async () => {
+          await sleep(2_000);
+          const { peers } = await get(2, '/peers_with_remote');
+          return peers.length === 0 ? true : null;
+        },
+        { what: 'nobody holds connections', retryErrors: true, limitMs: 300_000 },
+      );
+      expect(Date.now() - asked).toBeGreaterThan(180_000 * timeScale - 1_000);
+      expect(await get(1, '/remote/mem_info')).toBe(null);
+      for (const number of [2, 3]) expect((await get(number, '/remote_stats')).clients).toBe(0);
+    },
+    400_000,
+  );
 });

@@ -35,21 +35,24 @@ describe.skipIf(isSkipped)('stellwerk logs', () => {
     want(1, 2);
     want(2, 1);
     await cluster.switchOn();
-    await cluster.until(
-      'all three have printed',
-      async () => {
-        const { stdout } = await logs('app', '-n', '30');
-        return sources.every((source) => stdout.includes(`${source}: number`));
-      },
-      { intervalMs: 1_000 },
-    );
+    await linesOfAll();
   });
   afterAll(() => cluster?.stop());
 
   const logs = (...words: readonly string[]) => cluster.host(1).run(['logs', ...words]);
+  /** The last 30 lines span two seconds, in which a container on a busy machine may print nothing. */
+  const linesOfAll = () =>
+    cluster.until(
+      'all three have printed',
+      async () => {
+        const ended = await logs('app', '-n', '30');
+        return sources.every((source) => ended.stdout.includes(`${source}: number`)) && ended;
+      },
+      { intervalMs: 1_000 },
+    );
 
   it('prints the lines of all hosts in order of time', async () => {
-    const { code, stdout: out } = await logs('app', '-n', '30');
+    const { code, stdout: out } = await linesOfAll();
     expect(code).toBe(0);
     const lines = out.trimEnd().split('\n');
     expect(lines.length).toBeLessThanOrEqual(30);

@@ -2,11 +2,12 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
 import { node } from '../../support/node.ts';
 import { type Scratch, scratchFolder } from '../../support/scratch.ts';
+import { story } from '../../support/story.ts';
 import { patientNetwork } from '../../support/timing.ts';
 import { until } from '../../support/until.ts';
 
@@ -110,7 +111,9 @@ afterAll(async () => {
 });
 
 describe('stellwerk hosts remove', () => {
-  test('refuses a host that runs, one that does not exist, and the one that is asked', async () => {
+  const step = story();
+
+  step('refuses a host that runs, one that does not exist, and the one that is asked', async () => {
     const running = await forget(1, 'node4');
     expect(running).toMatchObject({ code: 1, out: '' });
     expect(running.err).toMatch(/node4 is running.*\nNothing was changed.*--force/s);
@@ -119,7 +122,7 @@ describe('stellwerk hosts remove', () => {
     expect((await election(1)).known).toBe(4);
   });
 
-  test('removes a stopped node everywhere; on its return it is notified and excluded until readmitted', async () => {
+  step('removes a stopped node everywhere; on its return it is notified and excluded until readmitted', async () => {
     await kill(4);
     const removed = await forget(1, 'node4');
     expect(removed).toMatchObject({ code: 0, err: '' });
@@ -144,7 +147,7 @@ describe('stellwerk hosts remove', () => {
     await until(together(numbers), { what: 'it belongs to the cluster again', ...waiting });
   });
 
-  test('after the loss of two of four nodes, gives the others a leader again, if that is confirmed', async () => {
+  step('after the loss of two of four nodes, gives the others a leader again, if that is confirmed', async () => {
     await Promise.all([kill(3), kill(4)]);
     await until(async () => (await election(1)).leader === null && (await election(2)).leader === null, {
       what: 'nobody leads',
@@ -165,7 +168,7 @@ describe('stellwerk hosts remove', () => {
     await until(together([1, 2]), { what: 'two nodes remain', ...waiting });
   });
 
-  test('finds a lost node by its name, although a removed node had the same one', async () => {
+  step('finds a lost node by its name, although a removed node had the same one', async () => {
     start(5, 'node3');
     await until(together([1, 2, 5]), { what: 'the replacement has joined', ...waiting });
     await kill(5);
@@ -176,7 +179,7 @@ describe('stellwerk hosts remove', () => {
     await until(together([1, 2]), { what: 'two nodes remain', ...waiting });
   });
 
-  test('with --force removes a running node, which stops leading and says so', async () => {
+  step('with --force removes a running node, which stops leading and says so', async () => {
     const leading = (await election(1)).is_leader ? 1 : 2;
     const other = 3 - leading;
     const removed = await forget(other, '--force', `node${leading}`);

@@ -2,9 +2,10 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 
 const program = join(packageRoot(), 'bin', 'stellwerk.js');
@@ -45,7 +46,9 @@ afterAll(async () => {
 });
 
 describe('one node', () => {
-  test('does not start with an error in verwalter.yaml, and gives its position and a suggestion', () => {
+  const step = story();
+
+  step('does not start with an error in verwalter.yaml, and gives its position and a suggestion', () => {
     const file = join(dir, 'config', 'verwalter.yaml');
     writeFileSync(file, 'host: 127.0.0.1\nround-intervall: 5 s\n');
     const { status, stderr } = spawnSync(process.execPath, words(), { encoding: 'utf8', timeout: 60_000 });
@@ -55,47 +58,54 @@ describe('one node', () => {
     expect(status).toBe(3);
   });
 
-  test('with nothing but a scheduler leads after its start time-out, soon has the empty schedule, and is ready', async () => {
-    // The command line takes precedence over the port in the file.
-    writeFileSync(join(dir, 'config', 'verwalter.yaml'), 'hostname: alone\nport: 1\n');
-    startedMs = performance.now();
-    agent = spawn(process.execPath, [...words(), '--port', String(port)], { stdio: ['ignore', 'ignore', 'pipe'] });
-    agent.stderr?.on('data', (chunk) => {
-      said += chunk;
-    });
-    await until(() => get('/v1/status'), { what: 'it answers', ...waiting });
-    const answersMs = performance.now() - startedMs;
-    await until(
-      async () => {
-        const { leadership } = (await get('/v1/status')) as { leadership: { role: string } };
-        return leadership.role === 'leader' ? true : null;
-      },
-      { what: 'it leads', ...waiting },
-    );
-    const leadsMs = performance.now() - startedMs;
-    const schedule = await until(() => get('/v1/schedule') as Promise<{ data: unknown }>, {
-      what: 'it has a schedule',
-      ...waiting,
-    });
-    expect(schedule.data).toEqual({});
-    const scheduleMs = performance.now() - startedMs;
-    const status = await until(
-      async () => {
-        const now = (await get('/v1/status')) as { schedule_status: string; schedule_id: string; rendered_id: string };
-        return now.schedule_status === 'ok' && now.schedule_id === now.rendered_id ? now : null;
-      },
-      { what: 'it is ready', ...waiting },
-    );
-    expect(status).toMatchObject({ errors: {}, failed_roles: [], num_errors: 0 });
-    // Other nodes could exist, so it waits for its start timeout and an election interval.
-    expect(leadsMs).toBeGreaterThan(6_600);
-    const text = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
-    process.stdout.write(
-      `one node: answers ${text(answersMs)} after the start of the program, leads ${text(leadsMs)}, has {} ${text(scheduleMs)}\n`,
-    );
-  });
+  step(
+    'with nothing but a scheduler leads after its start time-out, soon has the empty schedule, and is ready',
+    async () => {
+      // The command line takes precedence over the port in the file.
+      writeFileSync(join(dir, 'config', 'verwalter.yaml'), 'hostname: alone\nport: 1\n');
+      startedMs = performance.now();
+      agent = spawn(process.execPath, [...words(), '--port', String(port)], { stdio: ['ignore', 'ignore', 'pipe'] });
+      agent.stderr?.on('data', (chunk) => {
+        said += chunk;
+      });
+      await until(() => get('/v1/status'), { what: 'it answers', ...waiting });
+      const answersMs = performance.now() - startedMs;
+      await until(
+        async () => {
+          const { leadership } = (await get('/v1/status')) as { leadership: { role: string } };
+          return leadership.role === 'leader' ? true : null;
+        },
+        { what: 'it leads', ...waiting },
+      );
+      const leadsMs = performance.now() - startedMs;
+      const schedule = await until(() => get('/v1/schedule') as Promise<{ data: unknown }>, {
+        what: 'it has a schedule',
+        ...waiting,
+      });
+      expect(schedule.data).toEqual({});
+      const scheduleMs = performance.now() - startedMs;
+      const status = await until(
+        async () => {
+          const now = (await get('/v1/status')) as {
+            schedule_status: string;
+            schedule_id: string;
+            rendered_id: string;
+          };
+          return now.schedule_status === 'ok' && now.schedule_id === now.rendered_id ? now : null;
+        },
+        { what: 'it is ready', ...waiting },
+      );
+      expect(status).toMatchObject({ errors: {}, failed_roles: [], num_errors: 0 });
+      // Other nodes could exist, so it waits for its start timeout and an election interval.
+      expect(leadsMs).toBeGreaterThan(6_600);
+      const text = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+      process.stdout.write(
+        `one node: answers ${text(answersMs)} after the start of the program, leads ${text(leadsMs)}, has {} ${text(scheduleMs)}\n`,
+      );
+    },
+  );
 
-  test('exports its own metrics in the groups global, peers, scheduler and election', async () => {
+  step('exports its own metrics in the groups global, peers, scheduler and election', async () => {
     const newest = async (group: string, metric: string): Promise<number | null> => {
       const condition = ['And', ['Eq', 'group', group], ['Eq', 'metric', metric]];
       const rules = { x: { series: { source: 'Fine', condition }, extract: ['Tip'], functions: [] } };

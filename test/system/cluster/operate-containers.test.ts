@@ -7,6 +7,7 @@ import { Cluster, hostsObstacle } from '../../support/cluster/cluster.ts';
 import { installSandboxes } from '../../support/cluster/sandboxes.ts';
 import type { Running } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 
 const reason = hostsObstacle();
 const container = (text: string): string =>
@@ -57,7 +58,9 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
     });
     afterAll(() => cluster?.stop());
 
-    it('restart all instances, one after the other', async () => {
+    const step = story();
+
+    step('restart all instances, one after the other', async () => {
       const before = [await containers(1), await containers(2)];
       const { code, out, err } = await ended(stellwerk(1, 'restart', 'box/sleeper'));
       expect([code, err]).toEqual([0, '']);
@@ -82,7 +85,7 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
       }
     });
 
-    it('restart only those of one host, all at once if wanted', async () => {
+    step('restart only those of one host, all at once if wanted', async () => {
       const before = [await containers(1), await containers(2)];
       const { code, out } = await ended(stellwerk(1, 'restart', 'box/sleeper', '--host', 'n2', '--all-at-once'));
       expect([code, out.match(/runs again/g)?.length]).toEqual([0, 2]);
@@ -93,7 +96,7 @@ describe.skipIf(skipped(reason === null, 'commands for the containers of two hos
       expect(pids(after[1])).not.toBe(pids(before[1]));
     });
 
-    it('stop at the first that does not come back', async () => {
+    step('stop at the first that does not come back', async () => {
       const flag = cluster.host(2).path('state/broken');
       const before = await containers(2);
       writeFileSync(flag, '');

@@ -1,11 +1,12 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
 import { Cluster, hostsObstacle } from '../../support/cluster/cluster.ts';
 import { installSandboxes, putFile, quickAgent } from '../../support/cluster/sandboxes.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 
 const container = (script: string): string =>
   `executable: /usr/bin/sh\narguments: ["-c", "${script}"]\nvolumes:\n  /usr: !Readonly /usr\n`;
@@ -66,12 +67,14 @@ describe.skipIf(isSkipped)('the list of problems of two hosts', () => {
 
   const status = () => cluster.host(1).run(['status', '--to', cluster.host(1).addr]);
 
-  it('is empty while everything runs', async () => {
+  const step = story();
+
+  step('is empty while everything runs', async () => {
     await cluster.untilPasses('four run', async () => expect(await running()).toBe(4));
     await cluster.untilPasses('no problems', async () => expect(await problems()).toEqual([]));
   });
 
-  it('has containers that keep failing, with what they printed', async () => {
+  step('has containers that keep failing, with what they printed', async () => {
     schedule('bad');
     await cluster.untilPasses('both nodes have it', async () => {
       expect((await problems()).toSorted((a, b) => ((a.host ?? '') < (b.host ?? '') ? -1 : 1))).toMatchObject(
@@ -112,13 +115,13 @@ describe.skipIf(isSkipped)('the list of problems of two hosts', () => {
     });
   });
 
-  it('is empty again after the fault has ended', async () => {
+  step('is empty again after the fault has ended', async () => {
     schedule('good');
     await cluster.untilPasses('four run', async () => expect(await running()).toBe(4));
     await cluster.untilPasses('no problems', async () => expect(await problems()).toEqual([]));
   });
 
-  it('says why a role cannot be rendered', async () => {
+  step('says why a role cannot be rendered', async () => {
     const master = cluster.host(2).path('lithos/master.yaml');
     renameSync(master, `${master}.away`);
     schedule('other');
@@ -137,7 +140,7 @@ describe.skipIf(isSkipped)('the list of problems of two hosts', () => {
     await cluster.untilPasses('no problems', async () => expect(await problems()).toEqual([]));
   });
 
-  it('says why there is no leader, and which node is gone', async () => {
+  step('says why there is no leader, and which node is gone', async () => {
     await cluster.host(2).switchOff();
     await cluster.untilPasses('no leader', async () =>
       expect(await problems()).toMatchObject([

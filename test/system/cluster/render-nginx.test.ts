@@ -57,7 +57,9 @@ http {
     const errorOf = (status: Awaited<ReturnType<RenderHost['render']>>) => status.roles[0]?.error ?? null;
     expect(errorOf(await host.render({ port, round: 0, extra: '' }))).toBeNull();
     execFileSync(nginx[0] ?? '', nginx.slice(1), { env: { PATH: path }, stdio: ['ignore', 'ignore', 'pipe'] });
-    const load = spawn('wrk', ['-t1', '-c4', '-d600s', '-H', 'Connection: close', `http://127.0.0.1:${port}/`], {
+    // By default, wrk counts an answer that takes two seconds as an error.
+    const options = ['-t1', '-c4', '-d600s', '--timeout=30s', '-H', 'Connection: close'];
+    const load = spawn('wrk', [...options, `http://127.0.0.1:${port}/`], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     let said = '';
@@ -73,7 +75,7 @@ http {
         // reloaded.
         if (round % 10 === 0) {
           expect(errorOf(await host.render({ port, round, extra: 'nonsense;' }))).toMatch(/!Check nginx: exit code 1/);
-          await expect.poll(seen, { timeout: 20_000 }).toBe(`round ${round}\n`);
+          await expect.poll(seen).toBe(`round ${round}\n`);
         }
       }
       expect(host.get('nginx/nginx.conf')).toContain(`round ${reloads}`);
