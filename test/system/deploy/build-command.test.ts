@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
 import { type Running, succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { missingForRootless, withOwnMounts } from '../vagga/host.ts';
 
 const obstacle = clusterObstacle() ?? missingForRootless();
@@ -68,14 +69,16 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
   });
   afterAll(() => cluster?.stop());
 
-  it('gets warnings for a step that writes into the project, and for its ignored output', async () => {
+  const step = story();
+
+  step('gets warnings for a step that writes into the project, and for its ignored output', async () => {
     const plan = await deploy('--plan');
     expect(plan.output).toMatch(/warning: The step "!Sh .* wrote dist into the project.*"build-command"/);
     expect(plan.output).toMatch(/warning: Ignored by git, and therefore left out: dist\. .*"build-command"/);
     expect((await succeed(asNobody('git', 'status', '--short'))).output).not.toContain('.vagga');
   });
 
-  it('deploys the output of its build command, and no old output or other ignored file', async () => {
+  step('deploys the output of its build command, and no old output or other ignored file', async () => {
     write({ 'vagga.yaml': vaggaFile(''), 'stellwerk.yaml': `${manifest}build-command: build`, 'dist/old.js': '' });
     write({ 'page.txt': 'two' });
     expect((await succeed(deploy())).output).not.toContain('warning');
@@ -83,7 +86,7 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
     for (const path of ['dist/old.js', 'private']) expect((await get(path)).status, path).toBe(404);
   });
 
-  it('runs the command for each release, and leaves nothing behind', async () => {
+  step('runs the command for each release, and leaves nothing behind', async () => {
     rmSync(join(cwd, 'dist'), { recursive: true });
     write({ 'page.txt': 'three' });
     expect((await succeed(deploy())).output).toContain('built\n');
@@ -92,7 +95,7 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
     expect(readdirSync(join(cwd, '.vagga/.transient'))).toEqual([]);
   });
 
-  it('sends nothing if the command or a prerequisite fails', async () => {
+  step('sends nothing if the command or a prerequisite fails', async () => {
     write({ 'page.txt': '' });
     const output = expect.stringMatching(
       /"vagga build" \(stellwerk.yaml:5\) ended with exit code 1.*Nothing was sent/s,
@@ -101,16 +104,19 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
     expect((await cluster.app('site')).release).toBe(2);
   });
 
-  it('with only a Dockerfile shares its steps between vagga and deploy, which warns of an incomplete context', async () => {
-    cwd = join(home, 'docker');
-    execFileSync('sh', ['-c', 'mkdir docker && cp root.tar docker && ln -s ../site docker/common'], { cwd: home });
-    write({ Dockerfile: 'FROM scratch\nADD root.tar /\nCOPY . /app\nRUN echo > /made\nCMD ["/bin/server"]' });
-    const layers = (): readonly string[] => readdirSync(join(home, '.cache/stellwerk/dockerfile/layers/65534/kept'));
-    await succeed(asNobody(...stellwerk, 'vagga', 'busybox', 'test', '-f', '/made'));
-    const before = layers();
-    const { output } = await succeed(deploy('--plan'));
-    expect(output).toMatch(/warning: Links whose target is not deployed: common -> \.\.\/site/);
-    expect(output).not.toContain('vagga.yaml');
-    expect(layers()).toEqual(before);
-  });
+  step(
+    'with only a Dockerfile shares its steps between vagga and deploy, which warns of an incomplete context',
+    async () => {
+      cwd = join(home, 'docker');
+      execFileSync('sh', ['-c', 'mkdir docker && cp root.tar docker && ln -s ../site docker/common'], { cwd: home });
+      write({ Dockerfile: 'FROM scratch\nADD root.tar /\nCOPY . /app\nRUN echo > /made\nCMD ["/bin/server"]' });
+      const layers = (): readonly string[] => readdirSync(join(home, '.cache/stellwerk/dockerfile/layers/65534/kept'));
+      await succeed(asNobody(...stellwerk, 'vagga', 'busybox', 'test', '-f', '/made'));
+      const before = layers();
+      const { output } = await succeed(deploy('--plan'));
+      expect(output).toMatch(/warning: Links whose target is not deployed: common -> \.\.\/site/);
+      expect(output).not.toContain('vagga.yaml');
+      expect(layers()).toEqual(before);
+    },
+  );
 });

@@ -12,6 +12,7 @@ import { serveImages } from '../../support/cluster/registry.ts';
 import { type Running, succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { busyboxImage, nodeImage, postgresImage, redisImage } from '../../support/stack-images.ts';
+import { story } from '../../support/story.ts';
 import { patiently } from './deployed-shop.ts';
 
 const postgres = postgresVersion();
@@ -95,7 +96,9 @@ describe.skipIf(noCluster)('on one host', slow, () => {
       writeFileSync(path('words', 'stellwerk.yaml'), `${quick}\nprocesses: {uploads: {${quick}}, worker: {${quick}}}`);
     });
 
-    it('names the variables that it needs', async () => {
+    const step = story();
+
+    step('names the variables that it needs', async () => {
       cpSync(path('words', '.env.example'), path('words', '.env'));
       expect(await run('words', 'deploy')).toMatchObject({
         code: 2,
@@ -103,7 +106,7 @@ describe.skipIf(noCluster)('on one host', slow, () => {
       });
     });
 
-    it('reads an env file that is a pipe only once', async () => {
+    step('reads an env file that is a pipe only once', async () => {
       const line =
         'printf "POSTGRES_PASSWORD=a\\nUPLOAD_TOKEN=b\\n" | "$@" deploy --plan --env-file /dev/stdin --to "$0"';
       const piped = cluster.exec(['sh', '-c', line, cluster.entry.addr, join(packageRoot(), 'bin/stellwerk')], {
@@ -113,7 +116,7 @@ describe.skipIf(noCluster)('on one host', slow, () => {
       expect((await succeed(piped)).stdout).toContain('Nothing was sent.');
     });
 
-    it('starts, and passes an upload through all its services', async () => {
+    step('starts, and passes an upload through all its services', async () => {
       writeFileSync(path('words', '.env'), `POSTGRES_PASSWORD=${password}\nUPLOAD_TOKEN=first\n`);
       const text = await output('words', 'deploy');
       expect(text).toContain(url);
@@ -128,7 +131,7 @@ describe.skipIf(noCluster)('on one host', slow, () => {
       expect(ready).toEqual({ web: 2, uploads: 1, worker: 1, migrate: 'done', db: 1, redis: 1 });
     });
 
-    it('shows the password in no plan, schedule or page', async () => {
+    step('shows the password in no plan, schedule or page', async () => {
       const texts = [await output('words', 'deploy', '--plan')];
       const ofApp = ['', '/secrets', '/usage', '/releases/1'].map((route) => `/v1/apps/words${route}`);
       for (const route of ['/v1/schedule', '/v1/scheduler_input', '/v1/overview', '/v1/apps', ...ofApp])
@@ -141,7 +144,7 @@ describe.skipIf(noCluster)('on one host', slow, () => {
       expect(spawnSync('grep', ['-rlF', password, ...folders], { encoding: 'utf8' }).stdout).toBe('');
     });
 
-    it('keeps the published port of the database private', async () => {
+    step('keeps the published port of the database private', async () => {
       const db = (await cluster.app('words')).processes.find(({ name }) => name === 'db');
       const ports = [5432, db?.door, db?.instances[0]?.port].flatMap((port) => port ?? []);
       const probe = (ip: string, port: number) =>
@@ -150,16 +153,17 @@ describe.skipIf(noCluster)('on one host', slow, () => {
       expect(answers.map(({ stdout }) => stdout).filter((text) => !text.includes('no response'))).toEqual([]);
     });
 
-    it('gets new code', () =>
+    step('gets new code', () =>
       undisturbed(async () => {
         edit('app/web.mjs', 'Hello from', 'Howdy from');
         await output('words', 'deploy');
         await expectGreeting('Howdy');
         expect(await upload('four five', 'first')).toBe(201);
         await expectCounts(3, 2);
-      }));
+      }),
+    );
 
-    it('survives a migration that fails', () =>
+    step('survives a migration that fails', () =>
       undisturbed(async () => {
         const others = await programsOf('uploads', 'worker');
         appendFileSync(path('words', 'app/schema.sql'), 'DROP TABLE missing;\n');
@@ -171,9 +175,10 @@ describe.skipIf(noCluster)('on one host', slow, () => {
         });
         expect(await programsOf('uploads', 'worker')).toEqual(others);
         edit('app/schema.sql', 'DROP TABLE missing;\n', '');
-      }));
+      }),
+    );
 
-    it('survives a web service that fails', () =>
+    step('survives a web service that fails', () =>
       undisturbed(async () => {
         edit('app/web.mjs', 'serve(8000', 'serf(8000');
         expect(await run('words', 'deploy')).toMatchObject({
@@ -182,16 +187,18 @@ describe.skipIf(noCluster)('on one host', slow, () => {
         });
         await expectGreeting('Howdy');
         edit('app/web.mjs', 'serf(8000', 'serve(8000');
-      }));
+      }),
+    );
 
-    it('is rolled back', () =>
+    step('is rolled back', () =>
       undisturbed(async () => {
         await output('words', 'rollback');
         await expectGreeting('Hello');
         await expectCounts(3, 2);
-      }));
+      }),
+    );
 
-    it('gets a changed variable of .env and a secret only where they are used', () =>
+    step('gets a changed variable of .env and a secret only where they are used', () =>
       undisturbed(async () => {
         const others = await programsOf('uploads', 'worker');
         edit('app/web.mjs', 'Howdy from', 'Hello from');
@@ -202,9 +209,10 @@ describe.skipIf(noCluster)('on one host', slow, () => {
         expect([await upload('7 8 9 10', 'second'), await upload('7 8 9 10', 'third')]).toEqual([401, 201]);
         await expectCounts(3, 2, 1, 4);
         expect(await programsOf('uploads', 'worker')).toEqual(others);
-      }));
+      }),
+    );
 
-    it('has all its data after a restart of the host of the database', async () => {
+    step('has all its data after a restart of the host of the database', async () => {
       const db = (await cluster.app('words')).processes.find(({ name }) => name === 'db');
       const host = cluster.host(db?.instances[0]?.host ?? '');
       await host.switchOff();

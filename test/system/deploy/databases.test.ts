@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { type BackupsView, backupsPath } from '../../../src/apps/storage/backup/api.ts';
 import { postgresVersion } from '../../soak/apps/project.ts';
@@ -16,6 +16,7 @@ import { cheapRepository } from '../../support/restic-key.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { postgresImage, psqlImage, redisImage } from '../../support/stack-images.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 
 const postgres = postgresVersion();
@@ -84,7 +85,9 @@ stages: {"*": {environ: {MODE: test}}}
   }, 400_000);
   afterAll(() => cluster?.stop());
 
-  it('gives the app its URLs and secrets, and the database none of them', async () => {
+  const step = story();
+
+  step('gives the app its URLs and secrets, and the database none of them', async () => {
     const variables = await ask('');
     expect(variables).toContain(`DATABASE_URL=${(await succeed(run('db url'))).stdout}`.trim());
     expect(variables).toMatch(/^REDIS_URL=redis:\/\/:[0-9a-f]{48}@cache:6379$/m);
@@ -94,7 +97,7 @@ stages: {"*": {environ: {MODE: test}}}
     expect(await output('db list')).toMatch(/shop\/db +PostgreSQL 16 .* db-16 /);
   });
 
-  it('loads whole dumps, and keeps the data after a truncated or failing one', async () => {
+  step('loads whole dumps, and keeps the data after a truncated or failing one', async () => {
     for (const file of ['shop.sql.gz', 'shop.dump']) await output(`db dump ${file}`);
     await ask('DELETE FROM orders WHERE id > 10');
     const sql = gunzipSync(readFileSync(at('shop.sql.gz'))).toString();
@@ -121,7 +124,7 @@ stages: {"*": {environ: {MODE: test}}}
     expect(await ask("SELECT count(*) FROM pg_database WHERE datname LIKE 'stellwerk%'")).toBe('0');
   });
 
-  it('dumps and loads Redis', async () => {
+  step('dumps and loads Redis', async () => {
     await output('db console cache -- set kept 1');
     await output('db dump cache cache.rdb');
     await output('db console cache -- set later 2');
@@ -132,22 +135,25 @@ stages: {"*": {environ: {MODE: test}}}
     expect((await succeed(run('db console cache', 'set third 3\nexists kept later\n'))).stdout).toBe('OK\n1\n');
   });
 
-  it("gives a stage production's data with another password, and restarts no database for its promotion", async () => {
-    const before = await containerOf('db');
-    ensureText(at('page'), `${page}# v2\n`, 0o755);
-    await output('deploy --stage staging --data-from shop');
-    expect(await count('shop--staging')).toBe('1000');
-    const [own, other] = await Promise.all(['db url', 'db url --stage staging'].map((words) => succeed(run(words))));
-    expect((await run(`exec shop_staging/web psql ${own?.stdout.trim()} -c SELECT`)).output).toContain(
-      'password authentication failed',
-    );
-    expect(other?.stdout).not.toBe(own?.stdout);
-    await output('releases promote staging');
-    await output('apps remove shop_staging --volumes');
-    expect(await containerOf('db')).toEqual(before);
-  });
+  step(
+    "gives a stage production's data with another password, and restarts no database for its promotion",
+    async () => {
+      const before = await containerOf('db');
+      ensureText(at('page'), `${page}# v2\n`, 0o755);
+      await output('deploy --stage staging --data-from shop');
+      expect(await count('shop--staging')).toBe('1000');
+      const [own, other] = await Promise.all(['db url', 'db url --stage staging'].map((words) => succeed(run(words))));
+      expect((await run(`exec shop_staging/web psql ${own?.stdout.trim()} -c SELECT`)).output).toContain(
+        'password authentication failed',
+      );
+      expect(other?.stdout).not.toBe(own?.stdout);
+      await output('releases promote staging');
+      await output('apps remove shop_staging --volumes');
+      expect(await containerOf('db')).toEqual(before);
+    },
+  );
 
-  it('changes the password of a database with its secret', async () => {
+  step('changes the password of a database with its secret', async () => {
     await ask("ALTER SYSTEM SET log_statement = 'all'");
     await output('secrets set DB_PASSWORD', "it's @new");
     await ask("SELECT 'logged'");
@@ -160,7 +166,7 @@ stages: {"*": {environ: {MODE: test}}}
     expect(await count()).toBe('1000');
   });
 
-  it('starts the servers on their backups in a test restore', async () => {
+  step('starts the servers on their backups in a test restore', async () => {
     const repository = await cheapRepository(join(cluster.dir, 'shared'));
     await output(`backups setup ${repository.join(' ')}`);
     await cluster.until('the test restore', async () => {
@@ -173,40 +179,43 @@ stages: {"*": {environ: {MODE: test}}}
     await output('backups off');
   });
 
-  it('refuses to deploy another major version, and returns to the old one if the upgrade is interrupted', async () => {
-    writeManifest(17);
-    expect(await run('deploy')).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining('stellwerk db upgrade shop/db'),
-    });
-    const renamed = readFileSync(at('stellwerk.yaml'), 'utf8').replace(
-      'memory: 128Mi',
-      '$&, environ: {POSTGRES_DB: b}',
-    );
-    writeFileSync(at('stellwerk.yaml'), renamed);
-    expect((await run('db upgrade')).stderr).toMatch(/POSTGRES_DB: app.*\nNothing was changed/);
-    writeManifest(17);
-    await ask('CREATE DATABASE closed ALLOW_CONNECTIONS false');
-    expect((await run('db upgrade')).stderr).toMatch(/closed allows no connections.*\nNothing was changed/);
-    await ask('DROP DATABASE closed');
-    // The copy cannot get past this row.
-    const slow = (body: string) =>
-      `CREATE OR REPLACE FUNCTION slow() RETURNS bool LANGUAGE sql AS 'SELECT true ${body}'`;
-    await ask(
-      `${slow('')}; CREATE TABLE held (a int CHECK (slow())); INSERT INTO held VALUES (1); ${slow('FROM pg_sleep(600)')}`,
-    );
-    const upgrading = run('db upgrade');
-    await until(async () => (await cluster.app('shop')).stopped !== undefined, {
-      limitMs: 200_000,
-      tell: upgrading.output,
-    });
-    upgrading.child.kill('SIGINT');
-    expect(await upgrading).toMatchObject({ code: 1, stderr: expect.stringContaining('still has PostgreSQL 16') });
-    await cluster.until('the old data', async () => (await count()) === '1000');
-    await ask('DROP TABLE held');
-  });
+  step(
+    'refuses to deploy another major version, and returns to the old one if the upgrade is interrupted',
+    async () => {
+      writeManifest(17);
+      expect(await run('deploy')).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('stellwerk db upgrade shop/db'),
+      });
+      const renamed = readFileSync(at('stellwerk.yaml'), 'utf8').replace(
+        'memory: 128Mi',
+        '$&, environ: {POSTGRES_DB: b}',
+      );
+      writeFileSync(at('stellwerk.yaml'), renamed);
+      expect((await run('db upgrade')).stderr).toMatch(/POSTGRES_DB: app.*\nNothing was changed/);
+      writeManifest(17);
+      await ask('CREATE DATABASE closed ALLOW_CONNECTIONS false');
+      expect((await run('db upgrade')).stderr).toMatch(/closed allows no connections.*\nNothing was changed/);
+      await ask('DROP DATABASE closed');
+      // The copy cannot get past this row.
+      const slow = (body: string) =>
+        `CREATE OR REPLACE FUNCTION slow() RETURNS bool LANGUAGE sql AS 'SELECT true ${body}'`;
+      await ask(
+        `${slow('')}; CREATE TABLE held (a int CHECK (slow())); INSERT INTO held VALUES (1); ${slow('FROM pg_sleep(600)')}`,
+      );
+      const upgrading = run('db upgrade');
+      await until(async () => (await cluster.app('shop')).stopped !== undefined, {
+        limitMs: 200_000,
+        tell: upgrading.output,
+      });
+      upgrading.child.kill('SIGINT');
+      expect(await upgrading).toMatchObject({ code: 1, stderr: expect.stringContaining('still has PostgreSQL 16') });
+      await cluster.until('the old data', async () => (await count()) === '1000');
+      await ask('DROP TABLE held');
+    },
+  );
 
-  it('upgrades under writes without losing one, and returns on request', async () => {
+  step('upgrades under writes without losing one, and returns on request', async () => {
     let [acknowledged, isDone] = [1000, false];
     const writing = (async () => {
       while (!isDone) {

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect } from 'vitest';
+import type { NetworkKind } from '../../../src/cluster/network-timing.ts';
 import { DeployCluster, type StartOptions } from '../../support/cluster/deploy-cluster.ts';
 import type { SampleOptions } from '../../support/sample.ts';
 import { isThorough } from '../../support/thorough.ts';
@@ -15,10 +16,12 @@ interface ShopOptions extends StartOptions {
   readonly hosts?: number;
   /** Of the first release. */
   readonly first?: SampleOptions;
+  /** Only for a test about timing. */
+  readonly timing?: NetworkKind;
 }
 
 /** Hosts with the sample as the app shop, for the tests of the current suite. */
-export function deployedShop({ hosts = 3, first = {}, ...options }: ShopOptions = {}) {
+export function deployedShop({ hosts = 3, first = {}, timing, ...options }: ShopOptions = {}) {
   let cluster: DeployCluster;
   const shop = {
     get cluster() {
@@ -63,6 +66,7 @@ export function deployedShop({ hosts = 3, first = {}, ...options }: ShopOptions 
   };
   beforeAll(async () => {
     cluster = new DeployCluster(hosts);
+    if (timing !== undefined) cluster.timing = timing;
     await cluster.start(options);
     await shop.deploy(first);
   }, 240_000);

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { ClusterEvent, EventsAnswer } from '../../../src/agent/events/api.ts';
 import { digestOf } from '../../../src/http/access/token.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
@@ -8,6 +8,7 @@ import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { checkLayout, launch, noBrowser, openPage, photograph } from '../../web/browser.ts';
 import { openTab } from '../app-page.ts';
 import { deployedShop, patiently, url } from './deployed-shop.ts';
@@ -28,7 +29,6 @@ const changes = [
   'image: /settings changed',
 ];
 
-// Each test continues with the app that the one before has left.
 describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeout: 300_000 }, () => {
   const shop = deployedShop();
   const run = async (...words: readonly string[]) =>
@@ -45,7 +45,9 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await expect.poll(async () => (await distinct()).size, patiently).toBe(1);
   }
 
-  it('names the changes in the plan, the deployment and the status', async () => {
+  const step = story();
+
+  step('names the changes in the plan, the deployment and the status', async () => {
     await shop.cluster.entry.http(`${url}?id=order-of-r1`);
     shop.cluster.sample('shop', { version: 'v2', manifest });
     const listed = (indent: string) => changes.map((change) => `${indent}${change}\n`).join('');
@@ -55,7 +57,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect((await run('status', 'shop')).stdout).toContain(`has changed:\n${listed('    ')}`);
   });
 
-  it('records who has scaled and rolled back, on all hosts and without values', async () => {
+  step('records who has scaled and rolled back, on all hosts and without values', async () => {
     // The name that the client claims does not count.
     await shop.cluster.scale('shop', 'web', 2, 'anna');
     await expect.poll(() => textsOf('scale'), patiently).toEqual(['web is scaled to 2 instances']);
@@ -67,7 +69,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(JSON.stringify(await eventsOn(shop.cluster.entry))).not.toContain('confidential');
   });
 
-  it('finds the lines of a release that has ended', async () => {
+  step('finds the lines of a release that has ended', async () => {
     await shop.drained();
     const { stdout } = await run('logs', '--grep', '^GET order-.*1$', '--timestamps');
     const [, time = ''] = /^(\S+ \S+) web\d web\.\d: GET order-of-r1\n$/.exec(stdout) ?? [];
@@ -75,7 +77,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect((await run('logs', '--grep', 'ORDER', '--ignore-case', '--until', time, '-t')).stdout).toBe(stdout);
   });
 
-  it('shows values only to those who may act on the app', async () => {
+  step('shows values only to those who may act on the app', async () => {
     const read = (path: string) => fetch(`http://${shop.cluster.entry.addr}/v1/apps/shop/${path}`, { headers });
     const secret = randomBytes(20).toString('hex');
     const headers = { authorization: `Bearer ${secret}` };
@@ -86,7 +88,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     for (const path of ['variables/values', 'releases/2/contents']) expect((await read(path)).status).toBe(403);
   });
 
-  it('records a failed release, a rollback and a kill for lack of memory', async () => {
+  step('records a failed release, a rollback and a kill for lack of memory', async () => {
     await shop.deploy({ version: 'v3', exit: 7, manifest }, 1);
     expect((await run('rollback', 'shop', 'r1')).stdout).toContain('memory: 48 MiB → 32 MiB');
     await shop.drained();
@@ -101,7 +103,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await shop.deploy({ version: 'v2', manifest });
   });
 
-  it('records a certificate for the app of its domain', async () => {
+  step('records a certificate for the app of its domain', async () => {
     const domain = 'shop.apps.test';
     await shop.cluster.entry.api.post('/v1/certificates', { domain, ...selfSigned(`DNS:${domain}`) });
     await expect
@@ -109,7 +111,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
       .toMatchObject([{ app: 'shop', text: expect.stringContaining(`${domain} is added`) }]);
   });
 
-  it('counts a crash loop, and records its problem once although the agents restart', async () => {
+  step('counts a crash loop, and records its problem once although the agents restart', async () => {
     const loop =
       'http: none\ninstances: 1\nmemory: 32Mi\nrun: while test ! -e /data/bad; do sleep 1; done; exit 3\nvolumes: { /data: data }\nupdate: { watch: 0s }\n';
     await shop.deploy({ manifest: loop }, 0, 'loop');
@@ -128,7 +130,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
       .toEqual(['problem', 'resolved']);
   });
 
-  it.skipIf(noBrowser(what))('shows them in Chromium, and sets a secret there', async () => {
+  step.skipIf(noBrowser(what))('shows them in Chromium, and sets a secret there', async () => {
     const browser = await launch();
     try {
       const origin = `http://${shop.cluster.entry.addr}`;
@@ -167,7 +169,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     );
   });
 
-  it('keeps the events of a lost host, and gives them back after its reinstallation', async () => {
+  step('keeps the events of a lost host, and gives them back after its reinstallation', async () => {
     // The host with the lowest id also records the events of the cluster.
     const [host] = shop.cluster.hosts.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     if (host === undefined) throw new Error('there is no host');

@@ -19,6 +19,7 @@ import { stellwerk } from '../../support/cluster/host.ts';
 import { downloadEnv } from '../../support/node.ts';
 import { follow, type Running, succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { isThorough, longOnly } from '../../support/thorough.ts';
 import { missingForRootless, withOwnMounts } from '../vagga/host.ts';
 
@@ -127,6 +128,21 @@ async function changeBreakAndRollBack({ app, file, options = [], damage, code = 
   deployed.push(app);
 }
 
+async function tryStaticSite(): Promise<void> {
+  const [app, file] = ['static', 'index.html'];
+  await copy(app);
+  expect(existsSync(path(app, 'stellwerk.yaml'))).toBe(false);
+  await output(app, 'deploy');
+  const damage = (): void => {
+    writeFileSync(path(app, 'stellwerk.yaml'), '');
+    rmSync(path(app, file));
+  };
+  await changeBreakAndRollBack({ app, file, damage, code: 2, complaint: /found no program/ });
+}
+
+let triedStaticSite: Promise<void> | undefined;
+const staticSite = (): Promise<void> => (triedStaticSite ??= tryStaticSite());
+
 describe.skipIf(noCluster)('on several hosts', () => {
   beforeAll(() => {
     // Deleting twelve copies of Debian from a disk can take minutes.
@@ -143,7 +159,9 @@ describe.skipIf(noCluster)('on several hosts', () => {
       expect(JSON.stringify(await cluster.entry.get('/v1/schedule'))).not.toContain(app);
     }
 
-    it('with an unknown key or a missing secret is refused before anything is sent', async () => {
+    const step = story();
+
+    step('with an unknown key or a missing secret is refused before anything is sent', async () => {
       cluster.sample('shop', { manifest: `${manifest}instanses: 3` });
       expect(await run('shop', 'deploy')).toMatchObject({
         code: 2,
@@ -157,7 +175,7 @@ describe.skipIf(noCluster)('on several hosts', () => {
       await expectNothingSent('shop');
     });
 
-    it('has a plan with origins and hosts that changes nothing', async () => {
+    step('has a plan with origins and hosts that changes nothing', async () => {
       const files = readdirSync(cluster.sample('draft', { manifest: 'instances: 3' }), { recursive: true });
       const plan = await output('draft', 'deploy', '--plan');
       expect(plan).toMatch(/memory: 512Mi +# default\n.*instances: 3 +# stellwerk.yaml:1\n/s);
@@ -169,7 +187,7 @@ describe.skipIf(noCluster)('on several hosts', () => {
       await expectNothingSent('draft');
     });
 
-    it('is deployed with its secret, and not again while nothing changes', async () => {
+    step('is deployed with its secret, and not again while nothing changes', async () => {
       await succeed(setKey('first\n'));
       const events = (await succeed(run('shop', 'deploy', '--json'))).stdout
         .trim()
@@ -195,7 +213,7 @@ describe.skipIf(noCluster)('on several hosts', () => {
       expect(await output('shop', 'deploy')).toContain('Nothing has changed since shop r1');
     });
 
-    it('cannot take the domain of another app', async () => {
+    step('cannot take the domain of another app', async () => {
       cluster.sample('rival', { manifest: 'http: shop.apps.test' });
       expect(await run('rival', 'deploy')).toMatchObject({
         code: 1,
@@ -204,7 +222,7 @@ describe.skipIf(noCluster)('on several hosts', () => {
       await expectNothingSent('rival');
     });
 
-    it('gets a changed secret, which is in no file, answer or command line', async () => {
+    step('gets a changed secret, which is in no file, answer or command line', async () => {
       const texts = [(await succeed(setKey(password))).output];
       texts.push(
         await output('shop', 'secret'),
@@ -228,13 +246,13 @@ describe.skipIf(noCluster)('on several hosts', () => {
       await expectPage('shop', `KEY=${password}\n`, '/environ');
     });
 
-    it('does not keep a secret that breaks it', async () => {
+    step('does not keep a secret that breaks it', async () => {
       const { code, output: text } = await cluster.run(['secret', 'shop', 'EXIT'], { input: '3' });
       expect([code, text]).toEqual([1, expect.stringContaining('r3 was not deployed')]);
       expect(await output('shop', 'secret')).not.toContain('EXIT');
     });
 
-    it('returns to a kept release without waiting', async () => {
+    step('returns to a kept release without waiting', async () => {
       expect(await output('shop', 'deploy', '--release', 'r1', '--no-wait')).toContain('r1 is being deployed');
       await cluster.until('r1', async () => (await cluster.app('shop')).release === 1);
     });
@@ -320,17 +338,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       });
     });
 
-    it('a static site', slow, async () => {
-      const [app, file] = ['static', 'index.html'];
-      await copy(app);
-      expect(existsSync(path(app, 'stellwerk.yaml'))).toBe(false);
-      await output(app, 'deploy');
-      const damage = (): void => {
-        writeFileSync(path(app, 'stellwerk.yaml'), '');
-        rmSync(path(app, file));
-      };
-      await changeBreakAndRollBack({ app, file, damage, code: 2, complaint: /found no program/ });
-    });
+    it('a static site', slow, () => staticSite());
 
     it.skipIf(noRootless)('a Dockerfile', slow, async () => {
       const [app, file] = ['dockerfile', 'pages/index.txt'];
@@ -381,6 +389,8 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
   });
 
   it('the examples keep working while each of them is moved by a drain', slow, async () => {
+    // If this test runs alone or first, there is no example yet.
+    await staticSite();
     const processes = async (app: string) => (await cluster.app(app)).processes;
     // Each example has instances on at least two hosts, so these drains affect all.
     for (const { name } of cluster.hosts.slice(0, -1)) {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { LogAnswer } from '../../../src/agent/logs/api.ts';
 import type { InstanceView } from '../../../src/apps/model/api.ts';
 import { groupBy } from '../../../src/base/group-by.ts';
@@ -7,6 +7,7 @@ import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
@@ -28,7 +29,8 @@ describe.skipIf(skipped(obstacle === null, 'apps under faults', obstacle ?? ''))
   'an app under faults',
   { timeout: 300_000 },
   () => {
-    const shop = deployedShop();
+    // A job must start in every minute, although the leader is killed four times in a row.
+    const shop = deployedShop({ timing: 'lan' });
     const logs = async (name: string) => (await shop.cluster.run(['logs', name, '-n', '5000'])).stdout;
     const first = async () => {
       await shop.ready();
@@ -38,7 +40,9 @@ describe.skipIf(skipped(obstacle === null, 'apps under faults', obstacle ?? ''))
       return { host: shop.cluster.host(host), container, door };
     };
 
-    it('starts jobs, which the later tests count', async () => {
+    const step = story();
+
+    step('starts jobs, which the later tests count', async () => {
       const manifest = `http: none
 instances: 0
 memory: 32Mi
@@ -50,7 +54,7 @@ jobs:
       expect((await shop.cluster.app('clock')).jobs.map(({ next }) => (next ?? 1) % 60_000)).toEqual([0, 0]);
     });
 
-    it('repeats the GET requests of a killed instance, but no POST', async () => {
+    step('repeats the GET requests of a killed instance, but no POST', async () => {
       const { host, container } = await first();
       const pid = await host.pidOf(container);
       const send = (method: string) =>
@@ -66,7 +70,7 @@ jobs:
       expect(takenPosts()).toBe(12);
     });
 
-    it('shuts the door of the one instance that fails its check', async () => {
+    step('shuts the door of the one instance that fails its check', async () => {
       const { container, door } = await first();
       expect(await shop.cluster.run(['exec', container, 'touch', '/tmp/down'])).toMatchObject({ code: 0 });
       await expect.poll(door, patiently).toBe('shut');
@@ -74,7 +78,7 @@ jobs:
       await expect.poll(door, patiently).toBe('open');
     });
 
-    it('serves without agents and through a killed tree', async () => {
+    step('serves without agents and through a killed tree', async () => {
       const { host, container, door } = await first();
       await shop.underLoad(async () => {
         await Promise.all(shop.cluster.hosts.map((each) => each.kill('agent')));
@@ -91,7 +95,7 @@ jobs:
       });
     });
 
-    it('completes a deployment although the leader is killed in each step', async () => {
+    step('completes a deployment although the leader is killed in each step', async () => {
       await shop.underLoad(async () => {
         const before = (await shop.cluster.app('shop')).release ?? 0;
         const deployed = shop.deploy({
@@ -114,7 +118,7 @@ jobs:
       expect((await logs('shop/prepare')).match(/prepared/g)).toHaveLength(1);
     });
 
-    it('moves a domain to another app and back without a failed request', async () => {
+    step('moves a domain to another app and back without a failed request', async () => {
       const manifest = 'http: shop.apps.test\ninstances: 1\nmemory: 32Mi\ntls: off';
       const cwd = shop.cluster.sample('next', { version: 'next', manifest });
       const { release } = await shop.cluster.app('shop');
@@ -128,7 +132,7 @@ jobs:
       await succeed(shop.cluster.run(['remove', 'next']));
     });
 
-    it('takes back a release that answers with errors', async () => {
+    step('takes back a release that answers with errors', async () => {
       const before = await shop.version();
       const load = shop.cluster.load(url, 90);
       const output = await shop
@@ -140,7 +144,7 @@ jobs:
       await shop.drained();
     });
 
-    it('has neither lost, doubled nor overlapped a job', async () => {
+    step('has neither lost, doubled nor overlapped a job', async () => {
       const begun = async () => {
         const { lines } = await shop.cluster.entry.get<LogAnswer>('/v1/logs/app@clock/slow?lines=1000');
         return lines.filter(({ text }) => text === 'begin').length;
@@ -154,43 +158,46 @@ jobs:
       expect(minutes).toEqual(minutes.map((_, index) => (minutes[0] ?? 0) + index));
     });
 
-    it('cancels a run, keeps a detached one through the loss of the leader, and stops and starts the app', async () => {
-      const run = (words: string, ...more: readonly string[]) =>
-        shop.cluster.run([...words.split(' '), '--to', shop.cluster.entry.addr, ...more], { to: [] });
-      const output = async (words: string, ...more: readonly string[]) => {
-        const running = run(words, ...more);
-        await succeed(running);
-        return (await running).stdout;
-      };
-      const runs = async () => (await shop.cluster.app('clock')).jobRuns ?? [];
-      for (const words of ['suspend clock/slow', 'suspend clock/tick', 'cancel clock/slow', 'cancel clock/tick'])
-        await output(`jobs ${words}`);
-      expect(await output('jobs run clock/tick')).toMatch(/^tick \d+\n$/);
-      expect(await output('jobs logs clock/tick --follow')).toMatch(/^tick \d+\n$/);
-      await output('jobs run clock/slow --detach');
-      await output('jobs cancel clock/slow');
-      expect(await output('jobs history clock/slow')).toMatch(/^RUN .*\nslow\.\d+ .* cancelled/);
-      const attached = run('run clock', 'sh', '-c', 'echo began; sleep 600');
-      await expect.poll(() => attached.output(), patiently).toContain('began');
-      expect(await output('jobs list clock')).toMatch(/^clock\/run\.\d+ +attached +is running/m);
-      expect(await output('jobs cancel clock/run')).toContain('was killed');
-      expect(await attached).toMatchObject({ code: 137, stderr: expect.stringContaining('has ended it') });
-      expect(await run('jobs cancel clock/slow.9999')).toMatchObject({ code: 1 });
-      await output('run --detach clock', 'sh', '-c', 'echo began; sleep 600');
-      const leader = await shop.cluster.leader();
-      await leader.kill('agent');
-      await shop.cluster.leader();
-      await leader.start('agent');
-      await expect.poll(async () => (await run('jobs logs clock/run')).stdout, patiently).toBe('began\n');
-      await output('apps stop clock');
-      expect((await runs()).filter(({ job }) => job === 'run')).toMatchObject([{ outcome: 'cancelled' }]);
-      expect(await run('jobs run clock/tick')).toMatchObject({ code: 1 });
-      await output('apps start clock');
-      expect(await output('jobs list clock')).toMatch(/slow.*suspended.*\n.*tick.*done.*suspended/);
-      expect(await output('jobs resume clock/tick')).toContain('clock/tick follows its schedule');
-    });
+    step(
+      'cancels a run, keeps a detached one through the loss of the leader, and stops and starts the app',
+      async () => {
+        const run = (words: string, ...more: readonly string[]) =>
+          shop.cluster.run([...words.split(' '), '--to', shop.cluster.entry.addr, ...more], { to: [] });
+        const output = async (words: string, ...more: readonly string[]) => {
+          const running = run(words, ...more);
+          await succeed(running);
+          return (await running).stdout;
+        };
+        const runs = async () => (await shop.cluster.app('clock')).jobRuns ?? [];
+        for (const words of ['suspend clock/slow', 'suspend clock/tick', 'cancel clock/slow', 'cancel clock/tick'])
+          await output(`jobs ${words}`);
+        expect(await output('jobs run clock/tick')).toMatch(/^tick \d+\n$/);
+        expect(await output('jobs logs clock/tick --follow')).toMatch(/^tick \d+\n$/);
+        await output('jobs run clock/slow --detach');
+        await output('jobs cancel clock/slow');
+        expect(await output('jobs history clock/slow')).toMatch(/^RUN .*\nslow\.\d+ .* cancelled/);
+        const attached = run('run clock', 'sh', '-c', 'echo began; sleep 600');
+        await expect.poll(() => attached.output(), patiently).toContain('began');
+        expect(await output('jobs list clock')).toMatch(/^clock\/run\.\d+ +attached +is running/m);
+        expect(await output('jobs cancel clock/run')).toContain('was killed');
+        expect(await attached).toMatchObject({ code: 137, stderr: expect.stringContaining('has ended it') });
+        expect(await run('jobs cancel clock/slow.9999')).toMatchObject({ code: 1 });
+        await output('run --detach clock', 'sh', '-c', 'echo began; sleep 600');
+        const leader = await shop.cluster.leader();
+        await leader.kill('agent');
+        await shop.cluster.leader();
+        await leader.start('agent');
+        await expect.poll(async () => (await run('jobs logs clock/run')).stdout, patiently).toBe('began\n');
+        await output('apps stop clock');
+        expect((await runs()).filter(({ job }) => job === 'run')).toMatchObject([{ outcome: 'cancelled' }]);
+        expect(await run('jobs run clock/tick')).toMatchObject({ code: 1 });
+        await output('apps start clock');
+        expect(await output('jobs list clock')).toMatch(/slow.*suspended.*\n.*tick.*done.*suspended/);
+        expect(await output('jobs resume clock/tick')).toContain('clock/tick follows its schedule');
+      },
+    );
 
-    it('replaces the instances of a host that is switched off', async () => {
+    step('replaces the instances of a host that is switched off', async () => {
       const { host } = await first();
       const others = shop.cluster.hosts.filter((each) => each !== host);
       const placed = (await shop.instances()).map((each) => each.host);

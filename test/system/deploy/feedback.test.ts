@@ -1,9 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { tunnelObstacle } from '../../support/cluster/deploy-cluster.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
 const obstacle = tunnelObstacle() ?? poolsObstacle();
@@ -18,7 +19,9 @@ describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedbac
   };
   const touch = (name: string, path: string) => output('exec', `shop/${name}`, 'sh', '-c', `: > ${path}`);
 
-  it('replaces the instance whose requests fail although its check passes', async () => {
+  const step = story();
+
+  step('replaces the instance whose requests fail although its check passes', async () => {
     const all = await shop.instances();
     // The source port selects an instance that shares its host.
     const { name, host } = all.findLast((one) => all.some((other) => other !== one && other.host === one.host))!;
@@ -36,7 +39,7 @@ describe.skipIf(skipped(obstacle === null, 'feedback', obstacle ?? ''))('feedbac
     expect([failures.length, new Set(failures.map(({ result }) => result))]).toEqual([failed, new Set([500])]);
   });
 
-  it('goes back if all instances of a new release begin to fail', async () => {
+  step('goes back if all instances of a new release begin to fail', async () => {
     await shop.deploy({ manifest, version: 'v2' });
     await shop.drained();
     // Under load, the first broken instance would differ from its siblings until they are broken too.

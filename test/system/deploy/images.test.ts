@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
 import { tarOf, writeArchive } from '../../apps/project/oci-archive.ts';
 import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
@@ -10,6 +10,7 @@ import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-clu
 import { push, serveImages } from '../../support/cluster/registry.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { patiently } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
@@ -61,14 +62,16 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
   }, 240_000);
   afterAll(() => cluster?.stop());
 
-  it('has its home, its stop signal and the addresses of the user', async () => {
+  const step = story();
+
+  step('has its home, its stop signal and the addresses of the user', async () => {
     expect(await output('restart')).not.toContain('killed');
     expect(await output('logs')).toMatch(/clean end\n.*exit code 0/);
     const script = 'busybox cat /home/ada/.notes/db; echo $WEB_HOST $WEB_PORT';
     expect(await output('exec', '--', 'sh', '-c', script)).toMatch(/^kept\nkept\nfiles.example.com 2\d{4}\n/);
   });
 
-  it('takes files into its volume, and gives them back', async () => {
+  step('takes files into its volume, and gives them back', async () => {
     const [sent, fetched, content] = [join(cluster.home, 'sent'), join(cluster.home, 'fetched'), randomBytes(1e6)];
     mkdirSync(sent);
     writeFileSync(join(sent, 'a b'), content);
@@ -82,7 +85,7 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
     });
   });
 
-  it.skipIf(noRegistry)('is outdated when its tag has moved, until it is pulled', async () => {
+  step.skipIf(noRegistry)('is outdated when its tag has moved, until it is pulled', async () => {
     const folder = join(cluster.home, 'tagged');
     const layer = await tarOf(busybox('httpd'));
     const imageOf = (version: string) => ({
@@ -116,7 +119,7 @@ jobs: {clean: {at: "@yearly", build: .}}`;
     ]);
   });
 
-  it('is reported when it has to be killed', async () => {
+  step('is reported when it has to be killed', async () => {
     const text = 'notes/web did not end within 1 s after its stop signal and was killed';
     expect(await deploy('stop-signal: SIGTERM\nstop-within: 1s')).not.toContain('killed');
     expect(await output('restart')).toContain(`warning: On web1, ${text}`);
@@ -126,7 +129,7 @@ jobs: {clean: {at: "@yearly", build: .}}`;
     expect((await cluster.app('notes')).warnings).toEqual([expect.stringContaining(text)]);
   });
 
-  it('is reported at once when the kernel kills a process at its memory limit', async () => {
+  step('is reported at once when the kernel kills a process at its memory limit', async () => {
     await cluster.run(['exec', '--', 'busybox', 'tail', '/dev/zero'], { cwd });
     await cluster.untilPasses('the kill is listed', async () =>
       expect(await cluster.run(['status', 'notes'])).toMatchObject({
@@ -138,7 +141,7 @@ jobs: {clean: {at: "@yearly", build: .}}`;
     await cluster.untilPasses('it has ended', async () => expect(await problemsOf('out-of-memory')).toEqual([]));
   });
 
-  it('gets arguments, a user, files of the project and shared memory', async () => {
+  step('gets arguments, a user, files of the project and shared memory', async () => {
     const folder = join(cluster.home, 'keys');
     const run = async (...words: readonly string[]) => (await succeed(cluster.run(words, { cwd: folder }))).output;
     mkdirSync(join(folder, 'www'), { recursive: true });
@@ -151,7 +154,7 @@ args: [httpd, -f, -p, "8080", -h, /srv]\nmounts: {/srv: www}`;
     expect(await run('exec', '--', 'sh', '-c', script)).toMatch(/^uid=2000 gid=3000.*size=3072k.*\nmounted/s);
   });
 
-  it('starts as root and process 1 with a writable root, its hard links and its own limits', async () => {
+  step('starts as root and process 1 with a writable root, its hard links and its own limits', async () => {
     const folder = join(cluster.home, 'rooted');
     const run = async (...words: readonly string[]) => (await succeed(cluster.run(words, { cwd: folder }))).output;
     mkdirSync(folder);
@@ -165,12 +168,12 @@ busybox stat -c '%i %u' /bin/sh /bin/httpd /proc/1`;
     expect(await run('exec', '--', 'sh', '-c', script)).toMatch(/^ready\n33554432\n(\d+) 0\n\1 0\n\d+ 1000\n/);
   });
 
-  it('runs a program without the help of another one', async () => {
+  step('runs a program without the help of another one', async () => {
     const result = await succeed(cluster.run(['run', '--', '/bin/busybox', 'echo', 'a b'], { cwd }));
     expect(result.output).toContain('a b\n');
   });
 
-  it('for another architecture is refused before the upload', async () => {
+  step('for another architecture is refused before the upload', async () => {
     const folder = join(cluster.home, 'foreign');
     const executable = readFileSync('/bin/busybox');
     const [own, other] = process.arch === 'x64' ? ['amd64', 'arm64'] : ['arm64', 'amd64'];
@@ -185,7 +188,7 @@ busybox stat -c '%i %u' /bin/sh /bin/httpd /proc/1`;
     );
   });
 
-  it.skipIf(noPostgres)('lets PostgreSQL shut down while a client is connected', async () => {
+  step.skipIf(noPostgres)('lets PostgreSQL shut down while a client is connected', async () => {
     const folder = join(cluster.home, 'ledger');
     const run = (...words: readonly string[]) => cluster.run(words, { cwd: folder });
     const log = async () => (await succeed(run('logs'))).output;
@@ -202,7 +205,7 @@ environ: {FOLDER: /data, PGPASSWORD: made-up}\nstop-signal: SIGINT`;
     expect(await log()).toMatch(/fast shutdown request.*administrator command.*database system is shut down/s);
   });
 
-  it('has a problem when a disk that is mounted later at its volume is full', async () => {
+  step('has a problem when a disk that is mounted later at its volume is full', async () => {
     const volume = cluster.entry.path('data/volumes/notes/notes');
     const script = 'mount -t tmpfs -o size=1m,nr_inodes=2 small "$0" && busybox fallocate -l 1048576 "$0/file"';
     await succeed(cluster.entry.exec(['sh', '-c', script, volume]));

@@ -2,12 +2,13 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { findProgram } from '../../../src/base/find-program.ts';
 import { writeArchive } from '../../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { patiently } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
@@ -95,7 +96,9 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
   }, 240_000);
   afterAll(() => cluster?.stop());
 
-  it('reaches each port by name, from both hosts and from prepare', async () => {
+  const step = story();
+
+  step('reaches each port by name, from both hosts and from prepare', async () => {
     const targets = [
       'db:5432',
       'db:9187',
@@ -113,7 +116,7 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     expect((await succeed(run('shop', 'logs'))).output.match(/prepare.* db \d+\./g)).toHaveLength(3);
   });
 
-  it.skipIf(skipped(hasMusl, 'names with musl', 'it is missing (apt-get install musl-tools)'))(
+  step.skipIf(skipped(hasMusl, 'names with musl', 'it is missing (apt-get install musl-tools)'))(
     'resolves names with musl',
     async () => {
       expect(
@@ -124,19 +127,19 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     },
   );
 
-  it.runIf(hasGo)('resolves names with Go', async () => {
+  step.skipIf(!hasGo)('resolves names with Go', async () => {
     for (const target of ['db:5432', 'db.shop:9187', 'Shop_DB.1:5432'])
       expect(await inside('shop/web', '/go', target)).toMatch(/^db /);
   });
 
-  it('has the address of a door in a variable', async () => {
+  step('has the address of a door in a variable', async () => {
     const web = (await cluster.host(1).tree.status()).containers.find(({ process }) => process.startsWith('web'));
     const environ = (await succeed(cluster.host(1).exec(['cat', `/proc/${web?.pid}/environ`]))).stdout;
     const [, door = ''] = /\bURL=(10\.82\.0\.1:2\d{4})\/\$\{OTHER\}\0/.exec(environ) ?? [];
     expect(await inside('shop/web', '/glibc', 'ask', door)).toMatch(/^db /);
   });
 
-  it('is public on both hosts, and sees the client where it runs', async () => {
+  step('is public on both hosts, and sees the client where it runs', async () => {
     const answers = async (host: number) => {
       const targets = ['2432', '2187', '2053/udp'].map((port) => `${cluster.host(host).ip}:${port}`);
       return lines((await succeed(cluster.exec([join(cluster.dir, 'glibc'), 'ask', ...targets]))).stdout);
@@ -145,7 +148,7 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     expect(await answers(2)).toEqual(Array(3).fill(`db ${cluster.network.ipOf(0)}`));
   });
 
-  it('keeps other apps from its ports, and from that of the agent', async () => {
+  step('keeps other apps from its ports, and from that of the agent', async () => {
     const refusal = async (port: string) => (await deploy('blog', `image: ../image.tar\npublish: ${port}`)).output;
     const agent = cluster.entry.addr.split(':')[1];
     expect(await refusal('2432')).toContain('2432/tcp belongs to the app shop');
@@ -155,7 +158,7 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     );
   });
 
-  it('runs one-offs in their order, and keeps the old release if one fails', async () => {
+  step('runs one-offs in their order, and keeps the old release if one fails', async () => {
     const { output } = await succeed(deploy('stack', stack('wget -qO- http://Store_1:8080/')));
     expect(output).toContain('seed: done on web2; migrate: done on web1');
     const status = (await succeed(run('stack', 'status'))).output;
@@ -171,14 +174,14 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     expect(logs).toContain('[check] two lines');
   });
 
-  it('waits for the port of a new instance whose predecessor has listened', async () => {
+  step('waits for the port of a new instance whose predecessor has listened', async () => {
     const late = stack('true').replace('exec /glibc serve', 'sleep 3; $&');
     expect((await succeed(deploy('stack', late))).output).toContain(
       'api: 1 of 1 ready, on web1; it listens on port 80',
     );
   });
 
-  it('keeps a sealed value that a check prints out of the schedule', async () => {
+  step('keeps a sealed value that a check prints out of the schedule', async () => {
     const cwd = join(cluster.home, 'sealed');
     mkdirSync(cwd);
     writeFileSync(join(cwd, '.env'), 'PASSWORD=correct-horse\n');
@@ -192,7 +195,7 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
     expect(schedule).not.toContain('correct-horse');
   });
 
-  it('gets the name of a new process without a restart, and keeps it without agents and trees', async () => {
+  step('gets the name of a new process without a restart, and keeps it without agents and trees', async () => {
     const pidOfWeb = async () =>
       (await cluster.host(1).tree.status()).containers.find(({ process }) => process.startsWith('web'))?.pid;
     const pid = await pidOfWeb();

@@ -1,11 +1,13 @@
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Locator, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { AppView, SecretsView, UsageView } from '../../../src/apps/model/api.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { succeed } from '../../support/running.ts';
 import type { SampleOptions } from '../../support/sample.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import {
   checkAccessibility,
   checkLayout,
@@ -24,14 +26,17 @@ const patience = { timeout: 90_000, interval: 200 };
 const manifest = `
 processes:
   web: { instances: 2, memory: 64Mi, metrics: /metrics, update: { watch: 1s, drain: 1s } }
-  db: { run: [/bin/server], memory: 64Mi, volumes: { /data: data }, update: { watch: 1s, drain: 1s } }
+  db:
+    run: [/bin/sh, -c, 'while test -e /data/held; do /bin/sleep 0.2; done; exec /bin/server']
+    memory: 64Mi
+    volumes: { /data: data }
+    update: { watch: 1s, drain: 1s }
   search: { run: [/bin/server], instances: 0, place: { labels: { disk: ssd } } }
 jobs:
   report: { run: [/bin/echo, reported], at: "* * * * *" }
   export: { run: [/bin/sleep, "600"], at: "0 0 29 2 *", stop-within: 1s }
 `;
 
-// Each test continues with the app that the one before has left.
 describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? ''))(what, { timeout: 240_000 }, () => {
   let cluster: DeployCluster;
   let browser: Browser;
@@ -95,7 +100,9 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await cluster?.stop();
   });
 
-  it('says how to deploy, and lists the first app', async () => {
+  const step = story();
+
+  step('says how to deploy, and lists the first app', async () => {
     await shows(page.locator('main'), 'stellwerk deploy');
     await inspect('empty');
     await deploy({ manifest });
@@ -103,7 +110,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await shows(page.getByRole('article', { name: 'shop' }), /web\s+2 of 2\s+web1, web2/);
   });
 
-  it('finds the app and shows its instances, volumes, jobs, certificates and log', async () => {
+  step('finds the app and shows its instances, volumes, jobs, certificates and log', async () => {
     await page.getByRole('combobox', { name: 'Find anything' }).fill('shop');
     await page.getByRole('option', { name: 'app shop' }).click();
     await openTab(page, 'Settings');
@@ -122,13 +129,13 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await shows(section('Log'), /web\.\d r1\s+GET order-17/);
   });
 
-  it('drops old rows of a full log instead of rewriting all rows', async () => {
+  step('drops old rows of a full log instead of rewriting all rows', async () => {
     const oldest = await section('Lines').locator('tbody tr').first().elementHandle();
     for (let line = 0; line < 100; line++) await cluster.host(2).http(`${url}?id=${line}`);
     await expect.poll(() => oldest?.isVisible(), patience).toBe(false);
   });
 
-  it('answers three questions on the first screen of a phone, and gives each tab an address', async () => {
+  step('answers three questions on the first screen of a phone, and gives each tab an address', async () => {
     await openTab(page, 'Overview');
     await page.setViewportSize({ width: 390, height: 664 });
     const answers = { Status: '3 of 3 instances ready', 'Last change': 'Deployed r1', Data: /Only on web[12]/ };
@@ -143,7 +150,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     expect(new URL(page.url()).pathname).toBe('/apps/shop/releases');
   });
 
-  it('changes nothing until the user agrees, and returns the focus', async () => {
+  step('changes nothing until the user agrees, and returns the focus', async () => {
     const button = page.locator('.app-top').getByRole('button', { name: 'Stop app' });
     for (const key of ['Enter', 'Escape']) {
       await button.press('Enter');
@@ -155,8 +162,14 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     expect((await cluster.app('shop')).stopped).toBeUndefined();
   });
 
-  it('follows an update, rolls back and deploys again', async () => {
-    await Promise.all([deploy({ version: 'v2' }), shows(section('Update'), 'r2 is under way')]);
+  step('follows an update, rolls back and deploys again', async () => {
+    // The new db waits while this file exists, so the update cannot end before the page has shown it.
+    const held = cluster.host((await cluster.app('shop')).storage?.[0]?.host ?? '').path('data/volumes/shop/data/held');
+    writeFileSync(held, '');
+    await Promise.all([
+      deploy({ version: 'v2' }),
+      shows(section('Update'), 'r2 is under way').finally(() => rmSync(held)),
+    ]);
     await shows(section('Update'), /r2 is complete.*start.*watch/s);
     expect(await confirm(row('Releases', 'r1'), 'Roll back')).toMatch(/r1 serves.*stellwerk rollback shop r1/s);
     await shows(section('Update'), 'r1 is complete');
@@ -166,7 +179,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await serves('v2');
   });
 
-  it('scales, and shows why a number is refused', async () => {
+  step('scales, and shows why a number is refused', async () => {
     await openTab(page, 'Settings');
     await page.getByLabel('Instances of web').fill('');
     await row('Processes', 'web').getByRole('button', { name: 'Scale', disabled: true }).waitFor();
@@ -178,7 +191,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     expect(await finish(page, 'failed')).toContain('db has a volume');
   });
 
-  it('restarts one process', async () => {
+  step('restarts one process', async () => {
     async function instances(): Promise<readonly string[]> {
       const { processes } = await cluster.app('shop');
       return processes.flatMap((process) => process.instances.map(({ name, since }) => `${name} ${since}`));
@@ -191,7 +204,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await shows(row('Processes', 'web'), '3 of 3');
   });
 
-  it('pauses with a message and resumes', async () => {
+  step('pauses with a message and resumes', async () => {
     await page.getByLabel('Message for visitors').fill('Back at noon');
     await confirm(section('Domains'), 'Pause');
     await serves('Back at noon');
@@ -200,7 +213,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await serves('v2');
   });
 
-  it('shows the requests of all routers and the memory of the containers', async () => {
+  step('shows the requests of all routers and the memory of the containers', async () => {
     const usage = async () => (await cluster.entry.get<UsageView>('/v1/apps/shop/usage?seconds=10')).processes.web;
     await expect.poll(async () => (await usage())?.requestsPerSecond[0], patience).toBeCloseTo(10, 0);
     expect((await usage())?.peakMemoryBytes).toBeGreaterThan(0);
@@ -222,13 +235,13 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await page.getByRole('button', { name: '10 min' }).click();
   });
 
-  it('answers PromQL for both hosts', async () => {
+  step('answers PromQL for both hosts', async () => {
     const query = encodeURIComponent('sum(orders_open{app="shop"}) + sum(up) / 10');
-    const answer = await cluster.entry.get(`/v1/cluster/api/v1/query?query=${query}`);
-    expect(answer).toMatchObject({ data: { result: [{ value: [expect.any(Number), '63.2'] }] } });
+    const answer = () => cluster.entry.get(`/v1/cluster/api/v1/query?query=${query}`);
+    await expect.poll(answer, patience).toMatchObject({ data: { result: [{ value: [expect.any(Number), '63.2'] }] } });
   });
 
-  it('counts the instances on the pages about the whole cluster', async () => {
+  step('counts the instances on the pages about the whole cluster', async () => {
     const pages = {
       '': /web\s+3 of 3/,
       cluster: /shop\/web\s+3\s+running of 3 wanted/,
@@ -246,7 +259,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await page.waitForURL(/\/apps\/shop$/);
   });
 
-  it('explains a failed release and an instance without a place', async () => {
+  step('explains a failed release and an instance without a place', async () => {
     await deploy({ version: 'v3', exit: 7 }, 1);
     await shows(section('Last change'), /r3 has failed.*code 7/s);
     await openTab(page, 'Settings');
@@ -264,7 +277,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     expect(complaints).toEqual([expect.stringContaining('401')]);
   });
 
-  it('suspends and runs a job, and stops and starts the app', async () => {
+  step('suspends and runs a job, and stops and starts the app', async () => {
     await visit('/app?name=shop');
     await cluster.scale('shop', 'search', 0);
     await openTab(page, 'Jobs');
@@ -281,7 +294,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await serves('v2');
   });
 
-  it('follows a job behind a hidden dialog, and cancels it', async () => {
+  step('follows a job behind a hidden dialog, and cancels it', async () => {
     await press(row('Jobs', 'export'), 'Run now');
     await agree(page, 'Run now');
     await press(page, 'Hide');
@@ -290,12 +303,12 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     expect(await finish(page, 'failed')).toContain('was cancelled');
   });
 
-  it('draws the traffic in the list of apps', async () => {
+  step('draws the traffic in the list of apps', async () => {
     await visit('/apps');
     await page.getByRole('img', { name: /^Requests of the last \d+ min: up to [1-9]/ }).waitFor();
   });
 
-  it('does not call a drained host empty while a volume cannot leave it', async () => {
+  step('does not call a drained host empty while a volume cannot leave it', async () => {
     const from = (await cluster.app('shop')).storage?.[0]?.host;
     await visit('/hosts');
     const host = section('Hosts').getByRole('row', { name: new RegExp(`^${from}`) });
@@ -312,7 +325,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     await inspect('data');
   });
 
-  it('applies a secret for a person who may act only on this app, and withdraws one that fails', async () => {
+  step('applies a secret for a person who may act only on this app, and withdraws one that fails', async () => {
     const token = (await succeed(cluster.run(['allow', 'ben', '--apps', 'shop']))).stdout.trim();
     await page.context().clearCookies();
     await visit(`/apps/shop/settings#token=${token}`);
@@ -343,7 +356,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     expect([await statusOf('blog', null), await statusOf('shop', 'v2:damaged')]).toEqual([403, 400]);
   });
 
-  it('says so if there is no such app', async () => {
+  step('says so if there is no such app', async () => {
     for (const name of ['blog', '../status']) {
       await visit(`/app?name=${name}`);
       await shows(page.locator('main'), `There is no app “${name}”`);

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
 import type { CertificateView, SecretsView } from '../../../src/apps/model/api.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
@@ -9,13 +9,13 @@ import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { deployedShop, patiently } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
 
 describe.skipIf(skipped(obstacle === null, 'the shared records of three hosts', obstacle ?? ''))(
   'people, secrets and certificates',
-  { timeout: 120_000 },
   () => {
     const shop = deployedShop();
     const run = (words: string, input: string | null = '') =>
@@ -37,7 +37,9 @@ describe.skipIf(skipped(obstacle === null, 'the shared records of three hosts', 
         }),
       );
 
-    it('secret sets all values of a .env file in one release, and ignores no input', async () => {
+    const step = story();
+
+    step('secret sets all values of a .env file in one release, and ignores no input', async () => {
       const pem = 'a line of a key\n'.repeat(400);
       await succeed(run('secret', `A=1\r\nexport B="two"\r\nPEM='${pem}'\r\n`));
       expect((await shop.cluster.app('shop')).releases).toHaveLength(2);
@@ -47,12 +49,13 @@ describe.skipIf(skipped(obstacle === null, 'the shared records of three hosts', 
       expect((await succeed(run('secret', null))).stdout).toMatch(/^A .*\nB .*\nPEM .*\n$/);
     });
 
-    it('a host that is cut off changes nothing, also not later', async () => {
+    step('a host that is cut off changes nothing, also not later', async () => {
       const { cluster } = shop;
       const own = selfSigned('DNS:own.test');
       await succeed(run('allow bob'));
       await cluster.entry.api.post('/v1/certificates', { domain: 'own.test', ...own });
       const cut = cluster.host(3);
+      await expect.poll(() => recordsOn(cut), patiently).toEqual(all);
       const routes = (verb: string) =>
         Promise.all([1, 2].map((n) => succeed(cut.exec(['ip', 'route', verb, 'blackhole', cluster.host(n).ip]))));
       await routes('add');
@@ -72,7 +75,7 @@ describe.skipIf(skipped(obstacle === null, 'the shared records of three hosts', 
       expect(await cut.get('/v1/drained')).toEqual({});
     });
 
-    it('a change of the cluster key keeps them, also on a host that was down meanwhile', async () => {
+    step('a change of the cluster key keeps them, also on a host that was down meanwhile', async () => {
       const { hosts, clusterKey: old } = shop.cluster;
       const [up, down] = [hosts.slice(0, 2), shop.cluster.host(3)];
       const next = randomBytes(32).toString('hex');
@@ -83,12 +86,13 @@ describe.skipIf(skipped(obstacle === null, 'the shared records of three hosts', 
       expect(await kindsOn(down)).not.toContain('records-unverified');
     });
 
-    it('a key that is replaced in one step is reported, and they return with the former key', async () => {
+    step('a key that is replaced in one step is reported, and they return with the former key', async () => {
       const { hosts, entry } = shop.cluster;
       const [former, next] = [entry.path('config/cluster.key'), randomBytes(32).toString('hex')];
       const key = (await succeed(entry.exec(['cat', former]))).stdout.trim();
       await useKeys(hosts, next);
       await expect.poll(() => kindsOn(entry), patiently).toContain('records-unverified');
+      await shop.cluster.leader();
       expect(await run('deploy')).toMatchObject({ code: 1, output: expect.stringContaining('A, B, PEM') });
       await useKeys(hosts, next, key);
       expect(await recordsOn(entry)).toEqual(all);

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { isThorough } from '../../support/thorough.ts';
 
 const obstacle = clusterObstacle();
@@ -54,7 +55,9 @@ describe.skipIf(skipped(obstacle === null, 'repeated requests', obstacle ?? ''))
   }, 300_000);
   afterAll(() => cluster.stop());
 
-  it('is the same for a cookie on all hosts, and changes only for the clients of a failed instance', async () => {
+  const step = story();
+
+  step('is the same for a cookie on all hosts, and changes only for the clients of a failed instance', async () => {
     for (const host of cluster.hosts) await untilAnswering(host, 'chat', 4);
     const cookies = Array.from({ length: 64 }, (_, index) => `stellwerk_route=${`${index}`.padStart(32, '0')}`);
     const choices = (host: Host) => Promise.all(cookies.map((cookie) => instanceAt(host, 'chat', cookie)));
@@ -68,11 +71,11 @@ describe.skipIf(skipped(obstacle === null, 'repeated requests', obstacle ?? ''))
     }
   });
 
-  it('spares one of two instances on two hosts from a request that ends the program', async () => {
+  step('spares one of two instances on two hosts from a request that ends the program', async () => {
     await expectOneToSurvive(cluster.host(1));
   });
 
-  it('loses no GET on a kept connection when the other host is switched off', async () => {
+  step('loses no GET on a kept connection when the other host is switched off', async () => {
     const [host, lost] = [cluster.host(1), cluster.host(2)];
     const load = cluster.load('http://shop.test/', 200, [host]);
     await cluster.until('load', async () => load.report.sent > 100);
@@ -82,14 +85,15 @@ describe.skipIf(skipped(obstacle === null, 'repeated requests', obstacle ?? ''))
     const lasting = cluster.load('http://shop.test/', 30, [host]);
     await cluster.until('more load', async () => load.report.sent > sent + (isThorough ? 3_000 : 400));
     const early = await load.stop();
-    await cluster.until('15 s of load', async () => lasting.report.sent > 450);
+    await cluster.until('45 s of load', async () => lasting.report.sent > 1_350);
     for (const { failures } of [early, await lasting.stop()])
       expect(failures.filter(({ method }) => method === 'GET')).toEqual([]);
     await lost.switchOn();
     await untilAnswering(lost, 'shop', 2);
+    await cluster.leader();
   });
 
-  it('spares one of two instances on one host, through either router', async () => {
+  step('spares one of two instances on one host, through either router', async () => {
     await succeed('shop', 'drain', cluster.host(2).name);
     await cluster.until(
       'an empty host',

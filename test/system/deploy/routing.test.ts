@@ -1,13 +1,14 @@
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished } from 'vitest';
 import type { CertificateView, UsageView } from '../../../src/apps/model/api.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { launch, noBrowser } from '../../web/browser.ts';
 import { type Pebble, startPebble } from '../router/pebble.ts';
 
@@ -56,7 +57,9 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     await cluster.stop();
   });
 
-  it('orders one certificate, serves it on all hosts and then redirects', async () => {
+  const step = story();
+
+  step('orders one certificate, serves it on all hosts and then redirects', async () => {
     await onAllHosts(
       'https',
       async (host) => (await host.http('https://shop.test/', { ca: pebble.root })).status === 200,
@@ -68,7 +71,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     expect(pebble.counts()).toEqual({ accounts: 1, orders: 1, certificates: 1 });
   });
 
-  it('orders nothing for a name that leads elsewhere, and names both addresses', async () => {
+  step('orders nothing for a name that leads elsewhere, and names both addresses', async () => {
     cluster.sample('shop', { manifest: manifestOf('shop.test, elsewhere.test') });
     const reason = async () => {
       const { problem } = (await certificateOf(cluster.entry, 'elsewhere.test')) ?? {};
@@ -81,7 +84,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     expect(orders).toBe(1);
   });
 
-  it('pauses and resumes under load without a reload, and counts no errors', async () => {
+  step('pauses and resumes under load without a reload, and counts no errors', async () => {
     const before = await cluster.routerWorkers();
     const load = cluster.load(plain, 60);
     await succeed('pause', 'shop', '--message', 'Back soon');
@@ -97,7 +100,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     expect(before).toEqual(expect.arrayContaining([...(await cluster.routerWorkers())]));
   });
 
-  it('serves an own certificate on all hosts, and refuses one with another key', async () => {
+  step('serves an own certificate on all hosts, and refuses one with another key', async () => {
     const own = selfSigned('DNS:*.own.test');
     const files = { ...own, other: selfSigned('DNS:*.own.test').key };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(cluster.home, name), text);
@@ -110,7 +113,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     expect(readFileSync(cluster.host(2).path('storage/records.json'), 'utf8')).not.toContain(own.key.split('\n')[1]);
   });
 
-  it('publishes the web UI with an ordered certificate, for a list of addresses', async () => {
+  step('publishes the web UI with an ordered certificate, for a list of addresses', async () => {
     const [url, ca] = ['https://ui.test/v1/session', pebble.root];
     expect(await succeed('ui', 'publish', 'ui.test', '--allow', '192.0.2.0/24')).toContain(
       'published at https://ui.test',
@@ -130,7 +133,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
       );
   });
 
-  it.skipIf(noBrowser('a login link'))(
+  step.skipIf(noBrowser('a login link'))(
     'logs a browser in by a link, whose session a sibling app can neither use nor replace',
     async () => {
       await succeed('ui', 'publish', 'ui.own.test');
@@ -178,7 +181,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     },
   );
 
-  it('renews a certificate of two minutes while the app is paused', async () => {
+  step('renews a certificate of two minutes while the app is paused', async () => {
     await succeed('pause', 'shop');
     const end = (await certificateOf(cluster.entry, 'shop.test'))?.notAfter ?? Number.NaN;
     expect(end).toBeGreaterThan(0);
@@ -188,7 +191,7 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     await onAllHosts('the app', async (host) => (await host.http(plain)).status === 200);
   });
 
-  it('keeps serving with a broken template, and refuses no connection when nginx is killed under load', async () => {
+  step('keeps serving with a broken template, and refuses no connection when nginx is killed under load', async () => {
     const host = cluster.host(1);
     const folder = 'templates/stellwerk/router';
     cpSync(join(packageRoot(), folder), host.path('config', folder), { recursive: true });

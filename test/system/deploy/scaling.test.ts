@@ -1,11 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import { hostsObstacle } from '../../support/cluster/cluster.ts';
 import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
 import { succeed } from '../../support/running.ts';
 import { shortWaits } from '../../support/short-waits.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { deployedShop, manifestOf, patiently, rarely, url } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle() ?? hostsObstacle('wrk');
@@ -46,7 +47,9 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
       }
     }
 
-    it('grows with the requests, says why, and obeys scale until it is released', async () => {
+    const step = story();
+
+    step('grows with the requests, says why, and obeys scale until it is released', async () => {
       await underWrk(2, async () => {
         await shop.ready(4);
         const reason = /web grows from \d to 4 instances: [\d.]+ requests\/s, with a target of 10 for each/;
@@ -60,7 +63,7 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
     });
 
     describe('then', () => {
-      it('follows the CPU and a metric of the app', async () => {
+      step('follows the CPU and a metric of the app', async () => {
         const manifest = `processes:
   queue: { run: [/bin/server], memory: 32Mi, metrics: /metrics, instances: { max: 5, metric: { name: orders_open, target: 7 } } }
   busy: { run: [sh, -c, 'while true; do true; done'], port: none, memory: 32Mi, cpu-limit: 0.05, instances: { max: 2, cpu: 50% } }
@@ -72,7 +75,7 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
         await output('remove', 'work');
       });
 
-      it('gives a host that returns its share, and then shrinks with the requests', async () => {
+      step('gives a host that returns its share, and then shrinks with the requests', async () => {
         const { name } = shop.cluster.host(2);
         await underWrk(1, async () => {
           // On a busy machine the requests vary, and an instance that is added for them would go to the host without a move.

@@ -6,13 +6,14 @@ import { connect } from 'node:http2';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { succeed } from '../../support/running.ts';
 import type { SampleOptions } from '../../support/sample.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { isThorough } from '../../support/thorough.ts';
 import { patiently, url } from './deployed-shop.ts';
 
@@ -53,12 +54,16 @@ describe.skipIf(skipped(obstacle === null, 'sleeping apps', obstacle ?? ''))(
 
     beforeAll(async () => {
       cluster = new DeployCluster(3);
+      // A request waits at most 60 s, which must cover the detection of a lost host, an election and the next start.
+      cluster.timing = 'lan';
       await cluster.start();
       await deploy({ manifest: manifestOf('metrics: /metrics') });
     }, 240_000);
     afterAll(() => cluster?.stop());
 
-    it('falls asleep despite checks and scrapes, has no process, and is no problem', async () => {
+    const step = story();
+
+    step('falls asleep despite checks and scrapes, has no process, and is no problem', async () => {
       await asleep();
       expect(await container()).toMatchObject({ pid: null, knotPid: null, lastEnd: null, restarts: 0 });
       await expect.poll(async () => (await cluster.app('shop')).processes[0]?.sleep?.state, patiently).toBe('asleep');
@@ -69,7 +74,7 @@ describe.skipIf(skipped(obstacle === null, 'sleeping apps', obstacle ?? ''))(
       expect(wakings()).toBe(0);
     });
 
-    it('starts once for a thousand requests, and stays awake for a silent WebSocket', async () => {
+    step('starts once for a thousand requests, and stays awake for a silent WebSocket', async () => {
       const send = (id: number) =>
         cluster.hosts[id % 3]!.http(url, { timeout: 120_000, ...(id % 2 === 0 && { method: 'POST', body: 'order' }) });
       const [socket, ...answers] = await Promise.all([
@@ -94,22 +99,19 @@ describe.skipIf(skipped(obstacle === null, 'sleeping apps', obstacle ?? ''))(
         ]);
     });
 
-    it('wakes without a leader, for a request that has arrived while no tree ran', async () => {
+    step('wakes without a leader, for a request that has arrived while no tree ran', async () => {
       await Promise.all(away().map((host) => host.kill('agent')));
       await home().kill('tree');
       const answer = away()[0]!.http(url, { method: 'POST', body: 'order', timeout: 120_000 });
       await home().start('tree');
       expect(await answer).toMatchObject({ status: 200, body: 'v1' });
       await asleep();
+      await Promise.all(away().map((host) => host.start('agent')));
+      await cluster.leader();
     });
 
     describe('then', () => {
-      beforeAll(async () => {
-        await Promise.all(away().map((host) => host.start('agent')));
-        await cluster.leader();
-      });
-
-      it('fails no request of wrk, whose pauses end at all moments of falling asleep', async () => {
+      step('fails no request of wrk, whose pauses end at all moments of falling asleep', async () => {
         const script = join(cluster.home, 'pauses.lua');
         // All connections send for 0.3 s, and then pause for a time between 2 s and 4 s that grows with each round.
         writeFileSync(
@@ -151,7 +153,7 @@ end`,
         expect(wakings() - before).toBeGreaterThan(0);
       });
 
-      it('wakes for exec and stays awake for it, but not for logs or run', async () => {
+      step('wakes for exec and stays awake for it, but not for logs or run', async () => {
         await asleep();
         const before = wakings();
         await succeed(cluster.run(['logs', 'shop']));
@@ -162,7 +164,7 @@ end`,
         await asleep();
       });
 
-      it('is deployed while it sleeps, and holds uploads during a slow start', async () => {
+      step('is deployed while it sleeps, and holds uploads during a slow start', async () => {
         await deploy({ version: 'v2', delay: 5_000 });
         await asleep();
         const upload = { method: 'PUT', body: 'x'.repeat(2_000_000), timeout: 120_000 };
@@ -170,7 +172,7 @@ end`,
         expect(answers.map(({ status, body }) => `${status} ${body}`)).toEqual(Array(6).fill('200 v2'));
       });
 
-      it('is rolled back and restarted while it sleeps', async () => {
+      step('is rolled back and restarted while it sleeps', async () => {
         for (const command of ['rollback', 'restart']) {
           await asleep();
           await succeed(cluster.run([command, 'shop']));
@@ -179,7 +181,7 @@ end`,
         }
       });
 
-      it('is still asleep after a reboot, and wakes without any agent', async () => {
+      step('is still asleep after a reboot, and wakes without any agent', async () => {
         await asleep();
         await Promise.all(away().map((host) => host.kill('agent')));
         await home().switchOff();
@@ -203,7 +205,7 @@ end`,
         await cluster.leader();
       });
 
-      it('wakes for another app that connects by name, also to a second port, and for a published port', async () => {
+      step('wakes for another app that connects by name, also to a second port, and for a published port', async () => {
         await deploy({ ports: [8080, 9090], manifest: manifestOf('port: 8080\npublish: ["7070:9090"]\n') }, 'store');
         const client = 'instances: 3\nmemory: 32Mi\ntls: off\nupdate: { watch: 0s }\nreaches: [store/web]\n';
         await succeed(cluster.run(['deploy'], { cwd: cluster.sample('client', { manifest: client }) }));
@@ -218,7 +220,7 @@ end`,
         }
       });
 
-      it('holds gRPC calls', async () => {
+      step('holds gRPC calls', async () => {
         const cwd = cluster.sample('calls', {
           manifest: manifestOf('run: /bin/node /calls.js\n').replace('/health', 'tcp').replace('tls: off\n', ''),
         });
@@ -251,7 +253,7 @@ end`,
         expect([`${data}`, trailers['grpc-status']]).toEqual(['message', '0']);
       });
 
-      it('refuses the waiting requests and reports a problem if the program does not start', async () => {
+      step('refuses the waiting requests and reports a problem if the program does not start', async () => {
         const manifest = manifestOf('volumes: { /data: data }\nrun: test ! -e /data/broken && exec /bin/server\n');
         await deploy({ manifest }, 'notes');
         await asleep();
@@ -268,7 +270,7 @@ end`,
         expect(own.stdout).toMatch(/^Other apps have \d problems?\./m);
       });
 
-      it('answers a request from the successor if its host is lost while it sleeps', async () => {
+      step('answers a request from the successor if its host is lost while it sleeps', async () => {
         await locate();
         await asleep();
         const [other] = away();

@@ -1,7 +1,7 @@
 // Several people with different rights, through a real sshd.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, vi } from 'vitest';
 import { parse } from 'yaml';
 import { disclosures } from '../../../src/agent/access/reading/table.ts';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
@@ -14,6 +14,7 @@ import { remoteCommands } from '../../cli/remote-samples.ts';
 import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { isThorough } from '../../support/thorough.ts';
 import { type Index, leaksIn, marks, type Samples, tryAll } from './rights-matrix.ts';
 import { TeamCluster } from './team-cluster.ts';
@@ -77,7 +78,9 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     return cluster?.stop();
   });
 
-  it('lets a person deploy whom an administrator has admitted from a laptop, with each of his keys', async () => {
+  const step = story();
+
+  step('lets a person deploy whom an administrator has admitted from a laptop, with each of his keys', async () => {
     git('blog', 'git init -q -b main; git add .; git commit -m first');
     await succeed(deploy('ben', 'blog'));
     await allow('ben', '--add-key', cluster.keygen('desktop'));
@@ -89,7 +92,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     expect((await cluster.app('blog')).releases.map(({ by }) => by)).toEqual(['ben', 'ben']);
   });
 
-  it('opens a connection only with the consent of its target, and closes it again', async () => {
+  step('opens a connection only with the consent of its target, and closes it again', async () => {
     const { door } = (await cluster.app('shop')).processes.find(({ name }) => name === 'web')!;
     const connect = () => page('blog', `/connect?to=10.82.0.1:${door}`);
     cluster.sample('blog', { manifest: `${quick}reaches: [shop/web]\n` });
@@ -103,7 +106,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     git('blog', 'git checkout -q .');
   });
 
-  it('refuses another repository with the same name, and warns of a checkout that is behind', async () => {
+  step('refuses another repository with the same name, and warns of a checkout that is behind', async () => {
     cluster.sample('other/blog', { manifest: quick, version: 'other' });
     git('other/blog', 'git init -q; git add .; git commit -m other');
     const refused = await deploy('ben', 'other/blog');
@@ -117,7 +120,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     expect((await succeed(deploy('ben', 'old/shallow/blog', '--plan'))).output).not.toContain('warning');
   });
 
-  it('runs the steps of the workflow for GitHub, until the app is locked', async () => {
+  step('runs the steps of the workflow for GitHub, until the app is locked', async () => {
     const { stdout } = await succeed(cluster.as('ada', 'ci github', ['--json'], inFolder('blog')));
     const { workflow, keys } = JSON.parse(stdout);
     const { jobs } = parse(readFileSync(workflow, 'utf8'));
@@ -141,7 +144,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     await cluster.act('blog', { action: 'unlock' });
   });
 
-  it('answers git push with a pointer to that command', async () => {
+  step('answers git push with a pointer to that command', async () => {
     const env = { GIT_SSH_COMMAND: `ssh -i ${cluster.at('key-ben')}` };
     const push = cluster.onLaptop(['git', 'push', `root@${cluster.host(1).ip}:blog`, 'main'], {
       ...inFolder('blog'),
@@ -154,7 +157,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     let index: Index;
     let samples: Samples;
 
-    beforeAll(async () => {
+    async function addSecretAndFailure(): Promise<void> {
       await succeed(cluster.run(['secret', 'shop', 'TOKEN'], { input: marks.secret }));
       await cluster.scale('shop', 'worker', 1);
       await cluster.until('the problem', async () => {
@@ -204,47 +207,49 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
         '/v1/apps?': ['only=APP'],
         '/v1/events?': ['app=APP'],
       };
-    }, 200_000);
+    }
 
-    it('gives the hash of the secret a salt', async () => {
+    step('gives the hash of the secret a salt', async () => {
+      await addSecretAndFailure();
       const { secrets } = await cluster.entry.get<SecretsView>('/v1/apps/shop/secrets');
       expect(secrets.TOKEN?.sealed).toMatch(/^v2:/);
       expect(secrets.TOKEN?.sealed).not.toContain(secretHashOf(marks.secret));
     });
 
-    it('declares what each route tells its readers', () => {
+    step('declares what each route tells its readers', () => {
       const readable = index.routes.filter(({ access }) => access === 'read').map(({ path }) => path);
       expect(readable.filter((path) => !disclosures.has(path))).toEqual([]);
       const known = ['/v1', ...readable, ...index.streams.map(({ path }) => path)];
       expect([...disclosures.keys()].filter((path) => !known.includes(path))).toEqual([]);
     });
 
-    it.each(Object.entries(people))('gives %s exactly the rights, at every route', async (name, { grant }) => {
-      // Only the leader has rounds.
-      const overHttp = await openLink((await cluster.leader()).addr, () => tokens.get(name) ?? null);
-      const { faults, marked } = await tryAll(overHttp, grant, index, samples);
-      expect(faults).toEqual([]);
-      if (grant.role === 'admin')
-        for (const path of [
-          '/v1/schedule',
-          '/v1/problems',
-          '/v1/scheduler_input',
-          '/v1/logs/',
-          '/v1/live',
-          '/v1/hosts/',
-          '/v1/recordings/',
-        ])
-          expect(marked.join('\n')).toContain(` ${path}`);
-      // A login uses the same checks with another token.
-      if (!isThorough && name !== 'cleo') return;
-      cluster.authorize();
-      vi.stubEnv('PATH', `${cluster.at('bin')}:${process.env.PATH}`).stubEnv('HOME', cluster.home);
-      const overSsh = await openLink(`ssh://root@${cluster.host(1).ip}`, () => null, cluster.at(`key-${name}`));
-      vi.unstubAllEnvs();
-      expect((await tryAll(overSsh, grant, index, samples).finally(overSsh.tunnel?.close)).faults).toEqual([]);
-    });
+    for (const [name, { grant }] of Object.entries(people))
+      step(`gives ${name} exactly the rights, at every route`, async () => {
+        // Only the leader has rounds.
+        const overHttp = await openLink((await cluster.leader()).addr, () => tokens.get(name) ?? null);
+        const { faults, marked } = await tryAll(overHttp, grant, index, samples);
+        expect(faults).toEqual([]);
+        if (grant.role === 'admin')
+          for (const path of [
+            '/v1/schedule',
+            '/v1/problems',
+            '/v1/scheduler_input',
+            '/v1/logs/',
+            '/v1/live',
+            '/v1/hosts/',
+            '/v1/recordings/',
+          ])
+            expect(marked.join('\n')).toContain(` ${path}`);
+        // A login uses the same checks with another token.
+        if (!isThorough && name !== 'cleo') return;
+        cluster.authorize();
+        vi.stubEnv('PATH', `${cluster.at('bin')}:${process.env.PATH}`).stubEnv('HOME', cluster.home);
+        const overSsh = await openLink(`ssh://root@${cluster.host(1).ip}`, () => null, cluster.at(`key-${name}`));
+        vi.unstubAllEnvs();
+        expect((await tryAll(overSsh, grant, index, samples).finally(overSsh.tunnel?.close)).faults).toEqual([]);
+      });
 
-    it('refuses the commands that open a stream in one sentence', async () => {
+    step('refuses the commands that open a stream in one sentence', async () => {
       for (const [words, ...args] of [
         ['exec', 'shop/web', 'id'],
         ['logs', 'shop', '-f'],
@@ -253,65 +258,70 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
         expect((await cluster.as('ben', words, args)).output).toMatch(/^[^\n]*may act on blog, docs only[^\n]*\n$/);
     });
 
-    it.each(isThorough ? ['vera', 'lou', 'pia', 'cleo'] : [])(
-      'shows %s nothing more in any command',
-      async (name) => {
-        const endless = ['ui', 'forward', 'init'];
-        for (const { name: words, args } of remoteCommands.filter((each) => !endless.includes(each.name))) {
-          const { output } = await cluster.as(name, words, args, inFolder('shop'));
-          const leaks = leaksIn(output, people[name]!.grant).filter((mark) => mark !== 'shop');
-          expect([words, ...leaks, ...(output.match(/^ +at .*/gm) ?? [])], output).toEqual([words]);
-        }
-        expect((await cluster.app('shop')).release).toBe(2);
-      },
-      900_000,
-    );
+    for (const name of isThorough ? ['vera', 'lou', 'pia', 'cleo'] : [])
+      step(
+        `shows ${name} nothing more in any command`,
+        async () => {
+          const endless = ['ui', 'forward', 'init'];
+          for (const { name: words, args } of remoteCommands.filter((each) => !endless.includes(each.name))) {
+            const { output } = await cluster.as(name, words, args, inFolder('shop'));
+            const leaks = leaksIn(output, people[name]!.grant).filter((mark) => mark !== 'shop');
+            expect([words, ...leaks, ...(output.match(/^ +at .*/gm) ?? [])], output).toEqual([words]);
+          }
+          expect((await cluster.app('shop')).release).toBe(2);
+        },
+        900_000,
+      );
   });
 
-  it('refuses a person whose time is over', async () => {
-    await succeed(cluster.run(['allow', 'otto', '--expires', '1ms']));
-    expect((await deploy('otto', 'blog')).output).toContain('the access of otto has expired');
-    const push = await cluster.as('otto', 'sync push', [`${cluster.at('bin')}:/apps/blog/late`]);
-    expect(push).toMatchObject({
-      code: expect.toSatisfy((code) => code !== 0),
-      output: expect.stringContaining('has expired'),
+  // Vitest collects a nested suite after its parent, so later steps need their own suite to keep their order.
+  describe('then', () => {
+    step('refuses a person whose time is over', async () => {
+      await succeed(cluster.run(['allow', 'otto', '--expires', '1ms']));
+      expect((await deploy('otto', 'blog')).output).toContain('the access of otto has expired');
+      const push = await cluster.as('otto', 'sync push', [`${cluster.at('bin')}:/apps/blog/late`]);
+      expect(push).toMatchObject({
+        code: expect.toSatisfy((code) => code !== 0),
+        output: expect.stringContaining('has expired'),
+      });
     });
-  });
 
-  it('keeps the release of a person who has left, until the key counts as stolen', async () => {
-    await cluster.host(3).switchOff();
-    ensureText(cluster.at('docs/index.html'), 'by ada');
-    await succeed(deploy('ada', 'docs', '--no-wait'));
-    await cluster.until('the first release', async () => (await cluster.app('docs')).updates[0]?.outcome === 'done');
-    writeFileSync(cluster.at('docs/index.html'), 'by ben');
-    await succeed(deploy('ben', 'docs'));
-    await succeed(cluster.as('ben', 'secret', ['blog_x', 'EVIL'], { input: 'x' }));
-    const following = cluster.as('ben', 'logs', ['blog', '-f']);
-    await cluster.until('the log', () => following.output().includes('sample'));
-    expect((await allow('ben', '--remove')).output).toMatch(
-      /stay valid:\n {2}blog: r3, r2, r1\n {2}docs: r2 \(serves\)/,
-    );
-    expect(await following).toMatchObject({ code: 1, stderr: expect.stringContaining('no longer valid') });
-    await cluster.host(3).switchOn();
-    await cluster.until('the site on the host that has returned', async () =>
-      (await page('docs', '/', 3).catch(() => '')).includes('by ben'),
-    );
-    expect(JSON.stringify(await cluster.host(3).get('/v1/sync'))).not.toContain('refused');
-    const refused = await cluster.run([
-      'sync',
-      'push',
-      `${cluster.at('docs')}:/apps/docs/late`,
-      '-i',
-      cluster.at('key-ben'),
-    ]);
-    expect(refused.output).toContain('may not upload');
+    step('keeps the release of a person who has left, until the key counts as stolen', async () => {
+      await cluster.host(3).switchOff();
+      await cluster.leader();
+      ensureText(cluster.at('docs/index.html'), 'by ada');
+      await succeed(deploy('ada', 'docs', '--no-wait'));
+      await cluster.until('the first release', async () => (await cluster.app('docs')).updates[0]?.outcome === 'done');
+      writeFileSync(cluster.at('docs/index.html'), 'by ben');
+      await succeed(deploy('ben', 'docs'));
+      await succeed(cluster.as('ben', 'secret', ['blog_x', 'EVIL'], { input: 'x' }));
+      const following = cluster.as('ben', 'logs', ['blog', '-f']);
+      await cluster.until('the log', () => following.output().includes('sample'));
+      expect((await allow('ben', '--remove')).output).toMatch(
+        /stay valid:\n {2}blog: r3, r2, r1\n {2}docs: r2 \(serves\)/,
+      );
+      expect(await following).toMatchObject({ code: 1, stderr: expect.stringContaining('no longer valid') });
+      await cluster.host(3).switchOn();
+      await cluster.until('the site on the host that has returned', async () =>
+        (await page('docs', '/', 3).catch(() => '')).includes('by ben'),
+      );
+      expect(JSON.stringify(await cluster.host(3).get('/v1/sync'))).not.toContain('refused');
+      const refused = await cluster.run([
+        'sync',
+        'push',
+        `${cluster.at('docs')}:/apps/docs/late`,
+        '-i',
+        cluster.at('key-ben'),
+      ]);
+      expect(refused.output).toContain('may not upload');
 
-    const { output } = await succeed(cluster.as('ada', 'users distrust', ['ben']));
-    expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
-    expect(output).toContain('stellwerk secrets remove blog_x EVIL');
-    expect((await cluster.run(['allow', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');
-    await cluster.until('the end of the site', async () => (await page('docs', '/', 3)).includes('docs is paused'));
-    await succeed(cluster.run(['rollback', 'docs']));
-    expect([await page('docs', '/', 3), await page('blog')]).toEqual(['by ada', expect.stringContaining('v3')]);
+      const { output } = await succeed(cluster.as('ada', 'users distrust', ['ben']));
+      expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
+      expect(output).toContain('stellwerk secrets remove blog_x EVIL');
+      expect((await cluster.run(['allow', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');
+      await cluster.until('the end of the site', async () => (await page('docs', '/', 3)).includes('docs is paused'));
+      await succeed(cluster.run(['rollback', 'docs']));
+      expect([await page('docs', '/', 3), await page('blog')]).toEqual(['by ada', expect.stringContaining('v3')]);
+    });
   });
 });

@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
+import type { SampleOptions } from '../../support/sample.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { deployedShop, manifestOf, patiently, url } from './deployed-shop.ts';
 
 const obstacle = clusterObstacle();
@@ -16,7 +18,9 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
     // The first release uses the port of the next ones, which would otherwise get 90 s to open PORT.
     const shop = deployedShop({ hosts: 1, first: { ports: [3000] } });
 
-    it('loses no request and reloads no nginx in deployments, a rollback and scaling', async () => {
+    const step = story();
+
+    step('loses no request and reloads no nginx in deployments, a rollback and scaling', async () => {
       const workers = async () =>
         (await shop.cluster.entry.exec(['sh', '-c', 'grep -l "^nginx: worker" /proc/[0-9]*/cmdline'])).stdout;
       const before = await workers();
@@ -40,7 +44,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       expect(await workers()).toBe(before);
     });
 
-    it('keeps five images, and can go back to the oldest', async () => {
+    step('keeps five images, and can go back to the oldest', async () => {
       const { entry } = shop.cluster;
       const config = entry.path('sync/configs/apps.yaml');
       const text = readFileSync(config, 'utf8');
@@ -57,7 +61,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       expect(await shop.version()).toBe('v2');
     });
 
-    it.each([
+    const badReleases: readonly (readonly [string, SampleOptions, RegExp])[] = [
       ['ends at its start', { exit: 7 }, /has ended \d+ times with code 7.*sample bad exits with 7/s],
       [
         'listens on two ports',
@@ -75,16 +79,18 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
         /only on 127.0.0.1:8080/,
       ],
       ['cannot prepare', { manifest: manifestOf('watch: 0s', 'prepare: echo no table; exit 3') }, /no table/],
-    ])('takes back a release that %s', async (_, sample, text) => {
-      const before = await shop.instances();
-      const { versions } = await shop.underLoad(async () =>
-        expect(await shop.deploy({ version: 'bad', ...sample }, 1)).toMatch(text),
-      );
-      expect(versions).not.toHaveProperty('bad');
-      expect(await shop.instances()).toEqual(before);
-    });
+    ];
+    for (const [fault, sample, text] of badReleases)
+      step(`takes back a release that ${fault}`, async () => {
+        const before = await shop.instances();
+        const { versions } = await shop.underLoad(async () =>
+          expect(await shop.deploy({ version: 'bad', ...sample }, 1)).toMatch(text),
+        );
+        expect(versions).not.toHaveProperty('bad');
+        expect(await shop.instances()).toEqual(before);
+      });
 
-    it('takes back a release that refuses visitors although it passes its check', async () => {
+    step('takes back a release that refuses visitors although it passes its check', async () => {
       const load = shop.cluster.load(url, 90);
       const output = await shop
         .deploy({ version: 'bad', status: 404, manifest: manifestOf('watch: 30s') }, 1)
@@ -93,12 +99,12 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       await shop.drained();
     });
 
-    it('leads the door to the port in PORT among several', async () => {
+    step('leads the door to the port in PORT among several', async () => {
       await shop.underLoad(() => shop.deploy({ version: 'ports', ports: [2000, 8080] }));
       expect((await shop.instances()).map(({ port }) => port)).toEqual([8080, 8080, 8080]);
     });
 
-    it('lets the later of two deployments win', async () => {
+    step('lets the later of two deployments win', async () => {
       const earlier = shop.start({ version: 'earlier', manifest: manifestOf('watch: 100s') });
       await shop.ready(4);
       await shop.deploy({ version: 'later' });
@@ -107,7 +113,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       expect(await shop.version()).toBe('later');
     });
 
-    it('completes a long POST on a draining instance, and keeps a WebSocket until the limit', async () => {
+    step('completes a long POST on a draining instance, and keeps a WebSocket until the limit', async () => {
       await shop.deploy({ version: 'old', manifest: manifestOf('watch: 0s, drain: 10s') });
       const { entry } = shop.cluster;
       const socket = connect(80, entry.ip).on('error', () => {});
@@ -134,7 +140,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       await closed;
     });
 
-    it('reports refused connections to another app, and allows them with reaches', async () => {
+    step('reports refused connections to another app, and allows them with reaches', async () => {
       await shop.deploy({ manifest: 'http: none\nmemory: 32Mi\n' }, 0, 'billing');
       const door = (await shop.cluster.app('billing')).processes[0]?.door;
       const attempt = async () =>
@@ -147,7 +153,7 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
       expect(await attempt()).toBe('connected');
     });
 
-    it('shuts no door and restarts nothing while the database is away', async () => {
+    step('shuts no door and restarts nothing while the database is away', async () => {
       const manifest = (within: string) => `tls: off
 processes:
   web: { instances: 3, memory: 32Mi, environ: { NEEDS: DB }, update: { watch: 0s, ready-within: ${within} } }
