@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { IngressView } from '../../../src/apps/ingress/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
@@ -8,6 +8,7 @@ import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-clu
 import { ask } from '../../support/cluster/request.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { startKnot } from '../router/knot.ts';
 
 const obstacle = clusterObstacle() ?? hostsObstacle('keepalived', 'knotd', 'nft', 'curl', 'pgrep');
@@ -52,19 +53,24 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     await cluster?.stop();
   });
 
-  it('refuses the address of a host, of another machine behind a firewall, and one that nothing routes to the hosts', async () => {
-    const reject =
-      'table ip own { chain in { type filter hook input priority 0; tcp dport 80 reject with icmp type admin-prohibited; }; }';
-    cluster.network.run(0, ['nft', '-f', '-'], reject);
-    const [own, taken, routed] = await Promise.all(
-      [cluster.host(2).ip, cluster.network.ipOf(0), '192.0.2.80'].map((each) => ingress('address', each)),
-    );
-    expect(own).toMatchObject({ code: 1, stderr: expect.stringContaining('is an address of web2') });
-    expect(taken).toMatchObject({ code: 1, stderr: expect.stringContaining('another machine answers') });
-    expect(routed).toMatchObject({ code: 1, stderr: expect.stringContaining('needs the hook') });
-  });
+  const step = story();
 
-  it('gives an address of each family to one host, before there is an app', async () => {
+  step(
+    'refuses the address of a host, of another machine behind a firewall, and one that nothing routes to the hosts',
+    async () => {
+      const reject =
+        'table ip own { chain in { type filter hook input priority 0; tcp dport 80 reject with icmp type admin-prohibited; }; }';
+      cluster.network.run(0, ['nft', '-f', '-'], reject);
+      const [own, taken, routed] = await Promise.all(
+        [cluster.host(2).ip, cluster.network.ipOf(0), '192.0.2.80'].map((each) => ingress('address', each)),
+      );
+      expect(own).toMatchObject({ code: 1, stderr: expect.stringContaining('is an address of web2') });
+      expect(taken).toMatchObject({ code: 1, stderr: expect.stringContaining('another machine answers') });
+      expect(routed).toMatchObject({ code: 1, stderr: expect.stringContaining('needs the hook') });
+    },
+  );
+
+  step('gives an address of each family to one host, before there is an app', async () => {
     for (const host of cluster.hosts) writeHook(host);
     const [four, six] = await Promise.all([ip, ip6].map((each) => succeed(ingress('address', each))));
     expect(four?.stdout).toContain(`${(await holder()).name} has ${ip}.`);
@@ -72,14 +78,14 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     await expect.poll(() => calls().at(-1)).toBe(`${holders()[0]?.name} ${ip}`);
   });
 
-  it('serves an app at both addresses', async () => {
+  step('serves an app at both addresses', async () => {
     await succeed(cluster.run(['deploy'], { cwd: cluster.sample('shop', { manifest: 'instances: 3\ntls: off\n' }) }));
     await served();
     await holder(ip6);
     await succeed(cluster.exec(['curl', '-fsS', '-H', 'Host: shop.apps.test', `http://[${ip6}]/`]));
   });
 
-  it('puts the routers into DNS, and leaves other records alone', async () => {
+  step('puts the routers into DNS, and leaves other records alone', async () => {
     const input = `RFC2136_NAMESERVER=${knot.addr}\nRFC2136_TSIG_KEY=acme\nRFC2136_TSIG_SECRET=${knot.secret}\n`;
     const dns = (...words: string[]) => cluster.run(['ingress', 'dns', 'rfc2136', '--ttl', '3s', ...words], { input });
     const serial = await knot.serial();
@@ -95,7 +101,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     expect(await listed()).toEqual(ipsOf(cluster.hosts));
   });
 
-  it('moves the address off a drained host, and waits until DNS has forgotten it', async () => {
+  step('moves the address off a drained host, and waits until DNS has forgotten it', async () => {
     const drained = await holder();
     const { stdout } = await succeed(cluster.run(['hosts', 'drain', drained.name]));
     expect(await listed()).toEqual(ipsOf(cluster.hosts.filter((host) => host !== drained)));
@@ -109,7 +115,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     expect(holders()).toEqual([successor]);
   });
 
-  it('keeps keepalived across a restart of the tree, and replaces one that was killed', async () => {
+  step('keeps keepalived across a restart of the tree, and replaces one that was killed', async () => {
     const host = await holder();
     const pid = () => readFileSync(host.path('run/floating/vrrp.pid'), 'utf8').trim();
     const before = pid();
@@ -122,7 +128,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     await served();
   });
 
-  it('reports a hook that fails, and repeats it', async () => {
+  step('reports a hook that fails, and repeats it', async () => {
     await cluster.until('the problem', async () => (await problems()).includes('address-hook'));
     const { code, stdout } = await ingress('list');
     expect([code, stdout]).toEqual([1, expect.stringContaining('The hook fails: exit code 7')]);
@@ -130,7 +136,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     await cluster.until('its end', async () => !(await problems()).includes('address-hook'));
   });
 
-  it('moves the address after a power cut without any agent, and DNS follows when there is a leader', async () => {
+  step('moves the address after a power cut without any agent, and DNS follows when there is a leader', async () => {
     const lost = await holder();
     const rest = cluster.hosts.filter((host) => host !== lost);
     await Promise.all(cluster.hosts.map((host) => host.kill('agent')));
@@ -139,19 +145,21 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     const successor = await holder();
     await expect.poll(() => calls().at(-1)).toBe(`${successor.name} ${ip}`);
     await Promise.all(rest.map((host) => host.start('agent')));
+    await cluster.leader();
     await expect.poll(listed).toEqual(ipsOf(rest));
   });
 
-  it('takes a returning host back into DNS, and leaves the address where it is', async () => {
+  step('takes a returning host back into DNS, and leaves the address where it is', async () => {
     const host = await holder();
     await cluster.hosts.find(({ isOn }) => !isOn)?.switchOn();
     await expect.poll(listed).toEqual(ipsOf(cluster.hosts));
     expect(holders()).toEqual([host]);
   });
 
-  it('takes a removed address off the hosts, and names one that cannot know it', async () => {
+  step('takes a removed address off the hosts, and names one that cannot know it', async () => {
     const [kept, silent] = [await holder(ip6), cluster.hosts.find((host) => host !== holders()[0]) as AppHost];
     await silent.kill('agent');
+    await cluster.leader();
     const { code, stdout } = await ingress('address', ip, '--remove');
     expect([code, stdout]).toEqual([4, expect.stringContaining(`${silent.name} can have or take it`)]);
     await silent.start('agent');

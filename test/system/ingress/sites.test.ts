@@ -1,7 +1,7 @@
 // Follows docs/reference/deploy-sites.md with two linked sites of one host each.
 
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { IngressView } from '../../../src/apps/ingress/api.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import { newAppKeys } from '../../../src/apps/setup/keys.ts';
@@ -13,6 +13,8 @@ import { stellwerk } from '../../support/cluster/host.ts';
 import { installSite } from '../../support/cluster/paired-sites.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
+import { networkFor } from '../../support/timing.ts';
 import { startKnot } from '../router/knot.ts';
 
 const obstacle = clusterObstacle() ?? hostsObstacle('knotd');
@@ -42,6 +44,8 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
 
   beforeAll(async () => {
     cluster = new DeployCluster(2);
+    // Each site is a cluster of one host.
+    cluster.timing = networkFor(1);
     [fra, ams] = [cluster.host(1), cluster.host(2)];
     knot = await startKnot(cluster.dir, { ip: cluster.network.ipOf(154), records: '' });
     const { deploy } = newAppKeys();
@@ -56,7 +60,9 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     await cluster?.stop();
   });
 
-  it('needs clusters that this computer knows, and that are these sites', async () => {
+  const step = story();
+
+  step('needs clusters that this computer knows, and that are these sites', async () => {
     expect(await run('deploy')).toMatchObject({ code: 2, stderr: expect.stringContaining('clusters add fra HOST') });
     await succeed(run(`clusters add fra ${fra.addr}`));
     await succeed(run(`clusters add ams ${ams.addr}`));
@@ -65,7 +71,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     await succeed(run(`sites join --name ams ${fra.ip} --to ams`, key));
   });
 
-  it('changes no site while one lacks a secret', async () => {
+  step('changes no site while one lacks a secret', async () => {
     cluster.sample('shop', { manifest: manifest('fra, ams', 'secrets: [TOKEN]') });
     await succeed(run('secrets set TOKEN --to fra', 'only here'));
     expect(await run('deploy')).toMatchObject({ code: 1, stderr: expect.stringContaining('concerns the site ams') });
@@ -73,7 +79,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     await succeed(run('secrets set TOKEN', 'first'));
   });
 
-  it('deploys them in turn, and runs prepare and the jobs only in the first', async () => {
+  step('deploys them in turn, and runs prepare and the jobs only in the first', async () => {
     const { stdout, stderr } = await succeed(run('deploy'));
     expect(stderr).toMatch(/fra proves shop.test by HTTP.*\n.*ams proves shop.test by HTTP/);
     expect(stderr).not.toContain('other images');
@@ -83,13 +89,13 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     expect((await run('jobs run report --to ams')).stderr).toContain('--to fra');
   });
 
-  it('gives both a new secret, and says when a command reaches only one', async () => {
+  step('gives both a new secret, and says when a command reaches only one', async () => {
     await succeed(run('secrets set TOKEN', 'second'));
     for (const page of await pages('/environ')) expect(page).toContain('TOKEN=second');
     expect((await succeed(run('scale web=1'))).stderr).toContain('only the site fra. For ams, repeat');
   });
 
-  it('leaves the second site alone if the first fails, and exits with 4 if only the second does', async () => {
+  step('leaves the second site alone if the first fails, and exits with 4 if only the second does', async () => {
     cluster.sample('shop', { version: 'v2', exit: 3 });
     expect(await run('deploy')).toMatchObject({ code: 1, stdout: expect.stringContaining('Not begun: ams.') });
     expect((await views()).map(({ releases }) => releases.length)).toEqual([3, 2]);
@@ -100,7 +106,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     expect(await pages()).toEqual([expect.stringContaining('v2'), expect.stringContaining('v1')]);
   });
 
-  it('promotes a stage of the first site to the second, and removes a secret that only one site has', async () => {
+  step('promotes a stage of the first site to the second, and removes a secret that only one site has', async () => {
     cluster.sample('shop', { version: 'staged', manifest: manifest() });
     await cluster.act('hosts', { action: 'domain', name: 'fra.test' });
     await succeed(run('deploy --stage staging'));
@@ -111,12 +117,12 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     expect((await succeed(run('secrets remove EXTRA'))).stdout).toContain('Done in ams.');
   });
 
-  it('refuses a volume', async () => {
+  step('refuses a volume', async () => {
     cluster.sample('shop', { manifest: manifest('fra, ams', 'volumes: {/data: data}') });
     expect(await run('deploy')).toMatchObject({ code: 2, stderr: expect.stringContaining('the volume "data"') });
   });
 
-  it('puts both into DNS, and drops the one that is lost', async () => {
+  step('puts both into DNS, and drops the one that is lost', async () => {
     const input = `RFC2136_NAMESERVER=${knot.addr}\nRFC2136_TSIG_KEY=acme\nRFC2136_TSIG_SECRET=${knot.secret}\n`;
     for (const site of ['fra', 'ams']) await succeed(run(`ingress dns rfc2136 shop.test --to ${site}`, input));
     expect(await listed()).toEqual([fra.ip, ams.ip]);
@@ -130,7 +136,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     await expect.poll(listed, { interval: 500 }).toEqual([ams.ip]);
   });
 
-  it('deploys the remaining site when asked to, which takes the jobs', async () => {
+  step('deploys the remaining site when asked to, which takes the jobs', async () => {
     expect(await run('status')).toMatchObject({
       code: 3,
       stderr: expect.stringContaining('another one, add --to ams'),
@@ -141,7 +147,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     expect(output).toMatch(/fra runs the jobs too.*migrated/s);
   });
 
-  it('takes the returning site back, and updates it with the next deployment', async () => {
+  step('takes the returning site back, and updates it with the next deployment', async () => {
     await fra.switchOn();
     await expect.poll(listed, { interval: 500 }).toEqual([fra.ip, ams.ip]);
     await cluster.until('the problem in the API', async () =>
@@ -160,7 +166,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     });
   });
 
-  it('gives a site up without advice to remove the other', async () => {
+  step('gives a site up without advice to remove the other', async () => {
     cluster.sample('shop', { version: 'v3', manifest: manifest().replace(/^sites:.*/, 'cluster: fra') });
     expect((await succeed(run('deploy'))).stderr).toMatch(/site ams.*runs the jobs too.*apps remove shop --to ams/);
     expect(await jobSites()).toEqual([undefined, undefined]);
