@@ -41,6 +41,8 @@ describe.skipIf(skipped(obstacle === null, 'the path tests', obstacle ?? ''))('h
 
   beforeAll(async () => {
     cluster = new DeployCluster(2);
+    // Gossip must suspect a dead host before three rounds of path tests have failed.
+    cluster.timing = 'lan';
     await cluster.start({ router: null });
   });
   afterEach(async () => {
@@ -96,6 +98,11 @@ describe.skipIf(skipped(obstacle === null, 'the path tests', obstacle ?? ''))('h
       for (const end = performance.now() + 21_000; performance.now() < end; await sleep(500))
         expect(await problems()).toEqual([]);
     };
+    onTestFinished(async () => {
+      await cluster.host(2).switchOff();
+      await cluster.host(2).switchOn();
+      await cluster.leader();
+    });
     await cluster.host(2).kill('tree');
     await staysSilent();
     await cluster.host(2).switchOff();

@@ -1,9 +1,10 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { PeerRecord } from '../../../src/cluster/peer-record.ts';
 import { Cluster, hostsObstacle } from '../../support/cluster/cluster.ts';
 import { agentPort } from '../../support/cluster/host.ts';
 import { Network } from '../../support/network.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 
 const count = 10;
 const numbers = Array.from({ length: count }, (_, index) => index + 1);
@@ -19,6 +20,8 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
     let second: Network;
     beforeAll(async () => {
       cluster = new Cluster(count);
+      // These tests are about the detection of failures, and wait for several turns of probes.
+      cluster.timing = 'lan';
       second = new Network(count, { beside: cluster.network });
       await Promise.all(
         cluster.hosts.map(async (host) => {
@@ -63,13 +66,15 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
     const alive = (peer: PeerRecord): boolean => peer.liveness === 'alive';
     const dead = (peer: PeerRecord): boolean => peer.liveness === 'dead';
 
-    it('discover each other from one address and learn all addresses', async () => {
+    const step = story();
+
+    step('discover each other from one address and learn all addresses', async () => {
       await until('all know all', numbers, numbers, alive);
       expect(await seenBy(3, 5)).toMatchObject({ hostname: 'n5' });
       expect((await seenBy(3, 5))?.addresses.toSorted()).toEqual([cluster.host(5).addr, secondAddr(5)].sort());
     });
 
-    it('split by nftables, answer for their half and declare the other dead; then rejoin', async () => {
+    step('split by nftables, answer for their half and declare the other dead; then rejoin', async () => {
       inBoth((network) => network.partition(...low));
       await Promise.all([
         until('the lower half sees the upper dead', low, high, dead),
@@ -81,7 +86,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       await until('healed', numbers, numbers, alive);
     });
 
-    it('do not declare a node dead that only one of them cannot reach', async () => {
+    step('do not declare a node dead that only one of them cannot reach', async () => {
       inBoth((network) => network.deafen(2, [7]));
       const first = (await seenBy(2, 7))?.probes_sent ?? 0;
       const untilProbed = (times: number) =>
@@ -96,7 +101,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       inBoth((network) => network.deafen(2, []));
     });
 
-    it('reach a node through the second network when its first one fails', async () => {
+    step('reach a node through the second network when its first one fails', async () => {
       cluster.network.ip(4, 'link set eth0 down');
       const others = numbers.filter((number) => number !== 4);
       const second4 = secondAddr(4);
@@ -104,7 +109,7 @@ describe.skipIf(skipped(reason === null, 'ten agents in network namespaces', rea
       cluster.network.ip(4, 'link set eth0 up');
     });
 
-    it('all declare a killed node dead, and readmit it after its restart', async () => {
+    step('all declare a killed node dead, and readmit it after its restart', async () => {
       const others = numbers.filter((number) => number !== 9);
       await cluster.host(9).kill('agent');
       await until('9 is dead', others, [9], dead);

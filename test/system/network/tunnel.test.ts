@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { Overview } from '../../../src/agent/overview/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
@@ -11,6 +11,7 @@ import { DeployCluster, tunnelObstacle } from '../../support/cluster/deploy-clus
 import { endProgram } from '../../support/cluster/machine.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 
 const obstacle = tunnelObstacle() ?? hostsObstacle('tcpdump');
 const secret = 'a-secret-of-the-app';
@@ -82,7 +83,9 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
   }, 300_000);
   afterAll(() => cluster.stop());
 
-  it('replaces clear text host by host without a failed request, and closes the doors', async () => {
+  const step = story();
+
+  step('replaces clear text host by host without a failed request, and closes the doors', async () => {
     const [first, second] = [cluster.host(1), cluster.host(2)];
     expect((await captured(first, () => untilAllAnswer(first))).includes(secret)).toBe(true);
     expect(await reachesDoor(first, second)).toBe(true);
@@ -98,13 +101,13 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     expect(await reachesDoor(first, second)).toBe(false);
   });
 
-  it('leads to nothing but doors', async () => {
+  step('leads to nothing but doors', async () => {
     const address = tableOf(cluster.host(2)).tunnel?.address;
     const { code, output } = await cluster.host(1).exec(['busybox', 'wget', '-O-', `http://${address}:80/`]);
     expect([code, output]).toEqual([1, expect.stringContaining('refused')]);
   });
 
-  it('carries large requests and downloads of a host with an MTU of 1400', async () => {
+  step('carries large requests and downloads of a host with an MTU of 1400', async () => {
     const host = cluster.host(1);
     cluster.network.setMtu(1, 1400);
     const pid = await host.pidOf([...(await host.running()).keys()].find((name) => name.startsWith('app@shop'))!);
@@ -125,7 +128,7 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     await cluster.until('a download', async () => Number((await inside('sh', '-c', download)).stdout) === 2e6);
   });
 
-  it('sends nothing in clear text while its interface is missing, and configures the next one', async () => {
+  step('sends nothing in clear text while its interface is missing, and configures the next one', async () => {
     const host = cluster.host(1);
     const during = await captured(host, async () => {
       await host.killWireGuard();
@@ -137,7 +140,7 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     expect([during.includes(secret), during.includes(Buffer.of(10, 83, 0, 1))]).toEqual([false, false]);
   });
 
-  it('keeps working without agents and trees, and when they return', async () => {
+  step('keeps working without agents and trees, and when they return', async () => {
     await Promise.all(cluster.hosts.map((host) => host.kill('agent')));
     await Promise.all(cluster.hosts.map((host) => host.kill('tree')));
     await untilAllAnswer(cluster.host(2));
@@ -147,7 +150,7 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     expect((await load.stop()).failures).toEqual([]);
   });
 
-  it('keeps the instances of a host whose agent and tree are down, and says so', async () => {
+  step('keeps the instances of a host whose agent and tree are down, and says so', async () => {
     const [asked, silent] = [cluster.host(1), cluster.host(3)];
     const before = (await instancesOf()).map(({ container, since }) => ({ container, since, state: 'ready' }));
     await silent.kill('agent');
@@ -164,7 +167,7 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     expect(await instancesOf()).toMatchObject(before);
   });
 
-  it('is avoided by all doors while it is blocked', async () => {
+  step('is avoided by all doors while it is blocked', async () => {
     await whileTunnelIsBlocked(cluster.host(2), async () => {
       for (const host of cluster.hosts) {
         const count = host.number === 2 ? 2 : 1;
@@ -176,7 +179,7 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     await untilAllAnswer(cluster.host(2));
   });
 
-  it('returns after a boot without the agent, and the router is ready only while it reaches the app', async () => {
+  step('returns after a boot without the agent, and the router is ready only while it reaches the app', async () => {
     await run('scale', 'web=1');
     const [{ host: home = '' } = {}] = await instancesOf();
     const host = cluster.host(home === cluster.host(2).name ? 3 : 2);
@@ -196,7 +199,7 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     await cluster.leader();
   });
 
-  it('revokes the key of a forgotten host', async () => {
+  step('revokes the key of a forgotten host', async () => {
     const [host, leaving] = [cluster.host(1), cluster.host(3)];
     const key = (await leaving.tree.status()).tunnel?.key ?? 'no key';
     expect(await peersOf(host)).toContain(key);
