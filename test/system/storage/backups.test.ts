@@ -35,6 +35,7 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { cheapRepository, keysInFiler, keysInFolder, makeKeyCheap } from '../../support/restic-key.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { isThorough } from '../../support/thorough.ts';
 import { launch, noBrowser, openPage } from '../../web/browser.ts';
 import { agree, finish, press } from '../app-page.ts';
@@ -130,7 +131,9 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     await cluster?.stop();
   });
 
-  it('start by themselves, leave out what is excluded, and are tested and pruned', async () => {
+  const step = story();
+
+  step('start by themselves, leave out what is excluded, and are tested and pruned', async () => {
     await cluster.until('all tasks', async () => {
       const tasks = Object.values((await view()).tasks);
       return tasks.every(({ last }) => last !== null) || tasks.some(({ failure }) => failure !== null);
@@ -145,7 +148,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     await makeKeyCheap(keyFiles(), access.password);
   });
 
-  it('show their credentials nowhere', async () => {
+  step('show their credentials nowhere', async () => {
     const files = ['storage/records.json', 'storage/schedule/schedule.json'].map((name) => host.path(name));
     const logs = readdirSync(host.path('log/verwalter'), { withFileTypes: true, recursive: true })
       .filter((entry) => entry.isFile())
@@ -157,7 +160,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     expect(all).not.toContain(keys.secret);
   });
 
-  it('take a volume back, and keep its present files', async () => {
+  step('take a volume back, and keep its present files', async () => {
     await inApp('echo second > /data/note');
     await succeed(backups('restore', 'notes/data'));
     expect(await inApp('cat /data/note; echo third > /data/note')).toBe('first\n');
@@ -168,7 +171,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
   });
 
   if (kind === 'a folder')
-    it.skipIf(noBrowser('backups on the page of an app'))('are restored from the timeline of the app', async () => {
+    step.skipIf(noBrowser('backups on the page of an app'))('are restored from the timeline of the app', async () => {
       const browser = await launch();
       onTestFinished(() => browser.close());
       const { page } = await openPage(browser, `http://${host.addr}/apps/notes/data#token=${cluster.token}`);
@@ -180,7 +183,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     });
 
   if (kind === 'a folder')
-    it('are a problem while the repository is away', async () => {
+    step('are a problem while the repository is away', async () => {
       renameSync(access.repository, `${access.repository}.away`);
       const { code, output } = await backups('run');
       renameSync(`${access.repository}.away`, access.repository);
@@ -189,7 +192,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       await expect.poll(problems, patiently).toHaveLength(2);
     });
 
-  it('save images only once', async () => {
+  step('save images only once', async () => {
     await succeed(backups('run'));
     await expect.poll(problems, patiently).toEqual([]);
     const states = (await inRepository(listBackups)).backups.filter(({ subject }) => subject === 'state');
@@ -200,7 +203,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     });
   });
 
-  it('store nothing of a broken stream, and hold back the end of a wrong one', async () => {
+  step('store nothing of a broken stream, and hold back the end of a wrong one', async () => {
     async function* broken(): AsyncGenerator<Buffer> {
       yield randomBytes(2 ** 20);
       throw new Error('the disk has failed');
@@ -220,7 +223,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
   });
 
   if (kind === 'a folder' || isThorough)
-    it('stay readable with a new password, and only with that', async () => {
+    step('stay readable with a new password, and only with that', async () => {
       const before = await inRepository(listBackups);
       expect(await changePassword('a new one')).toEqual({ kept: [], others: [], sharedWith: [] });
       await expect(inRepository(listBackups)).rejects.toThrow('wrong password');
@@ -229,7 +232,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     });
 
   if (kind === 'a folder' && rclone !== null)
-    it('go to an append-only server, and another machine deletes the expired ones', async () => {
+    step('go to an append-only server, and another machine deletes the expired ones', async () => {
       const [folder, addr] = [join(cluster.home, 'served'), `${cluster.network.prefix}.254:8334`];
       mkdirSync(folder);
       const words = [
@@ -276,7 +279,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
 
   // `backups recover` also runs `setup`, which needs systemd. One kind of repository is enough for it.
   if (kind === kinds.at(-1) || isThorough)
-    it('bring earlier data back as a drill, with kept volumes, and a repetition replaces nothing', async () => {
+    step('bring earlier data back as a drill, with kept volumes, and a repetition replaces nothing', async () => {
       const kept = { cwd: cluster.sample('archive', { manifest }) };
       await succeed(cluster.run(['deploy'], kept));
       await succeed(cluster.run(['exec', '--', 'sh', '-c', 'echo kept > /data/note'], kept));

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished } from 'vitest';
 import type { VolumeSummary } from '../../../src/apps/storage/model/summary.ts';
 import type { VolumesView } from '../../../src/apps/storage/model/view.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
@@ -12,6 +12,7 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { sshdSettings } from '../../support/sshd.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 import { checkAccessibility, checkLayout, launch, logInWith, noBrowser, openPage, results } from '../../web/browser.ts';
 import { agree, confirm, finish, openTab, press } from '../app-page.ts';
@@ -19,7 +20,6 @@ import { agree, confirm, finish, openTab, press } from '../app-page.ts';
 const what = 'stellwerk volumes';
 const obstacle = clusterObstacle() ?? poolsObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
 
-// Each test continues with the app that the one before has left.
 describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeout: 240_000 }, () => {
   let cluster: DeployCluster;
   let home: AppHost;
@@ -92,7 +92,9 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
   let first: { readonly snapshot: string; readonly atMs: number };
 
-  it('restores volumes together, and undoes that', async () => {
+  const step = story();
+
+  step('restores volumes together, and undoes that', async () => {
     await write('first');
     first = JSON.parse((await output('volume', 'snapshot', '--json')).split('\n')[0] ?? '');
     await write('second');
@@ -103,7 +105,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect([note(), note('files')]).toEqual(['second', 'second']);
   });
 
-  it('lists volumes and snapshots, in the time zone of the user', async () => {
+  step('lists volumes and snapshots, in the time zone of the user', async () => {
     const [data] = JSON.parse(await output('volume', 'list', '--json')).volumes as readonly VolumeSummary[];
     expect(data).toMatchObject({ name: 'data', host: home.name, users: ['web'], limitBytes: 200 * 2 ** 20 });
     expect(data?.storage?.copies).toMatchObject([{ host: other.name }]);
@@ -113,7 +115,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(Math.floor(atMs / 1000)).toBe(Math.floor(first.atMs / 1000));
   });
 
-  it('fetches a file from a snapshot, and overwrites nothing', async () => {
+  step('fetches a file from a snapshot, and overwrites nothing', async () => {
     await output('volume', 'fetch', 'data', 'note', cluster.home, '--at', first.snapshot);
     expect(readFileSync(at('note'), 'utf8')).toBe('first\n');
     expect((await run('volume', 'fetch', 'data', 'note', '-')).stdout).toBe('second\n');
@@ -122,7 +124,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(readdirSync(cluster.home).filter((name) => name.startsWith('.stellwerk-'))).toEqual([]);
   });
 
-  it('exports and imports a tar archive, but no incomplete one', async () => {
+  step('exports and imports a tar archive, but no incomplete one', async () => {
     const large = randomBytes(3 * 2 ** 20);
     writeFileSync(live('data/large'), large);
     await output('volume', 'export', 'data', at('data.tar'));
@@ -137,14 +139,14 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect([note(), readFileSync(live('data/large')).equals(large)]).toEqual(['second', true]);
   });
 
-  it('gives no files to an unencrypted connection, or for another app', async () => {
+  step('gives no files to an unencrypted connection, or for another app', async () => {
     const clear = await cluster.exec([...stellwerk, 'volume', 'export', 'shop/data', '--to', home.addr]);
     expect(clear).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('unencrypted connection') });
     const foreign = await refusal('volume', 'import', 'wiki/data', at('data.tar.gz'), '--host', home.name);
     expect(foreign).toContain('HTTP 403');
   });
 
-  it('starts a stage with the data of its app, for somebody who may act on that app only', async () => {
+  step('starts a stage with the data of its app, for somebody who may act on that app only', async () => {
     const preview = ['deploy', '-i', at('anna'), '--stage', 'pr-1', '--data-from', 'shop', '--expires', '1h'];
     expect(await output(...preview)).toContain('http://shop--pr-1.apps.test');
     const exec = async (...words: readonly string[]) =>
@@ -161,7 +163,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(await refusal('deploy', '-i', at('anna'), 'shop-admin', '--stage', 'qa')).toContain('may act on shop only');
   });
 
-  it('undoes a migration with rollback --with-data', async () => {
+  step('undoes a migration with rollback --with-data', async () => {
     await succeed(deploy('/tmp: data, /files: files', 'prepare: [/bin/sh, -c, "echo migrated > /tmp/note"]\n'));
     const hinted = await output('rollback');
     expect([note(), hinted]).toEqual(['migrated', expect.stringContaining('stellwerk rollback shop r1 --with-data')]);
@@ -169,7 +171,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(note()).toBe('second');
   });
 
-  it('names the way back to the data after a migration has failed', async () => {
+  step('names the way back to the data after a migration has failed', async () => {
     const failed = await deploy(
       '/tmp: data, /files: files',
       'prepare: [/bin/sh, -c, "echo half > /tmp/note; exit 1"]\n',
@@ -179,53 +181,56 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(note()).toBe('second');
   });
 
-  it.skipIf(noBrowser('the volumes on the page of an app'))('restores and rolls back data in the browser', async () => {
-    const browser = await launch();
-    try {
-      const { page, complaints } = await openPage(browser, `http://${other.addr}/apps/shop/data`);
-      await logInWith(page, cluster.token);
-      const section = page.getByRole('region', { name: 'Volumes', exact: true });
-      await section.getByRole('button', { name: 'Take snapshot' }).first().click();
-      expect(await finish(page)).toContain('taken');
-      const before = [note(), note('files')];
-      await page.getByLabel('Volumes to restore').selectOption('data');
-      await page.locator(`input[value="${first.snapshot}"]`).check();
-      await checkAccessibility(page, 'the data');
-      for (const width of process.env.PAGE_SHOTS ? [1280, 390] : []) {
-        await page.setViewportSize({ width, height: 900 });
-        await section.screenshot({ path: join(results, `apps-volumes-${width}.png`) });
+  step.skipIf(noBrowser('the volumes on the page of an app'))(
+    'restores and rolls back data in the browser',
+    async () => {
+      const browser = await launch();
+      try {
+        const { page, complaints } = await openPage(browser, `http://${other.addr}/apps/shop/data`);
+        await logInWith(page, cluster.token);
+        const section = page.getByRole('region', { name: 'Volumes', exact: true });
+        await section.getByRole('button', { name: 'Take snapshot' }).first().click();
+        expect(await finish(page)).toContain('taken');
+        const before = [note(), note('files')];
+        await page.getByLabel('Volumes to restore').selectOption('data');
+        await page.locator(`input[value="${first.snapshot}"]`).check();
+        await checkAccessibility(page, 'the data');
+        for (const width of process.env.PAGE_SHOTS ? [1280, 390] : []) {
+          await page.setViewportSize({ width, height: 900 });
+          await section.screenshot({ path: join(results, `apps-volumes-${width}.png`) });
+        }
+        await checkLayout(page, 'volumes');
+        await press(page, 'Restore…');
+        const question = await agree(page, 'Restore');
+        expect(question).toMatch(/What is lost\s+All writes to the volume “data” since.*stays in “files”/s);
+        expect(question).toContain(`stellwerk volumes restore shop/data --at ${first.snapshot}`);
+        expect(await finish(page, 'done', 'Undo')).toContain('web: 1 of 1 ready');
+        expect([note(), note('files')]).toEqual(['first', before[1]]);
+        await checkAccessibility(page, 'a question');
+        await agree(page, 'Restore');
+        await finish(page);
+        expect([note(), note('files')]).toEqual(before);
+
+        await succeed(deploy('/tmp: data, /files: files', 'prepare: [/bin/sh, -c, "echo later > /tmp/note"]\n'));
+        await openTab(page, 'Releases');
+        await press(
+          page.getByRole('row').filter({ has: page.getByRole('rowheader', { name: 'r1', exact: true }) }),
+          'Roll back with data',
+        );
+        await agree(page, 'Roll back with data');
+        await finish(page, 'done', 'Get the later data back');
+        expect(note()).toBe(before[0]);
+        await agree(page, 'Restore');
+        await finish(page);
+        expect(note()).toBe('later');
+        expect(complaints.filter((text) => !/401|Cross-Origin-Opener/.test(text))).toEqual([]);
+      } finally {
+        await browser.close();
       }
-      await checkLayout(page, 'volumes');
-      await press(page, 'Restore…');
-      const question = await agree(page, 'Restore');
-      expect(question).toMatch(/What is lost\s+All writes to the volume “data” since.*stays in “files”/s);
-      expect(question).toContain(`stellwerk volumes restore shop/data --at ${first.snapshot}`);
-      expect(await finish(page, 'done', 'Undo')).toContain('web: 1 of 1 ready');
-      expect([note(), note('files')]).toEqual(['first', before[1]]);
-      await checkAccessibility(page, 'a question');
-      await agree(page, 'Restore');
-      await finish(page);
-      expect([note(), note('files')]).toEqual(before);
+    },
+  );
 
-      await succeed(deploy('/tmp: data, /files: files', 'prepare: [/bin/sh, -c, "echo later > /tmp/note"]\n'));
-      await openTab(page, 'Releases');
-      await press(
-        page.getByRole('row').filter({ has: page.getByRole('rowheader', { name: 'r1', exact: true }) }),
-        'Roll back with data',
-      );
-      await agree(page, 'Roll back with data');
-      await finish(page, 'done', 'Get the later data back');
-      expect(note()).toBe(before[0]);
-      await agree(page, 'Restore');
-      await finish(page);
-      expect(note()).toBe('later');
-      expect(complaints.filter((text) => !/401|Cross-Origin-Opener/.test(text))).toEqual([]);
-    } finally {
-      await browser.close();
-    }
-  });
-
-  it('renames a volume with its snapshots, and refuses releases with the old name', async () => {
+  step('renames a volume with its snapshots, and refuses releases with the old name', async () => {
     const before = note();
     expect(await output('volume', 'rename', 'data', 'store')).toContain('Stopped: web.');
     expect((await deploy('/tmp: data, /files: files')).output).toContain('which is now called "store"');
@@ -235,12 +240,12 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(await output('volume', 'list')).not.toContain('shop/data');
   });
 
-  it('deletes a single snapshot', async () => {
+  step('deletes a single snapshot', async () => {
     await output('volume', 'remove', 'store', '--snapshot', first.snapshot);
     expect(await output('volume', 'snapshots', 'store')).not.toContain(first.snapshot);
   });
 
-  it('removes a volume that is not in use, and undoes that', async () => {
+  step('removes a volume that is not in use, and undoes that', async () => {
     const before = note('files');
     expect(await refusal('volume', 'remove', 'files')).toContain('Deploy a release without it first');
     await succeed(deploy('/tmp: store'));
@@ -253,7 +258,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect((await succeed(cluster.run(['exec', 'shop', '--', 'cat', '/files/note']))).stdout).toBe(`${before}\n`);
   });
 
-  it('completes a rename, a removal and its undoing on all hosts if only the action arrives', async () => {
+  step('completes a rename, a removal and its undoing on all hosts if only the action arrives', async () => {
     const before = note('files');
     await succeed(deploy('/tmp: store'));
     const headers = { authorization: `Bearer ${cluster.token}`, 'content-type': 'application/json' };
@@ -322,7 +327,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(note('files')).toBe(before);
   });
 
-  it('warns that an undo starts the serving release with the removed data', async () => {
+  step('warns that an undo starts the serving release with the removed data', async () => {
     await succeed(deploy('/tmp: store, /files: files'));
     await succeed(cluster.run(['exec', 'shop', '--', 'sh', '-c', 'echo old > /files/age']));
     await succeed(deploy('/tmp: store'));
@@ -337,7 +342,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await succeed(deploy('/tmp: store'));
   });
 
-  it('removes the folder of an app that the scheduler has never known', async () => {
+  step('removes the folder of an app that the scheduler has never known', async () => {
     const folder = home.path('data/volumes/ghost/data');
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, 'note'), 'left');
@@ -345,7 +350,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(readdirSync(home.path('data/volumes/ghost'))).toEqual([]);
   });
 
-  it.skipIf(noBrowser('a drain in the browser'))('moves a volume with a drain on the page of hosts', async () => {
+  step.skipIf(noBrowser('a drain in the browser'))('moves a volume with a drain on the page of hosts', async () => {
     const browser = await launch();
     onTestFinished(() => browser.close());
     const before = note('store');

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { stringify } from 'yaml';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
@@ -16,6 +16,7 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { flipBit, numberedLines } from '../../support/flip-bit.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { patiently, rarely } from '../deploy/deployed-shop.ts';
 import { whileWriting } from './while-writing.ts';
 
@@ -98,6 +99,8 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
 
     beforeAll(async () => {
       cluster = new DeployCluster(3);
+      // The end of a lease, a failover and a shutdown are timed against the detection of a lost host and the election.
+      cluster.timing = 'lan';
       await cluster.start({ tunnel: true, pool: ({ name }) => (name === 'web3' ? 'none' : { bytes: 2 ** 30 }) });
       writeImage(join(cluster.home, 'ledger'), version ?? '');
       ensureText(join(cluster.home, 'ledger/stellwerk.yaml'), '');
@@ -108,7 +111,9 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
     }, 300_000);
     afterAll(() => cluster?.stop());
 
-    it('moves with its data, repairs a damaged copy first, and loses no write', async () => {
+    const step = story();
+
+    step('moves with its data, repairs a damaged copy first, and loses no write', async () => {
       const [from, to] = [await home(), otherPool(await home())];
       const [file, rows] = ['data/volumes/ledger/data/invoices', numberedLines('invoice')];
       writeFileSync(from.path(file), rows);
@@ -123,7 +128,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       await expect.poll(async () => damageOn(await to.keeper.list()), patiently).toEqual([]);
     });
 
-    it('returns to the snapshot from before prepare', async () => {
+    step('returns to the snapshot from before prepare', async () => {
       await cluster.until('a write', write);
       expect(await deploy({ prepare: ['/bin/sh', '-c', ':'] })).toMatch(/save +a snapshot of data/);
       await cluster.until('a write', write);
@@ -139,7 +144,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect((await (await home()).get<EventsAnswer>('/v1/events?kind=crash')).events).toEqual([]);
     });
 
-    it('continues from the copy after the loss of its host, which then becomes the copy', async () => {
+    step('continues from the copy after the loss of its host, which then becomes the copy', async () => {
       const lost = await home();
       await underWrites(async () => {
         await copied();
@@ -181,7 +186,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       );
     });
 
-    it('is stopped by its knot when its lease ends, without an agent and a tree', async () => {
+    step('is stopped by its knot when its lease ends, without an agent and a tree', async () => {
       const host = await home();
       const [container = ''] = [...(await host.running()).keys()].filter((name) => name.includes('/db-'));
       const status = () => JSON.parse(readFileSync(host.path('run/state', container, 'status'), 'utf8'));
@@ -205,7 +210,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it('does not leave a host without an agent after a forced removal was taken back', async () => {
+    step('does not leave a host without an agent after a forced removal was taken back', async () => {
       const host = await home();
       const asked = (...words: readonly string[]) =>
         cluster.exec([...stellwerk, ...words, '--to', cluster.host('web3').addr]);
@@ -225,22 +230,25 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it('waits for its job, also after Ctrl-C, and leaves a host without a pool and returns to it by tar', async () => {
-      await run('jobs run tidy --detach');
-      const move = cluster.run(['move', 'ledger/db', 'web3'], { to: [cluster.host('web3').addr] });
-      await expect.poll(move.output, patiently).toContain('the move waits for the end of tidy.');
-      move.child.kill('SIGINT');
-      expect((await move).stderr).toContain('Interrupted. The move of ledger/db continues');
-      expect(await run('jobs history tidy')).toContain('is running');
-      await underWrites(() => run('jobs cancel tidy').then(() => run('move db web3')));
-      expect((await home()).name).toBe('web3');
-      expect((await volume()).hint).toContain('no snapshots and no copy on web3');
-      expect(await underWrites(() => run('drain web3'))).toContain('web3 is empty');
-      await run('undrain web3');
-      expect(await lostWrites()).toEqual([]);
-    });
+    step(
+      'waits for its job, also after Ctrl-C, and leaves a host without a pool and returns to it by tar',
+      async () => {
+        await run('jobs run tidy --detach');
+        const move = cluster.run(['move', 'ledger/db', 'web3'], { to: [cluster.host('web3').addr] });
+        await expect.poll(move.output, patiently).toContain('the move waits for the end of tidy.');
+        move.child.kill('SIGINT');
+        expect((await move).stderr).toContain('Interrupted. The move of ledger/db continues');
+        expect(await run('jobs history tidy')).toContain('is running');
+        await underWrites(() => run('jobs cancel tidy').then(() => run('move db web3')));
+        expect((await home()).name).toBe('web3');
+        expect((await volume()).hint).toContain('no snapshots and no copy on web3');
+        expect(await underWrites(() => run('drain web3'))).toContain('web3 is empty');
+        await run('undrain web3');
+        expect(await lostWrites()).toEqual([]);
+      },
+    );
 
-    it('stays on its host if the target of a move is lost', async () => {
+    step('stays on its host if the target of a move is lost', async () => {
       const [from, to] = [await home(), otherPool(await home())];
       await copied();
       ensureText(from.path('config/machine/copies.yaml'), 'mib-per-second: 0.001\n');
@@ -254,7 +262,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it('continues a limited transfer after the end of an agent', async () => {
+    step('continues a limited transfer after the end of an agent', async () => {
       const [from, size] = [await home(), 32 * 2 ** 20];
       ensureText(from.path('config/machine/copies.yaml'), 'mib-per-second: 2\n');
       await copied();
@@ -270,7 +278,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       ensureText(from.path('config/machine/copies.yaml'), '{}\n');
     });
 
-    it('stops before a shutdown of its host, which then sends the last writes', async () => {
+    step('stops before a shutdown of its host, which then sends the last writes', async () => {
       const host = await home();
       await shutDown(host);
       const copy = (await snapshotsOn(otherPool(host))).snapshots.at(-1)!;
@@ -283,7 +291,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it('moves to its copy before a shutdown with failover: auto', async () => {
+    step('moves to its copy before a shutdown with failover: auto', async () => {
       await deploy({ storage: { data: { failover: 'auto' } } });
       await copied();
       const host = await home();
@@ -293,7 +301,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(await lostWrites()).toEqual([]);
     });
 
-    it('fails over after the old host has stopped it without its agent and tree', async () => {
+    step('fails over after the old host has stopped it without its agent and tree', async () => {
       await copied();
       const lost = await home();
       const [container = ''] = [...(await lost.running()).keys()].filter((name) => name.includes('/db-'));

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { damageFindings } from '../../../src/agent/problems/damage.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { isUnmounted } from '../../../src/apps/storage/model/damage-view.ts';
@@ -13,6 +13,7 @@ import { LocalHost } from '../../apps/keeper/local-host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { flipBit, numberedLines } from '../../support/flip-bit.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 
 const obstacle = poolsObstacle();
 
@@ -51,7 +52,9 @@ describe.skipIf(skipped(obstacle === null, 'damaged pools', obstacle ?? ''))(
       for (const host of [holder, other]) host?.stop();
     });
 
-    it('in a copy is found behind the page cache, and a full stream replaces that copy', async () => {
+    const step = story();
+
+    step('in a copy is found behind the page cache, and a full stream replaces that copy', async () => {
       const first = await create('copied');
       await send('shop/copied', first);
       holder.sh('shop/copied', 'echo more > other');
@@ -75,7 +78,7 @@ describe.skipIf(skipped(obstacle === null, 'damaged pools', obstacle ?? ''))(
       expect(await problems(other)).toEqual([]);
     });
 
-    it('is found by the weekly scrub, whose time outlasts a restart', async () => {
+    step('is found by the weekly scrub, whose time outlasts a restart', async () => {
       const { id } = await create('idle');
       await holder.local.scrubber.scrubIfDue();
       flipBit(holder.root, 'idle-3000');
@@ -100,7 +103,7 @@ describe.skipIf(skipped(obstacle === null, 'damaged pools', obstacle ?? ''))(
       expect(await problems(holder)).toEqual([]);
     });
 
-    it('that a program has met is reported, and does not reach the copy', async () => {
+    step('that a program has met is reported, and does not reach the copy', async () => {
       const first = await create('live');
       await send('shop/live', first);
       flipBit(holder.root, 'live-3000');
@@ -126,7 +129,7 @@ describe.skipIf(skipped(obstacle === null, 'damaged pools', obstacle ?? ''))(
       expect(await problems(holder)).toEqual([expect.stringContaining('snapshot-damaged: 3 snapshots of shop/live')]);
     });
 
-    it('in the superblock gets advice that repairs the pool', async () => {
+    step('in the superblock gets advice that repairs the pool', async () => {
       await unmountPool(other.root);
       // The mount namespaces of other tests may keep the former file system alive.
       rmSync(poolFileOf(other.root));

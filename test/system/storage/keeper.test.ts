@@ -380,18 +380,22 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
   });
 
   it('deletes snapshots before the pool is full, except held ones', async () => {
+    // Other tests need room in the shared pools.
+    const host = new LocalHost();
+    onTestFinished(() => host.stop());
+    await host.start({});
     const volume = 'blog/churn';
-    await b.create(volume, 'true');
+    await host.create(volume, 'true');
     const ids: string[] = [];
     // Together they are larger than the pool.
     for (let round = 0; round < 12; round++) {
-      b.sh(volume, 'rm -f big; fallocate -l 50M big');
-      ids.push((await b.snapshot(volume)).id);
-      await b.keeper.hold(volume, 'backup', ids.slice(0, 1));
-      await b.local.giveWay();
+      host.sh(volume, 'rm -f big; fallocate -l 50M big');
+      ids.push((await host.snapshot(volume)).id);
+      await host.keeper.hold(volume, 'backup', ids.slice(0, 1));
+      await host.local.giveWay();
     }
-    await expect(b.keeper.discard(volume, ids[0] as string)).rejects.toThrow('held by backup');
-    const left = (await b.snapshots(volume)).map(({ id }) => id);
+    await expect(host.keeper.discard(volume, ids[0] as string)).rejects.toThrow('held by backup');
+    const left = (await host.snapshots(volume)).map(({ id }) => id);
     expect([left[0], left.includes(ids[1] as string), left.at(-1)]).toEqual([ids[0], false, ids.at(-1)]);
   });
 });

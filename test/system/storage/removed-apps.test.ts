@@ -1,11 +1,12 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { isSubvolume } from '../../../src/lithos/volumes/pool.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 
 const obstacle = clusterObstacle() ?? poolsObstacle();
 
@@ -23,7 +24,9 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
   }, 240_000);
   afterAll(() => cluster?.stop());
 
-  it('gets a subvolume, which the keeper does not replace under its container', async () => {
+  const step = story();
+
+  step('gets a subvolume, which the keeper does not replace under its container', async () => {
     const host = cluster.host(1);
     expect(isSubvolume(host.path('data/volumes/shop/data'))).toBe(true);
     const [snapshot] = await host.keeper.snapshot(['shop/data'], { reason: 'manual' });
@@ -32,7 +35,7 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
     await expect(host.keeper.promote('shop/data', request)).rejects.toThrow('a container is using shop/data');
   });
 
-  it('can get its volume back after remove --volumes', async () => {
+  step('can get its volume back after remove --volumes', async () => {
     const host = cluster.host(1);
     await output('remove', 'shop', '--volumes');
     await cluster.until('the removal', () => !existsSync(host.path('data/volumes/shop')));
@@ -44,7 +47,7 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
     expect(await output('exec', '--', 'cat', '/tmp/file')).toContain('kept');
   });
 
-  it('is named by stellwerk hosts disk after its removal, with the command that frees its space', async () => {
+  step('is named by stellwerk hosts disk after its removal, with the command that frees its space', async () => {
     await output('exec', '--', 'sh', '-c', 'head -c 4194304 /dev/zero > /tmp/big');
     await output('remove', 'shop', '--volumes');
     await cluster.until('the removal', () => !existsSync(cluster.host(1).path('data/volumes/shop')));

@@ -1,11 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { writeArchive } from '../../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { type Host, stellwerk } from '../../support/cluster/host.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { patiently } from '../deploy/deployed-shop.ts';
 
 const reason = clusterObstacle();
@@ -46,14 +47,16 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
   }, 240_000);
   afterAll(() => cluster?.stop());
 
-  it('stops the former holder first after a rename, a change of process and a rollback', async () => {
+  const step = story();
+
+  step('stops the former holder first after a rename, a change of process and a rollback', async () => {
     await run(0, 'deploy', project(processText('pg', 'data')));
     await run(0, 'deploy', project(processText('pg', null), processText('web', 'data')));
     await run(0, 'rollback ledger r1');
     expect(log(await home()).join()).toBe('db starts,db ends,pg starts,pg ends,web starts,web ends,db starts');
   });
 
-  it('lets lithos keep a second holder waiting, whatever the schedule says', async () => {
+  step('lets lithos keep a second holder waiting, whatever the schedule says', async () => {
     const host = await home();
     await expect.poll(async () => (await host.tree.status()).containers.length, patiently).toBe(1);
     const file = host.path('lithos/processes/app@ledger.yaml');
@@ -72,7 +75,7 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     await host.tree.reload();
   });
 
-  it('warns of a volume that a release leaves unused, asks on a terminal, and lists it', async () => {
+  step('warns of a volume that a release leaves unused, asks on a terminal, and lists it', async () => {
     const host = await home();
     const cwd = project(processText('db', 'store'));
     const warning = `The release does not use the volume "data". Its data stays on ${host.name}.`;
@@ -102,7 +105,7 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     expect(await home()).toBe(host);
   });
 
-  it('keeps the process running on a host that gets a new name', async () => {
+  step('keeps the process running on a host that gets a new name', async () => {
     const host = await home();
     const before = log(host);
     await host.rename('vault');
@@ -113,22 +116,23 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     expect(log(host)).toEqual(before);
   });
 
-  it('waits for a disk that is not mounted, and continues when it is back', async () => {
+  step('waits for a disk that is not mounted, and continues when it is back', async () => {
     const host = await home();
     const before = log(host);
     await host.switchOff();
     renameSync(host.path('data/volumes'), host.path('data/disk'));
     await host.switchOn();
+    await cluster.leader();
     await expect.poll(status, patiently).toContain(`the volume "data" is missing on ${host.name}`);
     await run(1, 'status');
     expect(existsSync(folder(host))).toBe(false);
     rmSync(host.path('data/volumes'), { recursive: true, force: true });
     renameSync(host.path('data/disk'), host.path('data/volumes'));
     await isReady();
-    expect(log(host)).toEqual([...before, 'db starts']);
+    await expect.poll(() => log(host), patiently).toEqual([...before, 'db starts']);
   });
 
-  it('moves with a current copy, and refuses an outdated one', async () => {
+  step('moves with a current copy, and refuses an outdated one', async () => {
     const from = await home();
     const to = cluster.hosts.find((each) => each !== from)!;
     copy(from, to);
@@ -146,10 +150,11 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     expect(readdirSync(folder(from, ''))).toContainEqual(expect.stringMatching(/^data@\d+T\d+$/));
   });
 
-  it('waits on a reinstalled host until the operator decides', async () => {
+  step('waits on a reinstalled host until the operator decides', async () => {
     const host = await home();
     await host.reinstall();
     await host.switchOn();
+    await cluster.leader();
     await expect.poll(status, patiently).toContain(`stellwerk volumes move ledger/db ${host.name} --empty`);
     expect(await run(4, 'restart ledger')).toContain('is missing on');
     expect(await run(1, `move ledger/db ${host.name}`)).toContain('has no data for the volume');
@@ -205,25 +210,25 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
       ]);
     }
 
-    beforeAll(() => {
-      cwd = join(cluster.home, 'wiki');
-      mkdirSync(cwd);
-    });
+    step(
+      'fills the volume for prepare, runs programs in it, and starts its processes in order on one host',
+      async () => {
+        cwd = join(cluster.home, 'wiki');
+        mkdirSync(cwd);
+        await writeProject(1000, 3);
+        await wiki('deploy');
+        expect(await notes()).toEqual(['prepare as 1000', 'web as 1000', 'worker as 1000']);
+        const host = await wikiHome();
+        expect(await hosts()).toEqual([host.name, host.name]);
+        expect(await wiki('run -- busybox stat -c %n:%u:%a /data /data/index.html /data/pages/2')).toContain(
+          '/data:1000:750\n/data/index.html:1000:600\n/data/pages/2:0:644\n',
+        );
+        expect(statSync(files(host))).toMatchObject({ uid: 0, mode: 0o40710 });
+        expect(statSync(files(host)).gid).toBeGreaterThanOrEqual(2 ** 30);
+      },
+    );
 
-    it('fills the volume for prepare, runs programs in it, and starts its processes in order on one host', async () => {
-      await writeProject(1000, 3);
-      await wiki('deploy');
-      expect(await notes()).toEqual(['prepare as 1000', 'web as 1000', 'worker as 1000']);
-      const host = await wikiHome();
-      expect(await hosts()).toEqual([host.name, host.name]);
-      expect(await wiki('run -- busybox stat -c %n:%u:%a /data /data/index.html /data/pages/2')).toContain(
-        '/data:1000:750\n/data/index.html:1000:600\n/data/pages/2:0:644\n',
-      );
-      expect(statSync(files(host))).toMatchObject({ uid: 0, mode: 0o40710 });
-      expect(statSync(files(host)).gid).toBeGreaterThanOrEqual(2 ** 30);
-    });
-
-    it('gives the files to a new user before prepare, and back after a rollback', async () => {
+    step('gives the files to a new user before prepare, and back after a rollback', async () => {
       await writeProject(1001, 3);
       await wiki('deploy');
       await wiki('rollback');
@@ -234,7 +239,7 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
       expect(await wiki('run -- busybox cat /data/index.html')).toContain('from the image of 1000');
     });
 
-    it('lets a new tree share the volume with the containers that it has adopted', async () => {
+    step('lets a new tree share the volume with the containers that it has adopted', async () => {
       const host = await wikiHome();
       await host.kill('tree');
       await host.start('tree');
@@ -242,7 +247,7 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
       expect((await notes()).slice(8)).toEqual(['worker as 1000']);
     });
 
-    it('moves all processes of the volume together', async () => {
+    step('moves all processes of the volume together', async () => {
       const from = await wikiHome();
       const to = cluster.hosts.find((each) => each !== from)!;
       await wiki('scale wiki web=0 worker=0');
@@ -253,61 +258,71 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
       expect((await notes()).slice(8)).toEqual(['worker as 1000', 'web as 1000', 'worker as 1000']);
     });
 
-    it('completes a copy after a power cut, and gives the volume to a job', async () => {
-      await wiki('remove wiki --volumes');
-      const job = 'jobs: { dump: { run: [/data/note, job], at: "* * * * *", volumes: { /data: files } } }';
-      await writeProject(1000, 5_000, job);
-      await wiki('deploy');
-      const from = await wikiHome();
-      const to = cluster.hosts.find((each) => each !== from)!;
-      const moving = cluster.run(['move', 'wiki/web', to.name, '--empty', '--force']);
-      const isCopying = () => existsSync(files(to, 'files/.lithos-copying/pages/1'));
-      await expect.poll(isCopying, { ...patiently, interval: 5 }).toBe(true);
-      await to.tree.status();
-      await to.switchOff();
-      expect(isCopying()).toBe(true);
-      await to.switchOn();
-      await moving;
-      await expect.poll(notes, { timeout: 150_000 }).toEqual(expect.arrayContaining(['worker as 1000', 'job as 1000']));
-      expect(readdirSync(files(to, 'files'))).toEqual(['index.html', 'log', 'note', 'pages']);
-      expect(readdirSync(files(to, 'files/pages'))).toHaveLength(5_000);
-    }, 400_000);
+    step(
+      'completes a copy after a power cut, and gives the volume to a job',
+      async () => {
+        await wiki('remove wiki --volumes');
+        const job = 'jobs: { dump: { run: [/data/note, job], at: "* * * * *", volumes: { /data: files } } }';
+        await writeProject(1000, 5_000, job);
+        await wiki('deploy');
+        const from = await wikiHome();
+        const to = cluster.hosts.find((each) => each !== from)!;
+        const moving = cluster.run(['move', 'wiki/web', to.name, '--empty', '--force']);
+        const isCopying = () => existsSync(files(to, 'files/.lithos-copying/pages/1'));
+        await expect.poll(isCopying, { ...patiently, interval: 5 }).toBe(true);
+        await to.tree.status();
+        await to.switchOff();
+        expect(isCopying()).toBe(true);
+        await to.switchOn();
+        await cluster.leader();
+        await moving;
+        await expect
+          .poll(notes, { timeout: 150_000 })
+          .toEqual(expect.arrayContaining(['worker as 1000', 'job as 1000']));
+        expect(readdirSync(files(to, 'files'))).toEqual(['index.html', 'log', 'note', 'pages']);
+        expect(readdirSync(files(to, 'files/pages'))).toHaveLength(5_000);
+      },
+      400_000,
+    );
   });
 
-  it('follows the name of a Compose volume, and warns of an image that moves its data', async () => {
-    const cwd = join(cluster.home, 'stack');
-    mkdirSync(cwd);
-    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
-    const files = ['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) }));
-    const writeImage = (declared: string, data: string) =>
-      writeArchive(
-        join(cwd, 'image.tar'),
-        { Cmd: ['/bin/busybox', 'httpd', '-f', '-p', '8080'], Env: [`PGDATA=${data}`], Volumes: { [declared]: {} } },
-        files,
-      );
-    const service = 'image: ./image.tar, ports: ["8080:8080"], x-stellwerk: {memory: 32Mi, update: {watch: 0s}}';
-    const writeStack = (key: string, name: string) =>
-      writeFileSync(
-        join(cwd, 'compose.yaml'),
-        `services: {app: {${service}, volumes: ["${key}:/pg/data"]}}\nvolumes: {${key}: {name: ${name}}}\n`,
-      );
-    await writeImage('/pg/data', '/pg/data');
-    writeStack('store', 'shop-rows');
-    await run(0, 'deploy', cwd);
-    writeStack('rows', 'shop-rows');
-    await run(0, 'deploy', cwd);
-    expect(await cluster.app('stack')).toMatchObject({ release: 1, processes: [{ volumes: [{ name: 'store' }] }] });
-    writeStack('store', 'other');
-    expect(await run(0, 'deploy --plan', cwd)).toContain('"other" at /pg/data instead of "store"');
-    writeStack('rows', 'shop-rows');
-    await writeImage('/pg', '/pg/18/docker');
-    expect(await run(0, 'deploy --plan', cwd)).toMatch(/warning: app gets PGDATA=.*above "store"/s);
-    await writeImage('/pg/data', '/pg/data');
-    await run(0, 'remove stack', cwd);
-    expect(await run(0, 'deploy', cwd)).not.toContain('new volume');
-    expect(await cluster.app('stack')).toMatchObject({
-      processes: [{ volumes: [{ name: 'store' }] }],
-      idleVolumes: [],
+  // Vitest collects a nested suite after its parent, so later steps need their own suite to keep their order.
+  describe('then', () => {
+    step('follows the name of a Compose volume, and warns of an image that moves its data', async () => {
+      const cwd = join(cluster.home, 'stack');
+      mkdirSync(cwd);
+      const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
+      const files = ['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) }));
+      const writeImage = (declared: string, data: string) =>
+        writeArchive(
+          join(cwd, 'image.tar'),
+          { Cmd: ['/bin/busybox', 'httpd', '-f', '-p', '8080'], Env: [`PGDATA=${data}`], Volumes: { [declared]: {} } },
+          files,
+        );
+      const service = 'image: ./image.tar, ports: ["8080:8080"], x-stellwerk: {memory: 32Mi, update: {watch: 0s}}';
+      const writeStack = (key: string, name: string) =>
+        writeFileSync(
+          join(cwd, 'compose.yaml'),
+          `services: {app: {${service}, volumes: ["${key}:/pg/data"]}}\nvolumes: {${key}: {name: ${name}}}\n`,
+        );
+      await writeImage('/pg/data', '/pg/data');
+      writeStack('store', 'shop-rows');
+      await run(0, 'deploy', cwd);
+      writeStack('rows', 'shop-rows');
+      await run(0, 'deploy', cwd);
+      expect(await cluster.app('stack')).toMatchObject({ release: 1, processes: [{ volumes: [{ name: 'store' }] }] });
+      writeStack('store', 'other');
+      expect(await run(0, 'deploy --plan', cwd)).toContain('"other" at /pg/data instead of "store"');
+      writeStack('rows', 'shop-rows');
+      await writeImage('/pg', '/pg/18/docker');
+      expect(await run(0, 'deploy --plan', cwd)).toMatch(/warning: app gets PGDATA=.*above "store"/s);
+      await writeImage('/pg/data', '/pg/data');
+      await run(0, 'remove stack', cwd);
+      expect(await run(0, 'deploy', cwd)).not.toContain('new volume');
+      expect(await cluster.app('stack')).toMatchObject({
+        processes: [{ volumes: [{ name: 'store' }] }],
+        idleVolumes: [],
+      });
     });
   });
 });
