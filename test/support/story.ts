@@ -17,6 +17,8 @@ const catchUpMs = 3_600_000;
  * For tests that continue each other, because a new cluster for each would take too long. Call it in their `describe`,
  * and use its result instead of `it`. Each step first runs the earlier ones that have not run, so it also passes alone
  * and in any order. A failure skips the remaining steps, whose own failures would only mislead.
+ *
+ * Vitest collects a nested `describe` after its parent. So a step that follows one must be in a `describe` too.
  */
 export function story(): Story {
   const steps: Step[] = [];

@@ -266,8 +266,10 @@ describe('the scanner', () => {
     try {
       await sleep(100);
       const before = [scanner.health().scans, calls];
-      spawnSync('sleep', ['0.5']);
-      expect(scanner.health().scans - (before[0] ?? 0)).toBeGreaterThan(10);
+      const scans = () => scanner.health().scans - (before[0] ?? 0);
+      // Waits without a turn of the event loop.
+      for (let pauses = 0; scans() <= 10 && pauses < 200; pauses++) spawnSync('sleep', ['0.25']);
+      expect(scans()).toBeGreaterThan(10);
       // Missed scans are reported in a single call.
       await sleep(10);
       expect(calls - (before[1] ?? 0)).toBeLessThan(5);

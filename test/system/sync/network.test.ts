@@ -72,10 +72,11 @@ describe.skipIf(cannotSync('sync over faulty networks', true, 'ip'))('three node
   });
 
   it('name a slow node at the deadline, and finish without uploader and first node after --wait safe', async () => {
-    network.limit(3, 4);
+    // It would need 160 s, so the deadline can leave time for a slow start of the command.
+    network.limit(3, 1);
     const root = nodes.tree({ a: 20e6 });
     await ends(nodes.push(root, '/images/safe', '--wait', 'safe'), 0, /every piece is on two hosts/);
-    await ends(nodes.push(root, '/images/safe', '--deadline', '4s'), 4, /\n {2}node3 /);
+    await ends(nodes.push(root, '/images/safe', '--deadline', '15s'), 4, /\n {2}node3 /);
     await nodes.kill(1);
     network.limit(3, 100);
     await nodes.reach('ready', '/images/safe', [2, 3]);
