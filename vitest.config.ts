@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { shortHash } from './scripts/tests/source.mjs';
 import { nativeTests, testFiles, tierOf } from './scripts/tests/tiers.mjs';
 
 // As esbuild's text loader: a Lua file or a shell script is its text.
@@ -26,10 +27,13 @@ const env = {
   npm_config_cache: join(import.meta.dirname, 'build', 'test-npm-cache'),
 };
 
-// Each start of Vitest would otherwise transform the same sources again. A user cannot replace the files of another.
+// Vitest empties its cache after an installation of packages, although other starts of it are using the folder. And a user
+// cannot replace the files of another.
+const installed = shortHash(readFileSync(join(import.meta.dirname, 'node_modules/.package-lock.json')));
+// Each start of Vitest would otherwise transform the same sources again.
 const experimental = {
   fsModuleCache: true,
-  fsModuleCachePath: join(import.meta.dirname, 'build', `test-modules-${process.getuid?.()}`),
+  fsModuleCachePath: join(import.meta.dirname, 'build', `test-modules-${process.getuid?.()}-${installed}`),
 };
 
 type Project = TestProjectInlineConfiguration;

@@ -97,7 +97,7 @@ const nativeWords = [join(root, 'scripts/test-native.mjs')];
  * @returns {string[]}
  */
 function vitestWords(files, more) {
-  const reporters = ['default', join(import.meta.dirname, 'reporter.mjs')].map((name) => `--reporter=${name}`);
+  const reporters = ['verbose', join(import.meta.dirname, 'reporter.mjs')].map((name) => `--reporter=${name}`);
   // Vitest selects each file whose path contains an argument, so these are absolute.
   const paths = files.map((file) => join(root, file));
   return [join(root, 'node_modules/vitest/vitest.mjs'), 'run', ...paths, ...reporters, ...more];
