@@ -3,10 +3,11 @@ import { request as tlsRequest } from 'node:https';
 import type { Socket } from 'node:net';
 import { errorText } from '../base/error-text.ts';
 import { allowSlowHandshakes } from '../base/slow-handshakes.ts';
+import type { Clocked } from './clock.ts';
 import { AgentUnreachable, PartlyDone } from './exits.ts';
 
 /** The HTTP client that commands use to query an agent. */
-export interface AgentClient {
+export interface AgentClient extends Clocked {
   get(path: string, timeoutMs?: number): Promise<ClientReply>;
   post(path: string, body: unknown, options?: PostOptions): Promise<ClientReply>;
 }

@@ -1,12 +1,13 @@
 import { userInfo } from 'node:os';
 import type { AgentClient } from './agent.ts';
+import type { Clocked } from './clock.ts';
 import { AgentUnreachable } from './exits.ts';
 import { type Link, openLink } from './link.ts';
 import { localAgent } from './target.ts';
 import { hostTokens, readableTokens, secretFor, type TokenOptions } from './tokens.ts';
 import { type Failure, unreachableText } from './unreachable.ts';
 
-export interface ClusterOptions extends TokenOptions {
+export interface ClusterOptions extends TokenOptions, Clocked {
   readonly to?: string;
   /** A private key for ssh. */
   readonly identity?: string;
@@ -110,6 +111,7 @@ export async function connectCluster(
   await link();
   return {
     user: name === null || name === 'token' ? localUser() : name,
+    clock: options.clock,
     targets: () => targets,
     get: (...words) => ask((to) => to.get(...words)),
     post: (...words) => ask((to) => to.post(...words)),

@@ -36,7 +36,8 @@ import type { Releases } from './releases.ts';
 export interface AppRoutesOptions {
   readonly state: () => AppsState | null;
   readonly isScheduleLost: () => boolean;
-  readonly changes: AppChanges;
+  readonly wallMs: () => number;
+  readonly changes: Pick<AppChanges, 'tagOf' | 'awaitOther'>;
   readonly settings: () => HostSettings | null;
   readonly release: Releases['find'];
   /** What the release that an app has got at this time has changed. */
@@ -103,8 +104,8 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       ...(standby && { standby }),
       ...(app.expiry && { expiresAt: app.expiry.at }),
       hints: [
-        ...stageHints(state, app, Date.now()),
-        ...storageHints(app, storage, Date.now()),
+        ...stageHints(state, app, options.wallMs()),
+        ...storageHints(app, storage, options.wallMs()),
         ...unprotected,
         ...addressHints(app),
         ...(backups.drill ? [drillText] : []),
@@ -127,7 +128,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
 
   const measure = (apps: readonly AppState[], period: Period, isTrafficOnly = false) => {
     const processes = Object.fromEntries(apps.map((app) => [app.name, Object.keys(app.processes)]));
-    return measureUsage(options.remote, { apps: processes, isTrafficOnly, ...period }, Date.now());
+    return measureUsage(options.remote, { apps: processes, isTrafficOnly, ...period }, options.wallMs());
   };
   const one = ofApp('', 'one app; ?unless=TAG waits for a change', async (app, { query }, state) => {
     if (!query.has('unless')) return json(viewOf(state, app, await hostDetails(state, [app])));
@@ -192,7 +193,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       if (period.points > 1) return problem(400, 'only /v1/apps/APP/usage has several points');
       const apps = appsOf(options.state());
       if (apps.length === 0) return json({ apps: {} } satisfies AllUsageView);
-      if (query.has('trend')) return json(trendsView(await measure(apps, trendPeriod(Date.now()), true)));
+      if (query.has('trend')) return json(trendsView(await measure(apps, trendPeriod(options.wallMs()), true)));
       return json({ apps: await measure(apps, period, query.has('traffic')) } satisfies AllUsageView);
     }),
     planRoute(options.scheduling),

@@ -291,6 +291,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         isScheduleLost: () =>
           verwalter.schedule() === null &&
           (verwalter.status().lost !== undefined || peers.members().some(({ trouble }) => trouble === 'schedule-lost')),
+        wallMs: Date.now,
         changes,
         settings,
         release: releases.find,

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { withNotes } from '../../base/command-notes.ts';
+import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { noun } from '../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
@@ -33,6 +34,6 @@ function listCommand(): Command {
 async function list({ cluster, print }: Session): Promise<number> {
   const { apps } = await measuredApps(cluster, null, 60);
   const none = 'There are no apps. In the folder of a project, run: stellwerk deploy';
-  print({ apps }, ...(apps.length === 0 ? [none] : appTableLines(apps, Date.now())));
+  print({ apps }, ...(apps.length === 0 ? [none] : appTableLines(apps, clockOf(cluster).wallMs())));
   return exits.fine;
 }

@@ -6,6 +6,7 @@ import { readyText } from '../../apps/model/process-text.ts';
 import { hasSettled, isAmong, isStuck, oldInstances, unstopped } from '../../apps/model/progress.ts';
 import { mayRun } from '../../apps/model/sighting.ts';
 import { placesOf } from '../../apps/storage/model/writers.ts';
+import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { canAsk } from '../../terminal/ask.ts';
@@ -118,8 +119,8 @@ export async function remove(
   await sendAction(cluster, app, { action: 'remove', volumes });
   const look = (): Promise<AppView | null> => appView(cluster, app);
   // A removed app reappears while its volumes are deleted.
-  if (before === null && volumes) await poll(3_000, look, (view) => view !== null);
-  const left = await poll(deadline, look, (view) => view === null);
+  if (before === null && volumes) await poll(clockOf(cluster), 3_000, look, (view) => view !== null);
+  const left = await poll(clockOf(cluster), deadline, look, (view) => view === null);
   if (left !== null) {
     const instances = [...left.processes.flatMap((each) => each.instances), ...left.runs];
     print(
@@ -190,6 +191,7 @@ export async function settle(
     return view;
   };
   const view = await poll(
+    clockOf(cluster),
     deadline,
     look,
     (now) =>

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type MoveOutcome,
   type MoveRuns,
@@ -6,6 +5,7 @@ import {
   moveState,
   type StartedMove,
 } from '../../apps/model/move-view.ts';
+import { clockOf } from '../../client/clock.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { appView } from './requests.ts';
 
@@ -27,10 +27,11 @@ export async function followMove(
   deadlineMs: number,
   { onProgress, onRuns }: MoveListeners,
 ): Promise<MoveOutcome & { readonly awaitedMs: number }> {
-  let last = { text: '', runs: '{}', endMs: performance.now() + deadlineMs };
+  const clock = clockOf(cluster);
+  let last = { text: '', runs: '{}', endMs: clock.nowMs() + deadlineMs };
   let awaitedMs = 0;
-  while (performance.now() < last.endMs) {
-    const askedMs = performance.now();
+  while (clock.nowMs() < last.endMs) {
+    const askedMs = clock.nowMs();
     const view = await appView(cluster, move.app);
     // A removed app has no view.
     if (view === null) break;
@@ -40,12 +41,12 @@ export async function followMove(
       const { awaited, late } = moving;
       const runs = { ...(awaited && { awaited }), ...(late && { late }) };
       if ((awaited ?? late) && JSON.stringify(runs) !== last.runs) onRuns(runs);
-      const endMs = performance.now() + deadlineMs * (awaited ? 2 : 1);
+      const endMs = clock.nowMs() + deadlineMs * (awaited ? 2 : 1);
       last = { text: JSON.stringify(moving), runs: JSON.stringify(runs), endMs };
       if (!awaited) onProgress?.(moving, view.stopped !== undefined);
     }
-    await sleep(askEveryMs);
-    if (moving?.awaited) awaitedMs += performance.now() - askedMs;
+    await clock.sleep(askEveryMs);
+    if (moving?.awaited) awaitedMs += clock.nowMs() - askedMs;
   }
   return { kind: 'running', awaitedMs };
 }

@@ -1,7 +1,9 @@
 // Reads the releases that the cluster has kept.
+
 import type { AppView, ReleaseView } from '../../apps/model/api.ts';
 import type { Release } from '../../apps/model/release.ts';
 import { accepted } from '../../client/agent.ts';
+import { clockOf } from '../../client/clock.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { patiently } from './requests.ts';
 
@@ -13,6 +15,12 @@ export function releaseIn({ name, release, releases }: AppView, number: number |
   throw new Error(`${name} has no release ${number === null ? 'that serves' : `r${number}`}${kept}`);
 }
 
-export async function keptRelease(cluster: Pick<Cluster, 'get'>, app: string, number: number): Promise<Release> {
-  return accepted(await patiently(() => cluster.get(`/v1/apps/${app}/releases/${number}`))) as Release;
+export async function keptRelease(
+  cluster: Pick<Cluster, 'get' | 'clock'>,
+  app: string,
+  number: number,
+): Promise<Release> {
+  return accepted(
+    await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${app}/releases/${number}`)),
+  ) as Release;
 }

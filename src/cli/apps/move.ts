@@ -4,6 +4,7 @@ import { mayRun } from '../../apps/model/sighting.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
 import { mayStillRunText } from '../../apps/storage/model/restore-effects.ts';
 import { groupOf } from '../../apps/storage/model/ways-out.ts';
+import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { canAsk } from '../../terminal/ask.ts';
 import { sayOnInterrupt } from '../remote/interrupt.ts';
@@ -100,11 +101,12 @@ async function transfer(
   deadlineMs: number,
 ): Promise<number> {
   const { app, host } = move;
+  const clock = clockOf(cluster);
   let told = { phase: '', atMs: 0 };
   const outcome = await followMove(cluster, move, deadlineMs, {
     onProgress(moving, isAppStopped) {
-      if (moving.phase === told.phase && performance.now() - told.atMs < reportEveryMs) return;
-      told = { phase: moving.phase, atMs: performance.now() };
+      if (moving.phase === told.phase && clock.nowMs() - told.atMs < reportEveryMs) return;
+      told = { phase: moving.phase, atMs: clock.nowMs() };
       print({ app, ...moving }, `${app}/${name}: ${moveText(moving, isAppStopped)}`);
     },
     onRuns: (runs) => print({ app, to: host, ...runs }, `${app}/${name}: ${runsText(runs)}`),

@@ -5,6 +5,7 @@ import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates
 import { timeText } from '../../base/time-text.ts';
 import type { AgentClient } from '../../client/agent.ts';
 import { offered } from '../../client/capabilities.ts';
+import { clockOf } from '../../client/clock.ts';
 import { progressLine } from '../../terminal/progress-line.ts';
 import { duration } from '../remote/duration-option.ts';
 import { poll } from '../remote/watch.ts';
@@ -34,9 +35,9 @@ export function awaitOrders(
   isChosen: (order: OrderView) => boolean,
 ): Promise<readonly OrderView[]> {
   const progress = progressLine(process.stderr);
-  const endMs = Date.now() + withinMs;
+  const endMs = clockOf(cluster).wallMs() + withinMs;
   const look = async () => (await acmeView(cluster)).certificates.filter(isChosen);
-  return poll(withinMs, look, (orders) => {
+  return poll(clockOf(cluster), withinMs, look, (orders) => {
     const awaited = orders.filter(({ isOrdering, heldUntil }) => isOrdering && (heldUntil ?? 0) < endMs);
     progress.show(`ordering ${awaited.map(({ domain }) => domain).join(', ')}`);
     return awaited.length === 0;

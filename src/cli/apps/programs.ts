@@ -4,6 +4,7 @@ import { constants } from 'node:os';
 import type { AppView, InstanceView } from '../../apps/model/api.ts';
 import { elsewhereText } from '../../apps/model/standby-view.ts';
 import { accepted } from '../../client/agent.ts';
+import { clockOf } from '../../client/clock.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { type Execution, exec } from '../cluster/containers/exec.ts';
@@ -80,7 +81,11 @@ export async function runOnce(
 }
 
 /** Why the scheduler has ended the container of a run. Null: it has not, or the reason is gone. */
-async function stopCause(cluster: Pick<Cluster, 'get'>, app: string, container: string): Promise<string | null> {
+async function stopCause(
+  cluster: Pick<Cluster, 'get' | 'clock'>,
+  app: string,
+  container: string,
+): Promise<string | null> {
   const view = await appView(cluster, app);
   const run = view?.runs.find((each) => each.container === container);
   if (view === null || run?.state === 'ready') return null;
@@ -93,14 +98,16 @@ async function stopCause(cluster: Pick<Cluster, 'get'>, app: string, container: 
 
 /** Waits for the container of a run that the leader has ordered at `revision`. Throws if it does not start. */
 export async function untilRunning(
-  cluster: Pick<Cluster, 'get'>,
+  cluster: Pick<Cluster, 'get' | 'clock'>,
   app: string,
   { container, host, revision }: Pick<InstanceView, 'container' | 'host'> & { readonly revision: number },
   isInterrupted: () => boolean,
 ): Promise<void> {
   /** Null if the container runs. */
   const obstacle = async (): Promise<string | null> => {
-    const reply = await patiently(() => cluster.get(`/v1/restart/${container}?${new URLSearchParams({ host })}`));
+    const reply = await patiently(clockOf(cluster), () =>
+      cluster.get(`/v1/restart/${container}?${new URLSearchParams({ host })}`),
+    );
     if ((accepted(reply) as { readonly container: ContainerStatus | null }).container?.phase === 'running') return null;
     const view = await appView(cluster, app);
     const run = view?.runs.find((each) => each.container === container);
@@ -109,7 +116,7 @@ export async function untilRunning(
       throw new Error(`the container on ${host} has not started: ${run?.detail ?? `see stellwerk logs ${app}/run`}`);
     return run?.detail ?? 'the host has not applied the schedule';
   };
-  const reason = await poll(startMs, obstacle, (found) => found === null || isInterrupted());
+  const reason = await poll(clockOf(cluster), startMs, obstacle, (found) => found === null || isInterrupted());
   if (reason !== null && !isInterrupted())
     throw new Error(`the container on ${host} has not started within ${startMs / 1000} s: ${reason}`);
 }

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Overview } from '../../agent/overview/api.ts';
 import type { ProblemKind } from '../../agent/problems/kinds/all.ts';
 import type {
@@ -18,11 +17,15 @@ import { workOn } from '../../base/at-once.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { accepted, type ClientReply, errorOf } from '../../client/agent.ts';
 import { lackIn } from '../../client/capabilities.ts';
+import { clockOf, type WaitClock } from '../../client/clock.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { sayOnInterrupt } from '../remote/interrupt.ts';
+
+type Reader = Pick<Cluster, 'get' | 'clock'>;
+type Actor = Pick<Cluster, 'get' | 'post' | 'user' | 'clock'>;
 
 export type ActionResult = Exclude<ActionAnswer, { readonly error: string }>;
 
@@ -54,7 +57,7 @@ const roundSeconds = 15;
  * continues.
  */
 export async function sendAction(
-  cluster: Pick<Cluster, 'get' | 'post' | 'user'>,
+  cluster: Actor,
   role: string,
   action: AppAction | HostsAction,
   patienceMs = usualPatienceMs,
@@ -102,13 +105,14 @@ const ofOneSite: ReadonlySet<string> = new Set<AppAction['action']>([
 ]);
 
 async function answerTo(
-  cluster: Pick<Cluster, 'get' | 'post' | 'user'>,
+  cluster: Actor,
   role: string,
   action: AppAction | HostsAction,
   patienceMs: number,
 ): Promise<ActionResult> {
+  const clock = clockOf(cluster);
   const body = { button: { role, by: cluster.user, ...action } };
-  const endMs = performance.now() + patienceMs;
+  const endMs = clock.nowMs() + patienceMs;
   // The last answer does not tell that failing rounds have used the time up.
   let failure = '';
   for (;;) {
@@ -119,7 +123,7 @@ async function answerTo(
       if (reply.status === 504) failure = (await schedulerFailure(cluster)) || failure;
       return reply;
     };
-    const reply = await patiently(send, endMs - performance.now()).catch((error: unknown) => {
+    const reply = await patiently(clock, send, endMs - clock.nowMs()).catch((error: unknown) => {
       throw error instanceof AgentUnreachable && failure !== '' ? new AgentUnreachable(error.message + failure) : error;
     });
     const answer = (reply.status === 204 ? null : accepted(reply)) as ActionAnswer | null;
@@ -129,14 +133,14 @@ async function answerTo(
       );
     if (!('error' in answer)) return answer;
     if (answer.retry !== true) throw new Refusal(answer);
-    if (performance.now() >= endMs)
+    if (clock.nowMs() >= endMs)
       throw new Refusal({ ...answer, error: answer.error + (failure || (await schedulerFailure(cluster))) });
-    await sleep(100);
+    await clock.sleep(100);
   }
 }
 
 /** Further lines for an error. Empty if the scheduler works, or if that is unknown. */
-async function schedulerFailure(cluster: Pick<Cluster, 'get'>): Promise<string> {
+async function schedulerFailure(cluster: Reader): Promise<string> {
   const reply = await cluster.get('/v1/overview?brief').catch(() => null);
   const { problems = [], nodes = [] } = reply?.status === 200 ? (reply.value as Partial<Overview>) : {};
   const leader = nodes.find((node) => node.leader)?.hostname;
@@ -149,49 +153,53 @@ async function schedulerFailure(cluster: Pick<Cluster, 'get'>): Promise<string> 
 }
 
 /** Repeats a request while no agent or no leader answers. */
-export async function patiently(send: () => Promise<ClientReply>, patienceMs = usualPatienceMs): Promise<ClientReply> {
-  const endMs = performance.now() + patienceMs;
+export async function patiently(
+  clock: WaitClock,
+  send: () => Promise<ClientReply>,
+  patienceMs = usualPatienceMs,
+): Promise<ClientReply> {
+  const endMs = clock.nowMs() + patienceMs;
   for (let attempt = 1; ; attempt += 1) {
     try {
       const reply = await send();
       if (![502, 503, 504].includes(reply.status)) return reply;
       throw new AgentUnreachable(errorOf(reply));
     } catch (error) {
-      if (!(error instanceof AgentUnreachable) || performance.now() >= endMs) throw error;
+      if (!(error instanceof AgentUnreachable) || clock.nowMs() >= endMs) throw error;
     }
-    await sleep(backoffMs({ firstMs: 100, maxMs: 2_000 }, attempt));
+    await clock.sleep(backoffMs({ firstMs: 100, maxMs: 2_000 }, attempt));
   }
 }
 
 /** Null: there is no such app. With `unless`, see `AppView.tag`; the empty text never waits. */
-export async function appView(cluster: Pick<Cluster, 'get'>, app: string, unless?: string): Promise<AppView | null> {
+export async function appView(cluster: Reader, app: string, unless?: string): Promise<AppView | null> {
   const query = unless === undefined ? '' : `?unless=${unless}`;
-  const reply = await patiently(() => cluster.get(`/v1/apps/${encodeURIComponent(app)}${query}`));
+  const reply = await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${encodeURIComponent(app)}${query}`));
   return reply.status === 404 ? null : (accepted(reply) as AppView);
 }
 
-export async function placedImagesOf(cluster: Pick<Cluster, 'get'>): Promise<PlacedImages> {
-  return accepted(await patiently(() => cluster.get('/v1/sync/ready'))) as PlacedImages;
+export async function placedImagesOf(cluster: Reader): Promise<PlacedImages> {
+  return accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/sync/ready'))) as PlacedImages;
 }
 
-export async function overviewOf(cluster: Pick<Cluster, 'get'>): Promise<Overview> {
-  return accepted(await patiently(() => cluster.get('/v1/overview'))) as Overview;
+export async function overviewOf(cluster: Reader): Promise<Overview> {
+  return accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/overview'))) as Overview;
 }
 
 /** With `only`, the answer may leave out all other apps. */
-export async function appsView(cluster: Pick<Cluster, 'get'>, only: string | null = null): Promise<Partial<AppsView>> {
-  const reply = await patiently(() =>
+export async function appsView(cluster: Reader, only: string | null = null): Promise<Partial<AppsView>> {
+  const reply = await patiently(clockOf(cluster), () =>
     cluster.get(`/v1/apps${only === null ? '' : `?only=${encodeURIComponent(only)}`}`),
   );
   // Commands such as `logs` and `drain` also work with an agent that has no apps.
   return lackIn(reply, 'apps') === null ? (accepted(reply) as Partial<AppsView>) : {};
 }
 
-export async function allApps(cluster: Pick<Cluster, 'get'>): Promise<readonly AppView[]> {
+export async function allApps(cluster: Reader): Promise<readonly AppView[]> {
   return (await appsView(cluster)).apps ?? [];
 }
 
-export async function appNames(cluster: Pick<Cluster, 'get'>): Promise<readonly string[]> {
+export async function appNames(cluster: Reader): Promise<readonly string[]> {
   return namesIn(await appsView(cluster, ''));
 }
 
@@ -224,7 +232,7 @@ export function appNamed(view: Partial<AppsView>, name: string): AppView {
 }
 
 /** Means over the last `seconds`. Null: the agent has no measurements. */
-export async function usageOf(cluster: Pick<Cluster, 'get'>, app: string, seconds: number): Promise<UsageView | null> {
+export async function usageOf(cluster: Reader, app: string, seconds: number): Promise<UsageView | null> {
   const { status, value } = await cluster.get(`/v1/apps/${app}/usage?seconds=${seconds}&points=1`);
   return status === 200 ? (value as UsageView) : null;
 }
@@ -235,7 +243,7 @@ export interface MeasuredApp extends AppView {
 
 /** `only` is null for all apps. With `isTrafficOnly`, memory and CPU may be unknown, unless an instance has no place. */
 export async function measuredApps(
-  cluster: Pick<Cluster, 'get'>,
+  cluster: Reader,
   only: string | null,
   seconds: number,
   isTrafficOnly = false,

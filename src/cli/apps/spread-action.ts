@@ -1,6 +1,8 @@
 // An action is safe from the loss of the leader only once the other hosts have its schedule.
+
 import type { AppAction, AppsView, AppView } from '../../apps/model/api.ts';
 import { type Capability, capabilities } from '../../base/host-capabilities.ts';
+import { clockOf } from '../../client/clock.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 import { poll } from '../remote/watch.ts';
@@ -31,7 +33,9 @@ export async function spreadAction(
   for (let repetitions = 0; ; repetitions++) {
     const look = (): Promise<AppView | null> => appView(cluster, app, '');
     const hasArrived = (view: AppView | null): boolean => view === null || view.revision >= revision;
-    const late = hasArrived(await poll(arrivalMs, look, hasArrived)) ? await lateHosts(cluster) : null;
+    const late = hasArrived(await poll(clockOf(cluster), arrivalMs, look, hasArrived))
+      ? await lateHosts(cluster)
+      : null;
     const view = await look();
     if (late !== null && hasArrived(view)) return { answer, view, late };
     const again = repetitions < maxRepetitions ? await sendAction(cluster, app, action).catch(ignoreUnreachable) : null;
@@ -46,7 +50,7 @@ function ignoreUnreachable(error: unknown): null {
 }
 
 /** The schedule of a busy cluster keeps changing, so each host has to be up to date only once. */
-export function lateHosts(cluster: Pick<Cluster, 'get'>): Promise<readonly string[]> {
+export function lateHosts(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<readonly string[]> {
   const confirmed = new Set<string>();
   const look = async (): Promise<readonly string[]> => {
     const { nodes, schedule } = await overviewOf(cluster);
@@ -54,7 +58,7 @@ export function lateHosts(cluster: Pick<Cluster, 'get'>): Promise<readonly strin
       if (renderedHash === schedule?.hash && !failedRoles.includes('router')) confirmed.add(hostname);
     return nodes.flatMap(({ hostname, liveness }) => (liveness === 'dead' || confirmed.has(hostname) ? [] : hostname));
   };
-  return poll(applyMs, look, (hosts) => hosts.length === 0);
+  return poll(clockOf(cluster), applyMs, look, (hosts) => hosts.length === 0);
 }
 
 export function lateLines(late: readonly string[]): readonly string[] {

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { instancesOf, remaining } from '../../apps/model/progress.ts';
 import { withNotes } from '../../base/command-notes.ts';
+import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { canAsk, confirm } from '../../terminal/ask.ts';
 import { plainText } from '../../terminal/plain.ts';
@@ -59,6 +60,7 @@ async function stop({ cluster, print }: Session, app: string, { deadline, yes }:
   kills.see(before);
   const { answer, late } = await spreadAction(cluster, app, { action: 'stop' });
   const view = await poll(
+    clockOf(cluster),
     deadline,
     () => appView(cluster, app),
     (now) => !now?.stopped || remaining(now).length === 0,
@@ -102,6 +104,7 @@ async function start(session: Session, app: string, { deadline }: WaitOptions): 
   const code = await settle(session, { app, revision, names, deadline });
   if (code !== exits.fine) return code;
   const view = await poll(
+    clockOf(cluster),
     deadline,
     () => appView(cluster, app, ''),
     (now) => !now?.starting,

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { WaitClock } from '../../client/clock.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 
 const watchMs = 2_000;
@@ -22,15 +23,16 @@ export async function watch(text: () => Promise<string>, json: boolean): Promise
 
 /** Returns the first value that is final, or the last one within the time. */
 export async function poll<T>(
+  clock: WaitClock,
   withinMs: number,
   look: () => Promise<T>,
   isFinal: (value: T) => boolean,
   pauseMs = pollMs,
 ): Promise<T> {
-  const endMs = performance.now() + withinMs;
+  const endMs = clock.nowMs() + withinMs;
   for (;;) {
     const value = await look();
-    if (isFinal(value) || performance.now() >= endMs) return value;
-    await sleep(pauseMs);
+    if (isFinal(value) || clock.nowMs() >= endMs) return value;
+    await clock.sleep(pauseMs);
   }
 }

@@ -1,4 +1,5 @@
 // The commands that configure backups, or start their tasks.
+
 import { randomBytes } from 'node:crypto';
 import { type Access, sealAccess } from '../../../apps/storage/backup/access.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type SetupRequest,
 } from '../../../apps/storage/backup/api.ts';
 import { type AgentClient, accepted, type ClientReply } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
@@ -122,7 +124,7 @@ export async function runTasks({ cluster, print }: Session, kind: RequestKind, w
     Object.entries((await backupsView(cluster)).tasks).filter(
       ([name]) => (name === 'verify' || name === 'prune' ? name : 'backup') === kind,
     );
-  const tasks = await poll(Number.POSITIVE_INFINITY, look, (all) => {
+  const tasks = await poll(clockOf(cluster), Number.POSITIVE_INFINITY, look, (all) => {
     const awaited = all.filter(([, { isRequested, isOverdue, obstacle, failure }]) => {
       return isRequested && obstacle === null && !(isOverdue && failure?.isWaiting);
     });

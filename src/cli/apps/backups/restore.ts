@@ -8,6 +8,7 @@ import { groupBy } from '../../../base/group-by.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
@@ -31,8 +32,8 @@ export interface RestoreOptions extends WaitOptions {
   readonly yes: boolean;
 }
 
-export async function stateOf(cluster: Pick<Cluster, 'get'>): Promise<AppsState | null> {
-  const schedule = accepted(await patiently(() => cluster.get('/v1/schedule'))) as {
+export async function stateOf(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<AppsState | null> {
+  const schedule = accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/schedule'))) as {
     readonly data?: JsonObject;
   } | null;
   return appsStateOf(schedule?.data);
@@ -40,7 +41,7 @@ export async function stateOf(cluster: Pick<Cluster, 'get'>): Promise<AppsState 
 
 /** `snapshots` are by the name of the volume. Resolves with the app's revision when the host has promoted them. */
 export async function promote(
-  cluster: Pick<Cluster, 'get' | 'post' | 'user'>,
+  cluster: Pick<Cluster, 'get' | 'post' | 'user' | 'clock'>,
   app: string,
   action: { readonly host: string; readonly snapshots: Readonly<Record<string, string>> },
   withinMs: number,
@@ -53,7 +54,7 @@ export async function promote(
       return identity !== undefined && identity.generation >= generation && identity.claim === undefined;
     });
   };
-  if (await poll(withinMs, isDone, Boolean)) return revision;
+  if (await poll(clockOf(cluster), withinMs, isDone, Boolean)) return revision;
   throw new PartlyDone(`${action.host} has not switched to the restored data yet. See: stellwerk status ${app}`);
 }
 
@@ -108,7 +109,7 @@ export async function restoreVolumes(
   for (const [volume, backup] of chosen.backups) {
     const host = hostOf(volume);
     const ask = async () => accepted(await post(cluster, 'fetch', { backup: backup.id, volume, host })) as FetchAnswer;
-    const { snapshot = '' } = await poll(Number.POSITIVE_INFINITY, ask, (answer) => {
+    const { snapshot = '' } = await poll(clockOf(cluster), Number.POSITIVE_INFINITY, ask, (answer) => {
       progress.show(`${volume}: ${formatBytes(answer.bytes)} of ${formatBytes(backup.bytes)}`);
       return answer.snapshot !== undefined;
     }).finally(progress.clear);

@@ -4,6 +4,7 @@ import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { Session } from '../../remote/session.ts';
@@ -17,12 +18,12 @@ const titles: Readonly<Record<string, string>> = {
   prune: 'pruning',
 };
 
-export async function backupsView(cluster: Pick<AgentClient, 'get'>): Promise<BackupsView> {
-  const reply = await patiently(() => cluster.get(backupsPath));
+export async function backupsView(cluster: Pick<AgentClient, 'get' | 'clock'>): Promise<BackupsView> {
+  const reply = await patiently(clockOf(cluster), () => cluster.get(backupsPath));
   return offered(reply, 'backups') as BackupsView;
 }
 
-export async function backupsIn(cluster: Pick<AgentClient, 'get'>): Promise<readonly BackupView[]> {
+export async function backupsIn(cluster: Pick<AgentClient, 'get' | 'clock'>): Promise<readonly BackupView[]> {
   return accepted(await cluster.get(`${backupsPath}/list`, repositoryMs)) as readonly BackupView[];
 }
 

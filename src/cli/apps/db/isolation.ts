@@ -1,7 +1,9 @@
 // Servers that no program can reach, and the stop of their app. The scheduler ends both if this command does not renew them.
+
 import { randomBytes } from 'node:crypto';
 import { type Database, portOf } from '../../../apps/databases/of-release.ts';
 import { remaining } from '../../../apps/model/progress.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { poll } from '../../remote/watch.ts';
 import { renewMs, untilRunning } from '../programs.ts';
@@ -72,7 +74,12 @@ export class Isolation {
     const isStarting = (result: unknown): boolean =>
       result instanceof ToolFailure &&
       !/Access denied|authentication failed|needs a password|has no program/.test(result.message);
-    const result = await poll(database.process.update.readyWithinMs, look, (each) => !isStarting(each));
+    const result = await poll(
+      clockOf(cluster),
+      database.process.update.readyWithinMs,
+      look,
+      (each) => !isStarting(each),
+    );
     signal.throwIfAborted();
     if (typeof result === 'string') return server;
     throw new Error(`the server has not started: ${result.message}\nSee:  stellwerk logs ${app}/run`);
@@ -93,7 +100,7 @@ export class Isolation {
         this.#containers.has(container) ? [] : `${name} on ${host}`,
       );
     };
-    const left = await poll(stopMs, look, (all) => all.length === 0);
+    const left = await poll(clockOf(cluster), stopMs, look, (all) => all.length === 0);
     if (left.length > 0) throw new Error(`${left.join(', ')} has not stopped`);
   }
 

@@ -17,6 +17,7 @@ import { stageOf } from '../../../apps/model/stages.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps } from '../../remote/interrupt.ts';
@@ -239,7 +240,7 @@ async function untilCopied(
     if (hosts.length > 0) report.progress('protect', `copying the new volume to ${hosts.join(', ')}`);
     return hosts;
   };
-  const late = await poll(withinMs, look, (hosts) => hosts.length === 0);
+  const late = await poll(clockOf(cluster), withinMs, look, (hosts) => hosts.length === 0);
   if (late.length > 0)
     throw new Error(
       `the new data has not reached ${late.join(', ')} within ${formatDuration(withinMs)}${problems.map((each) => `: ${each}`).join('')}. ${withoutCopies}`,

@@ -1,4 +1,5 @@
 // `deploy --data-from`. The copies are only snapshots until the scheduler accepts the release together with them.
+
 import { otherVersionRefusal, otherVersions } from '../../../apps/databases/other-versions.ts';
 import type { PlanAnswer } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
@@ -7,6 +8,7 @@ import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { refusalFor } from '../../../http/access/rights.ts';
 import { appNamed, appsView, patiently } from '../requests.ts';
@@ -18,7 +20,9 @@ import type { Session } from './session.ts';
 export async function checkSource({ app, cluster }: Session, source: string): Promise<void> {
   if (source === app) throw new UsageError('--data-from names the stage itself');
   appNamed(await appsView(cluster, source), source);
-  const person = accepted(await patiently(() => cluster.get('/v1/session'))) as { scheduler_roles: string[] | null };
+  const person = accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/session'))) as {
+    scheduler_roles: string[] | null;
+  };
   const refusal = refusalFor({ role: 'act', schedulerRoles: person.scheduler_roles }, source);
   if (refusal !== null) throw new Error(`--data-from needs the right to act on ${source}, but ${refusal}`);
 }

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataChanges } from '../../../apps/changes/data-places.ts';
 import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
@@ -13,6 +12,7 @@ import { inStage } from '../../../apps/project/stages/names.ts';
 import { filesIn } from '../../../apps/project/starter/files.ts';
 import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
@@ -286,10 +286,13 @@ export function tagDoubts(
 export async function planOf({ app, cluster, report, options }: Session, request: PlanRequest): Promise<PlanAnswer> {
   const body = { ...request, takeFrom: options.takeFrom };
   const ask = async (): Promise<PlanAnswer> =>
-    accepted(await patiently(() => cluster.post(`/v1/apps/${app}/plan`, body, { timeoutMs: 30_000 }))) as PlanAnswer;
+    accepted(
+      await patiently(clockOf(cluster), () => cluster.post(`/v1/apps/${app}/plan`, body, { timeoutMs: 30_000 })),
+    ) as PlanAnswer;
   let plan = await ask();
-  for (const endMs = performance.now() + reportsMs; plan.retry && performance.now() < endMs; plan = await ask())
-    await sleep(250);
+  const clock = clockOf(cluster);
+  for (const endMs = clock.nowMs() + reportsMs; plan.retry && clock.nowMs() < endMs; plan = await ask())
+    await clock.sleep(250);
   for (const warning of plan.warnings) report.warn(warning);
   return plan;
 }

@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { AppAction, AppView, UpdateView } from '../../../apps/model/api.ts';
 import { type Expected, updateIn } from '../../../apps/model/progress.ts';
 import { formatDuration } from '../../../base/quantities.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { confirm } from '../../../terminal/ask.ts';
@@ -13,7 +13,7 @@ import type { Report } from './report.ts';
 import { UpdatePrinter, type WarningsFor } from './update-printer.ts';
 
 export interface RollOut {
-  readonly client: Pick<Cluster, 'get' | 'post' | 'user'>;
+  readonly client: Pick<Cluster, 'get' | 'post' | 'user' | 'clock'>;
   readonly app: string;
   readonly action: Extract<AppAction, { readonly action: 'deploy' | 'rollback' | 'switch' }>;
   readonly report: Report;
@@ -102,17 +102,18 @@ async function printChanges({ client, app, report }: RollOut, update: UpdateView
 /** Null: the leader does not know the update. */
 async function follow(wish: RollOut, expected: Expected): Promise<number | null> {
   const { client, app, report, stepMs = 0 } = wish;
+  const clock = clockOf(client);
   let isKnown = false;
   const printer = new UpdatePrinter(client, app, report);
   const kills = new KillWatch();
-  let last = { state: '', changedMs: performance.now(), checkedMs: performance.now(), isConfirmed: false };
+  let last = { state: '', changedMs: clock.nowMs(), checkedMs: clock.nowMs(), isConfirmed: false };
   for (let tag = ''; ; ) {
     const view = await appView(client, app, tag);
     const isNews = view?.tag !== undefined && view.tag !== tag;
     tag = view?.tag ?? '';
     kills.see(view);
     const update = view && updateIn(view, expected);
-    const [state, nowMs] = [JSON.stringify(update), performance.now()];
+    const [state, nowMs] = [JSON.stringify(update), clock.nowMs()];
     if (state !== last.state) last = { state, changedMs: nowMs, checkedMs: nowMs, isConfirmed: false };
     if (view !== null && update !== null) {
       if (!isKnown) await printChanges(wish, update);
@@ -131,9 +132,9 @@ async function follow(wish: RollOut, expected: Expected): Promise<number | null>
     }
     if (nowMs - last.checkedMs > doubtMs) {
       // After this answer, the node has the schedule of the current leader.
-      await patiently(() => client.get('/v1/ready'));
-      last = { ...last, checkedMs: performance.now(), isConfirmed: true };
+      await patiently(clockOf(client), () => client.get('/v1/ready'));
+      last = { ...last, checkedMs: clock.nowMs(), isConfirmed: true };
     }
-    if (!isNews) await sleep(pollMs);
+    if (!isNews) await clock.sleep(pollMs);
   }
 }

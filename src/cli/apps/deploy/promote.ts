@@ -15,6 +15,7 @@ import { movedTags } from '../../../apps/project/sources/tags.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { promoted, variantFor } from '../../../apps/project/stages/variants.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { scanOfIndex } from '../../../sync/push/index-scan.ts';
 import { appNamed, appsView, appView, patiently } from '../requests.ts';
@@ -182,7 +183,7 @@ function doubtsOf(release: Release, old: Release | null): readonly string[] {
 
 async function imageOf({ app, cluster }: Session, id: string): Promise<PackedImage> {
   async function part(query: string): Promise<Buffer> {
-    const reply = await patiently(() => cluster.get(`/v1/apps/${app}/images/${id}${query}`, 45_000));
+    const reply = await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${app}/images/${id}${query}`, 45_000));
     return Buffer.from((accepted(reply) as { readonly data: string }).data, 'base64');
   }
   const scan = scanOfIndex(`the image ${id} of ${app}`, inflateSync(await part('')), (piece) =>

@@ -8,6 +8,7 @@ import { otherSecrets } from '../../../apps/project/manifest/secret-keys.ts';
 import { referredNames } from '../../../apps/project/program/references.ts';
 import type { Settings } from '../../../apps/project/settings.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
 import { patiently } from '../requests.ts';
 import type { Session } from './session.ts';
@@ -112,5 +113,7 @@ export async function storeSecrets(
       ? [{ secrets: Object.fromEntries(changes) }]
       : [...changes].map(([name, sealed]) => ({ name, sealed }));
   for (const body of bodies)
-    accepted(await patiently(() => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })));
+    accepted(
+      await patiently(clockOf(cluster), () => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })),
+    );
 }

@@ -38,7 +38,7 @@ export async function send(
   release: PackedImage,
   images: readonly PackedImage[],
 ): Promise<void> {
-  const { app, cluster, report } = session;
+  const { app, cluster, report, options } = session;
   const byPath = new Map(images.map((image) => [imagePath(app, image.id), image]));
   byPath.set(releasePath(app, release.id), release);
   const total = [...byPath.values()].reduce((sum, { scan }) => sum + scan.bytes, 0);
@@ -73,7 +73,7 @@ export async function send(
       tunnel !== null && target === link.target ? streamGate(tunnel.open('upload'), sender) : openGate(target, sender);
     const signal = AbortSignal.any([stop.signal, enough.signal]);
     try {
-      await upload({ ...common, path, scan, signal, onEvent, openGate: open });
+      await (options.upload ?? upload)({ ...common, path, scan, signal, onEvent, openGate: open });
     } catch (error) {
       if (enough.signal.aborted) return;
       throw stop.signal.aborted

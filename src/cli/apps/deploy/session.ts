@@ -9,9 +9,11 @@ import { ManifestError } from '../../../apps/project/failure.ts';
 import { appNameProblem } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { offered } from '../../../client/capabilities.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, attempt, exits, UsageError } from '../../../client/exits.ts';
 import { PushFailure, pushExits } from '../../../sync/push/failure.ts';
+import type { UploadOptions } from '../../../sync/push/upload.ts';
 import { connectTo } from '../../remote/connect.ts';
 import { withInterruptMessage } from '../../remote/interrupt.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
@@ -33,6 +35,8 @@ export interface ReleaseOptions extends RemoteOptions {
   /** These two concern only stages. */
   readonly expires?: number | 'never';
   readonly dataFrom?: string;
+  /** Sends one image. Default: the protocol of sync. */
+  readonly upload?: (options: UploadOptions) => Promise<unknown>;
 }
 
 export interface Session {
@@ -124,7 +128,7 @@ export function onRelease(
 }
 
 export async function secretsOf({ cluster, app }: Session): Promise<SecretsView> {
-  const reply = await patiently(() => cluster.get(`/v1/apps/${app}/secrets`));
+  const reply = await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${app}/secrets`));
   return offered(reply, 'apps') as SecretsView;
 }
 

@@ -1,6 +1,8 @@
 // Connects to the sites of a project, and changes them one after the other.
+
 import { type AppSites, otherSites, siteOfJobs, toEach } from '../../../apps/model/app-sites.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { type DatacentersView, datacentersPath } from '../../../datacenters/api.ts';
@@ -17,7 +19,7 @@ export interface Site {
 
 /** Throws if a site among `names` has an older host, whose leader would ignore the list and run the jobs. */
 async function siteNameOf(cluster: Cluster, names: readonly string[]): Promise<string | null> {
-  const { self } = accepted(await patiently(() => cluster.get(datacentersPath))) as DatacentersView;
+  const { self } = accepted(await patiently(clockOf(cluster), () => cluster.get(datacentersPath))) as DatacentersView;
   if (self !== null && names.includes(self)) requireOfHosts(cluster, await appsView(cluster, ''), 'app-sites');
   return self;
 }

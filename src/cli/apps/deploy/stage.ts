@@ -16,6 +16,7 @@ import { anyStage, matchingKeys } from '../../../apps/project/stages/select.ts';
 import { promotionOf, type Variant } from '../../../apps/project/stages/variants.ts';
 import { upgradeText } from '../../../apps/project/upgrade-text.ts';
 import { resolve } from '../../../base/local-path.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { appsView, appView, sendAction } from '../requests.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { namedByPrograms } from './release-secrets.ts';
@@ -101,6 +102,6 @@ export async function renewExpiry(session: Session, { expiresAt }: AppView): Pro
 export async function printExpiry({ app, cluster, report }: Session): Promise<void> {
   const expiresAt = (await appView(cluster, app, ''))?.expiresAt;
   if (expiresAt === undefined) return;
-  const text = `${app} is the stage ${stageOf(app)?.stage}. ${expiryText(expiresAt, Date.now())}`;
+  const text = `${app} is the stage ${stageOf(app)?.stage}. ${expiryText(expiresAt, clockOf(cluster).wallMs())}`;
   report.print({ kind: 'expiry', app, expiresAt }, [text]);
 }

@@ -1,10 +1,11 @@
 // `deploy` of the release that already serves.
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import type { AppView, PlanAnswer } from '../../../apps/model/api.ts';
 import { type ConnectionsView, connectionsPath, endedText } from '../../../apps/model/connections.ts';
 import { imagePath, missingImages, releasePath } from '../../../apps/model/missing-images.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Signers } from '../../../sync/push/signer.ts';
 import { appView, placedImagesOf } from '../requests.ts';
@@ -68,12 +69,13 @@ export async function warnOfEndedConnections(
 /** The scheduler starts the instances without an update, so there are no steps to follow. Returns the last view. */
 async function started(session: Session, release: Release): Promise<AppView | null> {
   const { app, cluster, report } = session;
+  const clock = clockOf(cluster);
   const limitMs =
     arrivalMs + Math.max(0, ...Object.values(release.processes).map(({ update }) => update.readyWithinMs));
   const files = Object.keys(release.static).length > 0 ? imagePath(app, release.image) : null;
-  for (const endMs = performance.now() + limitMs; ; await sleep(pollMs)) {
+  for (const endMs = clock.nowMs() + limitMs; ; await clock.sleep(pollMs)) {
     const view = await appView(cluster, app);
-    if (view === null || performance.now() > endMs) return view;
+    if (view === null || clock.nowMs() > endMs) return view;
     const hosts = files === null ? [] : Object.entries(await placedImagesOf(session.cluster));
     const awaited = [
       // Only the operator can end the wait for a volume.

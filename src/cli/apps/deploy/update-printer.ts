@@ -8,6 +8,7 @@ import type { Release } from '../../../apps/model/release.ts';
 import { isRepeated } from '../../../apps/model/steps.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { patiently } from '../requests.ts';
 import { checkAnswerLines, unplacedLines } from '../status-text.ts';
@@ -29,14 +30,14 @@ const logPatienceMs = 20_000;
 
 /** Prints what is new in the successive views of one update. */
 export class UpdatePrinter {
-  readonly #client: Pick<AgentClient, 'get'>;
+  readonly #client: Pick<AgentClient, 'get' | 'clock'>;
   readonly #app: string;
   readonly #report: Report;
   #printedSteps = 0;
   #prepare: Container | undefined;
   #prepareLog: { readonly lines: readonly LogLine[]; readonly readMs: number } = { lines: [], readMs: 0 };
 
-  constructor(client: Pick<AgentClient, 'get'>, app: string, report: Report) {
+  constructor(client: Pick<AgentClient, 'get' | 'clock'>, app: string, report: Report) {
     this.#client = client;
     this.#app = app;
     this.#report = report;
@@ -69,7 +70,11 @@ export class UpdatePrinter {
   async #logOf({ container, host }: Container, lines: number, patienceMs: number): Promise<LogAnswer> {
     const query = new URLSearchParams({ lines: `${lines}`, ...(host === undefined ? {} : { host }) });
     try {
-      const reply = await patiently(() => this.#client.get(`/v1/logs/${container}?${query}`), patienceMs);
+      const reply = await patiently(
+        clockOf(this.#client),
+        () => this.#client.get(`/v1/logs/${container}?${query}`),
+        patienceMs,
+      );
       const answer = accepted(reply) as LogAnswer;
       return { ...answer, lines: lastRun(answer.lines, container) };
     } catch (error) {

@@ -1,7 +1,9 @@
 // `jobs cancel`, `jobs suspend` and `jobs resume`.
+
 import type { AppView, InstanceView, JobRunView } from '../../../apps/model/api.ts';
 import { detachedJob } from '../../../apps/model/job-state.ts';
 import { attachedRuns, endText, runName } from '../../../apps/model/job-view.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
@@ -31,6 +33,7 @@ export async function cancel(session: Session, selection: Selection, { deadline 
   const containerIn = (view: AppView | null) => view?.runs.find(({ name }) => name === `${job}.${number}`);
   const isLost = containerIn(selection.app)?.state === 'lost';
   const view = await poll(
+    clockOf(cluster),
     deadline,
     () => appView(cluster, app, ''),
     (now) => (containerIn(now)?.state ?? 'lost') === 'lost',
@@ -73,7 +76,7 @@ async function endAttached(
   const stateIn = (view: AppView | null) => view?.runs.find((each) => each.container === container)?.state;
   const isOver = (view: AppView | null): boolean =>
     (view?.revision ?? revision) >= revision && (stateIn(view) ?? 'lost') === 'lost';
-  const view = await poll(deadlineMs, () => appView(cluster, app, ''), isOver);
+  const view = await poll(clockOf(cluster), deadlineMs, () => appView(cluster, app, ''), isOver);
   // The scheduler forgets the run of a lost host at once.
   const mayRun = state === 'lost' || stateIn(view) !== undefined;
   print(

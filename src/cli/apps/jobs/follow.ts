@@ -1,7 +1,8 @@
 // Follows a run and its retries until they have ended.
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import type { AppView, JobRunView } from '../../../apps/model/api.ts';
 import { endText, runName } from '../../../apps/model/job-view.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { appView } from '../requests.ts';
@@ -21,8 +22,9 @@ const lookMs = 500;
 export async function followRuns(cluster: Cluster, followed: Followed): Promise<JobRunView | null> {
   const { app, json, isMeant, hasSuccessor = () => false } = followed;
   const logs = new Map<number | undefined, RunLog | null>();
+  const clock = clockOf(cluster);
   let hasLog = true;
-  for (; ; await sleep(lookMs)) {
+  for (; ; await clock.sleep(lookMs)) {
     const view = await appView(cluster, app, '');
     const runs = view?.jobRuns?.filter(isMeant) ?? [];
     const goesOn = view !== null && hasSuccessor(view);

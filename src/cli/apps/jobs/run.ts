@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import type { AppsView, AppView, JobAction, JobRunView } from '../../../apps/model/api.ts';
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { endText, isQueued, runName } from '../../../apps/model/job-view.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import type { Session } from '../../remote/session.ts';
@@ -70,6 +71,7 @@ async function started({ cluster }: Session, all: Partial<AppsView>, app: string
   const runIn = (view: AppView | null): JobRunView | undefined => view?.jobRuns?.find((each) => each.token === token);
   const run = runIn(
     await poll(
+      clockOf(cluster),
       startMs,
       () => appView(cluster, app, ''),
       (view) => (runIn(view)?.outcome ?? 'starting') !== 'starting',

@@ -1,5 +1,6 @@
 import type { Comparison } from '../../../apps/changes/compare.ts';
 import { offered } from '../../../client/capabilities.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Session } from '../../remote/session.ts';
 import { keptRelease, releaseIn } from '../kept-release.ts';
@@ -24,7 +25,9 @@ export async function diff(
     throw new Error(`no kept release of ${app} has served before r${to.number}. See:  stellwerk releases list ${app}`);
   const from = releaseIn(view, start);
   const [reply, before, after] = await Promise.all([
-    patiently(() => cluster.get(`/v1/apps/${app}/changes?from=${from.number}&to=${to.number}&full`, compareMs)),
+    patiently(clockOf(cluster), () =>
+      cluster.get(`/v1/apps/${app}/changes?from=${from.number}&to=${to.number}&full`, compareMs),
+    ),
     keptRelease(cluster, app, from.number),
     keptRelease(cluster, app, to.number),
   ]);

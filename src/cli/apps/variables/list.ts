@@ -1,6 +1,7 @@
 import type { VariablesView } from '../../../apps/model/api.ts';
 import { accepted } from '../../../client/agent.ts';
 import { offered, requireCapability } from '../../../client/capabilities.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
@@ -26,7 +27,7 @@ export async function listVariables(
   const { number } = releaseIn(app, wanted);
   const showsValues = await mayActOn(cluster, app.name);
   const [reply, release] = await Promise.all([
-    patiently(() =>
+    patiently(clockOf(cluster), () =>
       cluster.get(`/v1/apps/${app.name}/variables${showsValues ? '/values' : ''}?release=${number}`, readMs),
     ),
     keptRelease(cluster, app.name, number),
@@ -56,8 +57,10 @@ export async function listVariables(
 }
 
 /** Asking for the values without the right would leave a refusal in the audit log. */
-async function mayActOn(cluster: Pick<Cluster, 'get'>, app: string): Promise<boolean> {
-  const { role, scheduler_roles: schedulerRoles } = accepted(await patiently(() => cluster.get('/v1/session'))) as {
+async function mayActOn(cluster: Pick<Cluster, 'get' | 'clock'>, app: string): Promise<boolean> {
+  const { role, scheduler_roles: schedulerRoles } = accepted(
+    await patiently(clockOf(cluster), () => cluster.get('/v1/session')),
+  ) as {
     readonly role: Grant['role'] | null;
     readonly scheduler_roles: Grant['schedulerRoles'];
   };

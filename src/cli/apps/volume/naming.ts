@@ -5,6 +5,7 @@ import { usersOf } from '../../../apps/storage/model/restore-effects.ts';
 import { keptMs, reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { timeText } from '../../../base/time-text.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { Session } from '../../remote/session.ts';
@@ -41,7 +42,7 @@ function removalOrder({ ordered }: VolumesView, name: string): VolumeOrder | und
 
 async function untilReady(session: Session, app: string, name: string, deadline: number): Promise<void> {
   const look = async () => (await lookUp(session, app, name))?.state;
-  if ((await poll(deadline, look, (state) => state === 'ready')) !== 'ready')
+  if ((await poll(clockOf(session.cluster), deadline, look, (state) => state === 'ready')) !== 'ready')
     throw new PartlyDone(`the scheduler has not confirmed ${app}/${name} yet; see: stellwerk status ${app}`);
 }
 

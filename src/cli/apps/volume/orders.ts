@@ -1,6 +1,8 @@
 // Follows an order of the scheduler until the hosts that answer have carried it out.
+
 import type { OrderedHost } from '../../../apps/storage/model/orders.ts';
 import type { VolumesView } from '../../../apps/storage/model/view.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../remote/watch.ts';
@@ -9,7 +11,7 @@ import { volumesOn, warn } from './requests.ts';
 
 /** Returns the refusals of the keepers. Null: there is no order, or the agent is too old to show it. */
 export async function followOrder(
-  cluster: Pick<Cluster, 'get'>,
+  cluster: Pick<Cluster, 'get' | 'clock'>,
   app: string,
   answer: ActionResult | null,
   deadline: number,
@@ -22,6 +24,7 @@ export async function followOrder(
   const isAtWork = ({ silent, failure, busy }: OrderedHost): boolean =>
     !silent && (failure === undefined || busy === true);
   const view = await poll(
+    clockOf(cluster),
     deadline,
     () => volumesOn(cluster, app),
     (each) => each.ordered === undefined || remaining(each)?.some(isAtWork) === false,

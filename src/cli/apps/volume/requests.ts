@@ -13,6 +13,7 @@ import { type VolumesView, type VolumeView, volumesPath } from '../../../apps/st
 import { timeText } from '../../../base/time-text.ts';
 import { accepted, type ClientReply } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
@@ -22,16 +23,16 @@ import { poll } from '../../remote/watch.ts';
 import { appsView, patiently, requireSchedule } from '../requests.ts';
 
 /** `app` is null for all apps. */
-export async function volumesOn(cluster: Pick<Cluster, 'get'>, app: string | null): Promise<VolumesView> {
+export async function volumesOn(cluster: Pick<Cluster, 'get' | 'clock'>, app: string | null): Promise<VolumesView> {
   // Equal requests would share an answer.
   const query = new URLSearchParams({ ...(app !== null && { app }), fresh: randomUUID() });
-  const reply = await patiently(() => cluster.get(`${volumesPath}?${query}`));
+  const reply = await patiently(clockOf(cluster), () => cluster.get(`${volumesPath}?${query}`));
   return offered(reply, 'snapshots') as VolumesView;
 }
 
 /** Asks the keeper of a host, and repeats that for `patienceMs` while the volume is in use. */
 export async function operate(
-  cluster: Pick<Cluster, 'post'>,
+  cluster: Pick<Cluster, 'post' | 'clock'>,
   [app, volume, operation]: readonly [app: string, volume: string, operation: OperationName],
   request: OperationRequest,
   patienceMs = 0,
@@ -39,8 +40,9 @@ export async function operate(
   const path = [volumesPath, ...[app, volume].map(encodeURIComponent), operation].join('/');
   const answerOf = ({ value }: ClientReply): OperationAnswer => value ?? {};
   const reply = await poll(
+    clockOf(cluster),
     patienceMs,
-    () => patiently(() => cluster.post(path, request, { timeoutMs: operationMs + 10_000 })),
+    () => patiently(clockOf(cluster), () => cluster.post(path, request, { timeoutMs: operationMs + 10_000 })),
     (each) => answerOf(each).retry !== true,
   );
   if (reply.status === 409) throw new Error(answerOf(reply).error);

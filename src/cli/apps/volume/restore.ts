@@ -6,6 +6,7 @@ import { reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { timeText } from '../../../base/time-text.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
@@ -59,7 +60,7 @@ export async function undoCommand(
 ): Promise<string | null> {
   const former = before.volumes.filter(({ name, host, state }) => names.includes(name) && host && state !== 'lost');
   const look = async (): Promise<readonly string[] | null> => keptIds(former, (await volumesOn(cluster, app)).volumes);
-  const ids = await poll(keepingMs, look, (found) => found !== null);
+  const ids = await poll(clockOf(cluster), keepingMs, look, (found) => found !== null);
   if (former.length === 0 || ids === null) return null;
   return `stellwerk volumes restore ${former.map(titleOf).join(' ')} --at ${ids.join()}`;
 }
@@ -92,7 +93,7 @@ export async function promote(
   const isDone = ({ name, state, generation }: VolumeView): boolean =>
     state === 'ready' && (generation ?? 0) >= (generations[name] ?? Number.POSITIVE_INFINITY);
   const look = async (): Promise<number> => (await volumesOn(cluster, app)).volumes.filter(isDone).length;
-  if ((await poll(deadline, look, (count) => count === names.length)) < names.length) {
+  if ((await poll(clockOf(cluster), deadline, look, (count) => count === names.length)) < names.length) {
     print({ app, done: false }, `The files are not replaced yet. The cluster continues; see:  stellwerk status ${app}`);
     return exits.partly;
   }

@@ -1,4 +1,5 @@
 // `sites accept` and `sites refuse`, and the lines of `sites list` about standbys.
+
 import {
   limitsText,
   type PartnerAnswer,
@@ -9,6 +10,7 @@ import {
 } from '../../../apps/model/standby-view.ts';
 import { accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { optional } from '../../apps/lost-volumes.ts';
@@ -29,7 +31,7 @@ export interface AcceptOptions {
 const connectMs = 20_000;
 
 /** Null: no leader answers, the version has no standbys, or the user may not see them. */
-export async function standbysOf(cluster: Pick<Cluster, 'get'>): Promise<StandbysView | null> {
+export async function standbysOf(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<StandbysView | null> {
   return (await optional<StandbysView>(cluster, standbyPath)) ?? null;
 }
 
@@ -76,7 +78,7 @@ export async function accept({ cluster, print }: Session, site: string, options:
     return exits.fine;
   }
   const look = async () => (await standbysOf(cluster))?.partners.find((each) => each.site === site);
-  const partner = await poll(key === undefined ? 0 : connectMs, look, (now) => now?.problem === null);
+  const partner = await poll(clockOf(cluster), key === undefined ? 0 : connectMs, look, (now) => now?.problem === null);
   const problem = partner === undefined ? 'No leader answers here.' : partner.problem;
   print(
     { ...answer, problem },

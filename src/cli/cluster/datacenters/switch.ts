@@ -1,8 +1,10 @@
 // `sites switch` and `sites takeover`. The scheduler does the work, and these commands follow it.
+
 import type { AppView } from '../../../apps/model/api.ts';
 import type { StandbyView } from '../../../apps/model/standby-view.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { plainText } from '../../../terminal/plain.ts';
@@ -82,11 +84,13 @@ export async function switchSite(
       ? standby.switching === undefined && !view.starting
       : standby.isServing && !standby.handed;
   };
-  const view = await poll(deadline, () => appView(cluster, name, ''), isOver).catch((error: Error) => {
-    if (error instanceof AgentUnreachable)
-      error.message += `\nThe switch is not confirmed, and ${name} may be stopped. See:  stellwerk status ${name} --to ${before.standby?.site}`;
-    throw error;
-  });
+  const view = await poll(clockOf(cluster), deadline, () => appView(cluster, name, ''), isOver).catch(
+    (error: Error) => {
+      if (error instanceof AgentUnreachable)
+        error.message += `\nThe switch is not confirmed, and ${name} may be stopped. See:  stellwerk status ${name} --to ${before.standby?.site}`;
+      throw error;
+    },
+  );
   const standby = view?.standby;
   if (!view || standby === undefined) throw new Error(`somebody has removed ${name} or its standby in the meantime`);
   const facts = { app: name, site };
@@ -161,7 +165,7 @@ export async function takeOver(
   if (!repeated)
     tell(`Starting ${name} here.`, ...data, ...(note?.split('\n') ?? []).map((line) => `warning: ${line}`));
   const isOver = (view: AppView | null): boolean => view === null || (view.revision >= revision && !view.starting);
-  const view = await poll(deadline, () => appView(cluster, name, ''), isOver);
+  const view = await poll(clockOf(cluster), deadline, () => appView(cluster, name, ''), isOver);
   if (view === null) throw new Error(`somebody has removed ${name} in the meantime`);
   const isReady = isOver(view) && !view.stopped && view.processes.every(({ ready, wanted }) => ready >= wanted);
   const urls = view.urls.length > 0 ? `: ${view.urls.join(', ')}` : '.';

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { holdersOf, hookDelay, type IngressView } from '../../../apps/ingress/api.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { plainIp } from '../../../cluster/wire/ips.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
@@ -43,6 +44,7 @@ async function awaitHolder({ cluster, print }: Session, ip: string, deadline: nu
     );
   let since = { state: '', ms: 0 };
   const view = await poll(
+    clockOf(cluster),
     deadline,
     () => ingressView(cluster),
     (now) => {
@@ -62,6 +64,7 @@ async function awaitHolder({ cluster, print }: Session, ip: string, deadline: nu
 
 async function awaitRelease({ cluster, print }: Session, ip: string, deadline: number): Promise<number> {
   const view = await poll(
+    clockOf(cluster),
     deadline,
     () => ingressView(cluster),
     (now) => holdersOf(now.routers, ip).length === 0,

@@ -1,5 +1,6 @@
 import type { DnsPlan, IngressView, NameStatus, ProviderCode } from '../../../apps/ingress/api.ts';
 import { sealCredentials } from '../../../apps/model/credentials.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
@@ -85,6 +86,7 @@ async function awaitNames({ cluster, print }: Session, code: ProviderCode, deadl
     return wanted.every((name) => namesOf(view).some((each) => each.name === name && isDone(each)));
   };
   const view = await poll(
+    clockOf(cluster),
     deadline,
     () => ingressView(cluster),
     (now) => isSettled(now, ({ isCurrent, problem }) => isCurrent || problem !== null),

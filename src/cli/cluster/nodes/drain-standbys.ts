@@ -1,6 +1,8 @@
 // The copies that a drained host has for another site. The next host gets them over the link, which can take long.
+
 import type { AppView } from '../../../apps/model/api.ts';
 import { type VolumesView, volumesPath } from '../../../apps/storage/model/view.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { optional } from '../../apps/lost-volumes.ts';
 import { allApps } from '../../apps/requests.ts';
 import type { Session } from '../../remote/session.ts';
@@ -23,13 +25,14 @@ export async function awaitStandbys(
   const listed = await optional<VolumesView>(cluster, volumesPath);
   if (listed === undefined) return [`The copies on ${host} are unknown. Repeat the command.`];
   const stored = copiesOn(host, before, listed);
-  let [isWaiting, giveUpMs] = [false, performance.now() + choiceMs];
+  const clock = clockOf(cluster);
+  let [isWaiting, giveUpMs] = [false, clock.nowMs() + choiceMs];
   const isOver = (open: readonly OpenCopy[]): boolean => {
-    if (!open.some(({ isAwaited }) => isAwaited)) return open.length === 0 || performance.now() >= giveUpMs;
+    if (!open.some(({ isAwaited }) => isAwaited)) return open.length === 0 || clock.nowMs() >= giveUpMs;
     if (!isWaiting) print({ host, standbys: open.length }, 'Waiting until another host has the copies of the standby.');
-    [isWaiting, giveUpMs] = [true, performance.now() + electionMs];
+    [isWaiting, giveUpMs] = [true, clock.nowMs() + electionMs];
     return false;
   };
   const look = async () => openCopies(host, stored, await allApps(cluster));
-  return (await poll(Math.max(deadline, choiceMs), look, isOver)).map(({ text }) => text);
+  return (await poll(clockOf(cluster), Math.max(deadline, choiceMs), look, isOver)).map(({ text }) => text);
 }

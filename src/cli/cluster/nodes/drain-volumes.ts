@@ -1,6 +1,7 @@
 import { stderr } from 'node:process';
 import type { AppView } from '../../../apps/model/api.ts';
 import { areUsersReady, continuingText, runsText } from '../../../apps/model/move-view.ts';
+import { clockOf } from '../../../client/clock.ts';
 import { followMove } from '../../apps/follow-move.ts';
 import { appView, Refusal, sendAction } from '../../apps/requests.ts';
 import { inSteps } from '../../remote/interrupt.ts';
@@ -54,7 +55,7 @@ export async function moveVolumes(
       if (outcome.kind !== 'moved') continue;
       hasMoved = true;
       const isReady = (now: AppView | null): boolean => now === null || areUsersReady(now, move.volumes);
-      await poll(deadlineMs, () => appView(cluster, app), isReady);
+      await poll(clockOf(cluster), deadlineMs, () => appView(cluster, app), isReady);
     }
   }
   return { hasMoved, awaitedMs };

@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { AppView } from '../../../apps/model/api.ts';
 import { formatDuration } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { plainText } from '../../../terminal/plain.ts';
@@ -63,6 +63,7 @@ async function empty(session: Session, host: string, apps: readonly AppView[], o
   if (stopped.length > 0) {
     await sendAction(cluster, 'hosts', { action: 'stop-rest', host });
     left = await poll(
+      clockOf(cluster),
       stopMs,
       async () => workOf(cluster, host, await allApps(cluster)),
       (work) => !work?.some(({ app }) => app !== null),
@@ -100,7 +101,8 @@ async function followMoves(
   { deadline, stopRest, keepVolumes }: DrainOptions,
 ): Promise<readonly Work[] | null> {
   const { cluster, print } = session;
-  const startMs = performance.now();
+  const clock = clockOf(session.cluster);
+  const startMs = clock.nowMs();
   const found = await workOf(cluster, host, before);
   const first = found ?? [];
   const { hasMoved, awaitedMs } = await moveVolumes(
@@ -110,7 +112,7 @@ async function followMoves(
     deadline,
   );
   let left: readonly Work[] | null = hasMoved ? first.map((work) => ({ ...work, stays: null })) : found;
-  const endMs = performance.now() + Math.max(deadline - awaitedMs, Math.min(deadline, afterMovesMs));
+  const endMs = clock.nowMs() + Math.max(deadline - awaitedMs, Math.min(deadline, afterMovesMs));
   if (stopRest && !hasMoved && first.length > 0 && first.every(({ stays }) => stays !== null)) return first;
   print({ host, work: first }, openingText(host, first));
   const waiting = new Set(first.filter(({ app }) => app !== null));
@@ -119,11 +121,11 @@ async function followMoves(
     print({ host, ...work, ...facts }, `  ${labelOf(work).padEnd(width)}   ${text}`);
   let now = processesOf(before);
   let told = 0;
-  while (left?.some(({ stays }) => stays === null) && performance.now() < endMs) {
+  while (left?.some(({ stays }) => stays === null) && clock.nowMs() < endMs) {
     const others = left.filter(({ app }) => app === null).length;
     if (others !== told && others > 0) print({ host, containers: others }, `${others} containers are still there`);
     told = others;
-    await sleep(askEveryMs);
+    await clock.sleep(askEveryMs);
     const apps = await allApps(cluster);
     now = processesOf(apps);
     left = await workOf(cluster, host, apps);
@@ -132,7 +134,7 @@ async function followMoves(
       waiting.delete(work);
       const to = gainedHosts(processesOf(before).get(work.name), now.get(work.name));
       const outcome = to.length === 0 ? 'has ended' : `to ${to.join(', ')}   ready; 0 connections left on ${host}`;
-      row(work, { to }, `${outcome} after ${formatDuration(performance.now() - startMs)}`);
+      row(work, { to }, `${outcome} after ${formatDuration(clock.nowMs() - startMs)}`);
     }
   }
   for (const work of left?.filter(({ app }) => app !== null) ?? []) {
@@ -180,8 +182,9 @@ export async function undrain({ cluster, print }: Session, node: string, { deadl
     print({ host, started: [] }, `${host} gets work again.`);
     return exits.fine;
   }
-  await sleep(roundMs);
+  await clockOf(cluster).sleep(roundMs);
   const apps = await poll(
+    clockOf(cluster),
     deadline,
     () => allApps(cluster),
     (now) => ![...processesOf(now).values()].some((each) => isComingTo(host, each)),
@@ -211,6 +214,7 @@ async function change(cluster: Cluster, body: object): Promise<string> {
 async function workOf(cluster: Cluster, host: string, apps: readonly AppView[]): Promise<readonly Work[] | null> {
   // A busy host may miss one request.
   const node = await poll(
+    clockOf(cluster),
     5_000,
     async () => (await overviewOf(cluster)).nodes.find(({ hostname }) => hostname === host),
     (found) => found?.liveness !== 'alive' || (found.reachable && found.treeRunning !== null),

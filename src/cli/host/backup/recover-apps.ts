@@ -19,6 +19,7 @@ import type { Keeper } from '../../../apps/storage/pool/api.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { resolveTargets } from '../../../sync/push/gate.ts';
 import type { Signer } from '../../../sync/push/signer.ts';
@@ -205,7 +206,7 @@ export async function awaitApps(
     return { isRendered, addr: living[0]?.addr, apps: apps.map((app) => ({ ...app, lacking: lacking(app) })) };
   };
   const progress = progressLine(process.stderr);
-  const { apps, addr, isRendered } = await poll(withinMs, look, ({ apps, isRendered }) => {
+  const { apps, addr, isRendered } = await poll(clockOf(cluster), withinMs, look, ({ apps, isRendered }) => {
     // Only the operator can end the wait for a volume without a backup.
     const awaited = apps.filter(({ lacking }) => lacking.length > 0 && !lacking.some((each) => each.lacksVolume));
     progress.show(`waiting for ${awaited.map(({ name }) => name).join(', ') || 'the router'}`);

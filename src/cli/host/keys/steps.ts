@@ -1,4 +1,5 @@
 // One step of a change of keys on this host. Each step can be repeated.
+
 import { chownSync, existsSync, renameSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Conversion, convertPath } from '../../../agent/access/convert-keys.ts';
@@ -12,6 +13,7 @@ import { type BackupsView, backupsPath, type Retirement } from '../../../apps/st
 import { isObject } from '../../../base/json.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { accepted } from '../../../client/agent.ts';
+import { realTime } from '../../../client/clock.ts';
 import { readTokens, receiveKeyName, type Token } from '../../../http/access/token.ts';
 import { tunnelInterface } from '../../../lithos/tunnel/api.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
@@ -113,5 +115,5 @@ async function changePassword(options: AgentOptions, phase: Phase, password: str
 }
 
 async function until(failure: string, isDone: () => Promise<boolean>): Promise<void> {
-  if (!(await poll(limitMs, isDone, Boolean))) throw new Error(failure);
+  if (!(await poll(realTime, limitMs, isDone, Boolean))) throw new Error(failure);
 }

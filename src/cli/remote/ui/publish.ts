@@ -1,6 +1,7 @@
 import { type NotifyAnswer, notifyPath } from '../../../agent/alerts/api.ts';
 import { type PublishedUi, type UiView, uiObstacle } from '../../../apps/model/published-ui.ts';
 import { offered } from '../../../client/capabilities.ts';
+import { clockOf, type WaitClock } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
@@ -42,12 +43,14 @@ export async function publishUi(session: Session, named: string | undefined, opt
     );
   const check = () => sendAction(cluster, 'hosts', { action: 'check-ui' });
   const { behind = [], lost = [] } = await waitFor(
+    clockOf(cluster),
     'the routers',
     deadline,
     check,
     (answer) => answer.behind === undefined,
   );
   const ui = await waitFor(
+    clockOf(cluster),
     'the certificate',
     deadline,
     () => publishedIn(cluster),
@@ -70,11 +73,12 @@ export async function publishUi(session: Session, named: string | undefined, opt
 }
 
 async function publishedIn(cluster: Cluster): Promise<PublishedUi | null> {
-  return (offered(await patiently(() => cluster.get('/v1/ui')), 'published-ui') as UiView).published;
+  return (offered(await patiently(clockOf(cluster), () => cluster.get('/v1/ui')), 'published-ui') as UiView).published;
 }
 
 /** Returns the last value, also at the deadline. */
 async function waitFor<T>(
+  clock: WaitClock,
   what: string,
   ms: number,
   read: () => Promise<T>,
@@ -82,7 +86,7 @@ async function waitFor<T>(
 ): Promise<T> {
   const line = progressLine(process.stderr);
   line.show(`Waiting for ${what}`);
-  return poll(ms, read, isFinal, 1_000).finally(line.clear);
+  return poll(clock, ms, read, isFinal, 1_000).finally(line.clear);
 }
 
 async function show({ cluster, print }: Session, ui: PublishedUi | null, isNew = false): Promise<number> {
@@ -98,6 +102,7 @@ async function show({ cluster, print }: Session, ui: PublishedUi | null, isNew =
   }
   // The routers load a new certificate a moment after it is issued, and refuse the name until then.
   const failure = await waitFor(
+    clockOf(cluster),
     ui.url,
     isNew ? reloadMs : 0,
     () => visit(ui.url),
