@@ -55,6 +55,9 @@ export interface ModelHost {
   running: Map<string, string>;
 }
 
+/** A key of a button, for what the agent adds to its action: the rights of the sender. */
+export const besideButton = Symbol('beside the button');
+
 type Nodes = Record<string, { roles: Record<string, { processes?: Record<string, { image: string }> }> }>;
 
 /** The included scheduler with simulated hosts and time, for its benchmark and its tests. */
@@ -111,7 +114,9 @@ export class ModelCluster {
       now: this.nowMs,
       current_host: this.leader,
       parents: this.parents,
-      actions: Object.fromEntries(buttons.map((button, index) => [index + 1, { button }])),
+      actions: Object.fromEntries(
+        buttons.map((button, index) => [index + 1, { ...Reflect.get(button, besideButton), button }]),
+      ),
       runtime: { releases: this.releases },
       peers: byHost(({ isDead }, hostname) =>
         hostname === this.leader ? undefined : { hostname, liveness: isDead ? 'dead' : 'alive' },
