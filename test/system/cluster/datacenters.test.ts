@@ -2,18 +2,19 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import { quickAgent } from '../../support/cluster/sandboxes.ts';
 import { linkSites, Site, settle, timeUntil } from '../../support/cluster/sites/site.ts';
 import { filter, sitesObstacle, Wire } from '../../support/cluster/sites/wide-network.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { isThorough } from '../../support/thorough.ts';
 
 const run = promisify(execFile);
 const obstacle = sitesObstacle();
-/** STELLWERK_TRUE_TIMES=1 keeps the times of the policy, and observes for longer. */
+/** STELLWERK_TRUE_TIMES=1 keeps the times of the policy. */
 const isTrue = process.env.STELLWERK_TRUE_TIMES === '1';
 const quick = {
   ask_after_ms: 2_000,
@@ -29,11 +30,12 @@ function say(what: string, ms: number): void {
   process.stdout.write(`${what}: ${(ms / 1000).toFixed(1)} s\n`);
 }
 
-// Each test continues where the one before has ended. The numbers are the rows of test/acceptance/datacenters.md.
+// The numbers are the rows of test/acceptance/datacenters.md. test/datacenters/faults.test.ts shows what long faults do not cause.
 describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
   'two data centres of three nodes, 300 ms apart',
   { timeout: 3 * patienceMs },
   () => {
+    const step = story();
     let fra: Site;
     let ams: Site;
     let wire: Wire;
@@ -48,6 +50,16 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
     const calls = async (site: Site, other: Site, state: string) => (await site.sees(other))?.state === state;
     const areLinked = async () => (await calls(fra, ams, 'reachable')) && calls(ams, fra, 'reachable');
     const granted = async (site: Site) => (await site.view()).deals.reduce((sum, deal) => sum + deal.granted, 0);
+
+    /** Resolves when a round has used the changed options. */
+    async function changePolicy(site: Site, changes: Partial<typeof quick>): Promise<void> {
+      const policy = { ...(!isTrue && quick), ...changes };
+      site.setPolicy(policy);
+      await site.untilPasses('the new policy', async () => {
+        const input = await (await site.leader()).get('/v1/scheduler_input');
+        expect(input).toHaveProperty('runtime.web.numbers.policy', policy);
+      });
+    }
 
     /** Clients of fra, which count their answers by text until they are stopped. */
     function clients() {
@@ -96,7 +108,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       for (const site of [fra, ams, nyc]) await site?.stop();
     });
 
-    test('1, 2: one command in each links them, through a firewall and from behind NAT', async () => {
+    step('1, 2: one command in each links them, through a firewall and from behind NAT', async () => {
       await Promise.all([fra.leader(), ams.leader()]);
       const startMs = performance.now();
       const said = await linkSites(fra, ams);
@@ -110,14 +122,14 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       }
     });
 
-    test('2: the site behind NAT can borrow too', async () => {
+    step('2: the site behind NAT can borrow too', async () => {
       ams.want(20);
       await until(async () => (await granted(ams)) === 2);
       ams.want(6);
       await until(async () => (await runs(ams, 6)) && runs(fra, 6));
     });
 
-    test('6: what does not fit into fra runs in ams and gets a tenth of the traffic', async () => {
+    step('6: what does not fit into fra runs in ams and gets a tenth of the traffic', async () => {
       fra.want(24);
       await until(async () => (await fra.view()).deals[0]?.asked === 6);
       say('from the request until all lent instances run', await until(() => runs(ams, 12)));
@@ -136,29 +148,41 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       expect((await ams.host(1).run(['verwalter', 'explain', 'web'])).output).toContain('6 lent to fra');
     });
 
-    test('15: a change of leader in fra stops no lent instance and asks for none twice', async () => {
+    step('15: a change of leader in fra stops no lent instance and asks for none twice', async () => {
       const [before, leader] = [await ams.running(), await fra.leader()];
+      const { epoch } = await leader.overview();
       await leader.kill('agent');
       await leader.start('agent');
       const asked = new Set<number>();
-      // A view has no deals if the host that keeps the links answers late.
-      for (const endMs = performance.now() + (isTrue ? 45_000 : 14_000); performance.now() < endMs; await sleep(300)) {
-        const { deals, problems } = await ams.view();
-        if (!problems.some((text) => text.includes('keeps the links does not answer')))
-          asked.add(Number(deals[0]?.asked));
-      }
+      let grantedAtMs: number | undefined;
+      // The new leader has seen the grant, and ams has a report from after that.
+      await until(async () => {
+        const askedAtMs = Date.now();
+        const { deals, problems, sites } = await ams.view();
+        // A view has no deals if the host that keeps the links answers late.
+        if (problems.some((text) => text.includes('keeps the links does not answer'))) return false;
+        asked.add(Number(deals[0]?.asked));
+        const { leaderId, schedule, epoch: present } = await fra.entry.overview();
+        const hasDecided = present > epoch && schedule?.origin === leaderId;
+        if (hasDecided && (await granted(fra)) === 6) grantedAtMs ??= Date.now();
+        const ageMs = sites.find(({ name }) => name === fra.name)?.age_ms;
+        return grantedAtMs !== undefined && ageMs != null && askedAtMs - ageMs > grantedAtMs;
+      });
       await until(areLinked);
       expect(Math.max(...asked)).toBe(6);
       expect(await ams.running()).toEqual(before);
     });
 
-    test('7: ams takes its room back: the grant falls first, and no request fails', async () => {
+    step('7: ams takes its room back: the grant falls first, and no request fails', async () => {
       await until(async () => (await granted(fra)) === 6);
+      // The notice lasts until the test has seen it.
+      await changePolicy(ams, { notice_ms: 1_800_000 });
       const { stop } = clients();
       ams.want(17);
       await until(async () => (await granted(fra)) === 0);
       expect((await ams.sees(ams))?.figures?.roles.web?.lent).toBeGreaterThan(0);
       await until(() => !fra.upstreams().includes('# ams'));
+      await changePolicy(ams, {});
       say(
         'from the withdrawn traffic to the end of the loan',
         await until(async () => (await ams.sees(ams))?.figures?.roles.web?.lent === 0),
@@ -167,7 +191,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       expect(Object.keys(await stop()).filter((text) => text !== 'fra' && text !== 'ams')).toEqual([]);
     });
 
-    test('8, 11: a link that works one way is silent on both sides, and what is in use stays lent', async () => {
+    step('8, 11: a link that works one way is silent on both sides, and what is in use stays lent', async () => {
       ams.want(6);
       await until(async () => (await granted(fra)) === 6 && (await runs(ams, 12)) && fra.upstreams().includes('# ams'));
       const { stop } = clients();
@@ -185,7 +209,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       await until(async () => !(await ams.sees(fra))?.lost && (await fra.view()).deals.length === 0);
     });
 
-    test('9, 20: fra takes over when ams loses power, and shows its last figures', async () => {
+    step('9, 20: fra takes over when ams loses power, and shows its last figures', async () => {
       await until(async () => (await fra.sees(ams))?.figures?.roles.web?.running === 6);
       powerCutAtMs = Date.now();
       await ams.switchOff();
@@ -201,7 +225,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       expect(output).toMatch(/^fra +here .*web 12 \(6 taken over\)\nams +lost, silent \d+ s +last: 3 of 3 hosts/m);
     });
 
-    test('23: the recorded takeover replays byte for byte, and comes later with more patience', async () => {
+    step('23: the recorded takeover replays byte for byte, and comes later with more patience', async () => {
       const rounds = [
         (await fra.leader()).path('storage/recordings'),
         ...(isThorough ? [] : ['--from', `${powerCutAtMs}`]),
@@ -216,7 +240,7 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       expect((await replay('--scheduler', patient, '--diff')).stdout).toMatch(/web.* 4 → [23]/);
     });
 
-    test('10: the work goes back step by step, and never fewer than 12 run', async () => {
+    step('10: the work goes back step by step, and never fewer than 12 run', async () => {
       await ams.switchOn();
       const counts: number[] = [];
       let firstStopMs = 0;
@@ -233,32 +257,18 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       expect(firstStopMs).toBeGreaterThan(isTrue ? 300_000 : quick.back_after_ms);
     });
 
-    test('13: a site without a majority of agents is leaderless, and nothing is taken over', async () => {
+    step('13: a site without a majority of agents is leaderless, and nothing is taken over', async () => {
       const before = await fra.running();
       for (const host of ams.hosts) await host.kill('agent');
       await ams.host(2).start('agent');
       await until(() => calls(fra, ams, 'leaderless'));
-      if (isTrue) await sleep(90_000);
       expect(await fra.running()).toEqual(before);
       expect(await runs(ams, 6)).toBe(true);
       await Promise.all([1, 3].map((number) => ams.host(number).start('agent')));
       await until(areLinked);
     });
 
-    test('16: 5 % loss causes no silence, and requests are answered', async () => {
-      const silences = async () => [(await fra.sees(ams))?.link?.silences, (await ams.sees(fra))?.link?.silences];
-      const before = await silences();
-      firewalls('oifname wan numgen random mod 100 < 5 drop\niifname wan numgen random mod 100 < 5 drop');
-      fra.want(20);
-      await until(async () => (await granted(fra)) === 2);
-      fra.want(6);
-      await sleep(isTrue ? 540_000 : 20_000);
-      await until(async () => (await fra.view()).deals.length === 0);
-      expect(await silences()).toEqual(before);
-      firewalls();
-    });
-
-    test('14: with a third site as witness, a cut link causes no takeover', async () => {
+    step('14: a third site is a witness for both ends of a cut link', async () => {
       const third = new Site('nyc', { ...options, nodes: 1 });
       nyc = third;
       wires.push(new Wire('fra-nyc', 2, [fra, third], 300), new Wire('ams-nyc', 3, [ams, third], 300));
@@ -268,17 +278,14 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       const { output: key } = await fra.host(1).run(['link', '--print-key']);
       await third.host(1).run(['link', 'nyc', '--join', fra.host(1).ip, ams.host(1).ip], key);
       await until(async () => (await calls(third, fra, 'reachable')) && calls(third, ams, 'reachable'));
-      // After the earlier takeover, fra waits twice this time, so the test waits longer than that.
-      const lostMs = 15_000;
-      if (!isTrue) for (const site of [fra, ams]) site.setPolicy({ ...quick, lost_after_ms: lostMs });
       firewalls('oifname wan drop');
-      await sleep(isTrue ? 150_000 : 2 * lostMs + 8_000);
+      await until(async () => (await calls(fra, ams, 'silent')) && calls(ams, fra, 'silent'));
       for (const [site, other] of [
         [fra, ams],
         [ams, fra],
       ] as const) {
         expect(await site.sees(other)).toMatchObject({ state: 'silent', lost: false });
-        expect((await status(site)).output).toContain('still heard by nyc');
+        await until(async () => (await status(site)).output.includes('still heard by nyc'));
       }
     });
   },
