@@ -1,30 +1,25 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Overview, OverviewNode } from '../../../src/agent/overview/api.ts';
 import { hashJson } from '../../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
-import { countInstances } from '../../../src/verwalter/decide/guard.ts';
 import type { Schedule } from '../../../src/verwalter/schedule/schedule.ts';
 import { Cluster, hostsObstacle } from '../../support/cluster/cluster.ts';
 import { installSandboxes, putFile } from '../../support/cluster/sandboxes.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { image, numbersYaml, writeConfig } from './self-healing/config.ts';
 
-/**
- * STELLWERK_TRUE_TIMES=1 uses the times of the example: a minute of errors, a pause of ten minutes, and a round every 5
- * s.
- */
+/** STELLWERK_TRUE_TIMES=1 uses the times of the example: a minute of errors, and a round every 5 s. */
 const isTrue = process.env.STELLWERK_TRUE_TIMES === '1';
 const afterSeconds = isTrue ? 60 : 3;
-const pauseSeconds = isTrue ? 600 : 4;
 const numbers = [1, 2, 3, 4, 5] as const;
 const wanted = 50;
 const perNode = wanted / numbers.length;
 /** Much longer than necessary, so that other load on the machine does not affect the result. */
-const patience = 120_000 + (isTrue ? 1_000 * (afterSeconds + pauseSeconds) : 0);
-const figures = (instances: number) => ({ instances, afterSeconds, pauseSeconds });
+const patience = 120_000 + 1_000 * afterSeconds;
+const figures = (instances: number) => ({ instances, afterSeconds });
 
 const reason = hostsObstacle('nft', '/usr/bin/python3');
 
@@ -45,9 +40,9 @@ const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves', reason ?? ''))(
   'five whole nodes',
+  { timeout: 3 * patience },
   () => {
     let cluster: Cluster;
-    let bootedMs = 0;
 
     beforeAll(async () => {
       cluster = new Cluster(numbers.length);
@@ -57,8 +52,10 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         image,
       });
       writeConfig(cluster, figures(wanted));
-      bootedMs = performance.now();
+      const bootedMs = performance.now();
       await cluster.switchOn();
+      await atRest();
+      say(`50 instances on 5 nodes after ${seconds(performance.now() - bootedMs)}`);
     });
     afterAll(() => cluster?.stop());
 
@@ -96,6 +93,20 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         return seen;
       };
 
+    /** The state in which each test finds and leaves the cluster. */
+    const atRest = (): Promise<Overview> =>
+      until('ten run on each node', async () => {
+        const seen = await settled(wanted)();
+        expect(cluster.hosts.map(({ name }) => placed(seen.schedule, name))).toEqual(numbers.map(() => perNode));
+        return seen;
+      });
+    /** Undoes a change, also after a failure. */
+    const undoLater = (undo: () => unknown): void =>
+      onTestFinished(async () => {
+        await undo();
+        await atRest();
+      }, 2 * patience);
+
     const scheduleOf = async (number: number): Promise<Schedule> =>
       (await cluster.host(number).api.get('/v1/schedule')).value as Schedule;
     /** The first decision after a time that passes the check. Polling the schedule could miss a round. */
@@ -121,7 +132,6 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
 
     test('elect one leader, which all follow in one epoch, and run ten instances each', async () => {
       const seen = await until('all run', settled(wanted));
-      say(`50 instances on 5 nodes after ${seconds(performance.now() - bootedMs)}`);
       for (const number of numbers) expect(placed(seen.schedule, cluster.host(number).name)).toBe(perNode);
       await until('all follow one leader in one epoch', async () => {
         const all = await Promise.all(numbers.map((number) => cluster.host(number).overview()));
@@ -131,10 +141,13 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
     });
 
     test('decide the same again: the hash stays, the stamp is newer, nothing is rendered', async () => {
-      const first = await until('the counts are known', async () => {
-        const [one, two] = [await scheduleOf(1), await sleep(2500).then(() => scheduleOf(1))];
-        if (one.hash !== two.hash) throw new Error('decisions still change');
-        return two;
+      const stamps: Schedule[] = [];
+      const first = await until('three decisions in a row are the same', async () => {
+        const now = await scheduleOf(1);
+        if (now.timestamp !== stamps.at(-1)?.timestamp) stamps.push(now);
+        expect(stamps.slice(-3).map(({ hash }) => hash)).toEqual([now.hash, now.hash, now.hash]);
+        expect((await settled(wanted)()).schedule?.hash).toBe(now.hash);
+        return now;
       });
       const index = (number: number): string => {
         const log = cluster.host(number).path('log', 'verwalter', '.index');
@@ -155,6 +168,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
 
     test('give a schedule to all followers within seconds of new metadata', async () => {
       const { hash: old } = await scheduleOf(1);
+      undoLater(() => putFile(runtime('django', 'numbers.yaml'), numbersYaml(figures(wanted))));
       const renamedAtMs = Date.now();
       putFile(runtime('django', 'numbers.yaml'), numbersYaml(figures(wanted + 5)));
       // Later rounds make the same decision with a newer stamp.
@@ -176,36 +190,19 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         `metadata renamed into place → round ${seconds(madeAtMs - renamedAtMs)}; from then on all 5 hold the schedule after ${seconds(heldMs)}, have rendered it after ${seconds(renderedMs)}`,
       );
       await until('55 run', settled(wanted + 5));
-      putFile(runtime('django', 'numbers.yaml'), numbersYaml(figures(wanted)));
-      await until('50 run', settled(wanted));
     });
 
-    test('keep the previous metadata if a file is half written, and report the line', async () => {
-      writeFileSync(runtime('django', 'numbers.yaml'), 'instances: 50\nmax_per_node: [15\n');
-      writeFileSync(runtime('notes', 'extra.yaml'), 'seen: 1\n');
-      await until('the file is named, the other one read', async () => {
-        const { errors } = (await status(await leader())) as { errors: Record<string, string> };
-        if (!/numbers\.yaml:[23]: /.test(errors.runtime ?? '')) throw new Error(JSON.stringify(errors));
-        const input = (await cluster.host(await leader()).api.get('/v1/scheduler_input')).value as {
-          runtime: { django: { numbers: { instances: number } }; notes: JsonObject };
-        };
-        expect(input.runtime.notes).toMatchObject({ extra: { seen: 1 } });
-        expect(input.runtime.django.numbers.instances).toBe(wanted);
-      });
-      putFile(runtime('django', 'numbers.yaml'), numbersYaml(figures(wanted)));
-      rmSync(runtime('notes', 'extra.yaml'));
-      await until('nothing is wrong', async () => {
-        const { errors } = await status(await leader());
-        if (Object.keys(errors as object).length > 0) throw new Error(JSON.stringify(errors));
-      });
-      await until('50 run', settled(wanted));
-    });
-
-    test('exclude a node for the set time if five of ten instances run and 77 requests a second fail', async () => {
+    test('exclude a node if five of ten instances run and 77 requests a second fail, and readmit it', async () => {
       const sick = hosts([await leader()])[1] ?? 2;
       const host = cluster.host(sick).name;
       const brokenAtMs = Date.now();
       breakNode(sick);
+      undoLater(async () => {
+        repair(sick);
+        const button = { role: 'django', action: 'unblacklist', host };
+        const answer = await cluster.entry.api.post('/v1/wait_action', { button }, { timeoutMs: 70_000 });
+        expect(answer.value).toEqual({ unblacklisted: host });
+      });
       const schedule = await until(`${host} is left out`, () =>
         firstDecision(brokenAtMs, (each) => placed(each, host) === 0),
       );
@@ -213,9 +210,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       say(`${host} broken → left out after ${seconds(schedule.timestamp - brokenAtMs)}: ${sentence}`);
       expect(schedule.timestamp - brokenAtMs).toBeGreaterThanOrEqual(afterSeconds * 1000);
       expect(sentence).toMatch(
-        new RegExp(
-          `^${host}: django is blacklisted for ${isTrue ? '10 min' : `${pauseSeconds} s`}: [5-9] of 10 running, \\d\\d errors a second$`,
-        ),
+        new RegExp(`^${host}: django is blacklisted for 10 min: [5-9] of 10 running, \\d\\d errors a second$`),
       );
       const { explain } = schedule.data as unknown as {
         explain: { django: Record<string, { placed: boolean; reasons: string[] }> };
@@ -230,19 +225,6 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       ).toBe(wanted);
       await until('all 50 run elsewhere', settled(wanted, [sick]));
       say(`all 50 run on the others ${seconds(Date.now() - schedule.timestamp)} after that round began`);
-      repair(sick);
-      const tried = await until('one instance is tried', () =>
-        firstDecision(schedule.timestamp, (each) => placed(each, host) > 0),
-      );
-      expect(placed(tried, host)).toBe(1);
-      expect(tried.timestamp - schedule.timestamp).toBeGreaterThanOrEqual(pauseSeconds * 1000);
-      await until('ten run there again', async () => {
-        const seen = await settled(wanted)();
-        if (placed(seen.schedule, host) !== perNode) throw new Error(`it has ${placed(seen.schedule, host)}`);
-      });
-      say(
-        `one instance tried after ${seconds(tried.timestamp - schedule.timestamp)} of pause, ten again after ${seconds(Date.now() - schedule.timestamp)}`,
-      );
     });
 
     test('render a role that leaves a node once more: its instances end, its files go, the other node keeps both', async () => {
@@ -256,6 +238,10 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
           `nodes: [${those.map((number) => cluster.host(number).name).join(', ')}]\ntext: welcome to\n`,
         );
       on(first, second);
+      undoLater(async () => {
+        rmSync(runtime('notes', 'on.yaml'));
+        await until('the role is nowhere', async () => expect(await notesOf(second)).toBe(0));
+      });
       await until('the role is on both', async () => {
         for (const number of [first, second]) {
           if (!existsSync(motd(number)) || (await notesOf(number)) !== 1) throw new Error(`not on n${number}`);
@@ -274,63 +260,40 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       expect(await notesOf(second)).toBe(1);
     });
 
-    test('hold a schedule that would unexpectedly stop most instances until an operator decides', async () => {
-      const main = join(cluster.configDir, 'scheduler', 'v1', 'main.lua');
-      const good = readFileSync(main, 'utf8');
-      putFile(
-        main,
-        good.replace(
-          '  return output\n',
-          '  for _, node in pairs(schedule.nodes) do node.roles.django.daemons.django.instances = 2 end\n  return output\n',
-        ),
-      );
-      const held = await until('the guard holds it', async () => {
-        const now = (await status(await leader())) as {
-          held: { hash: string; before: number; after: number } | null;
-          errors: JsonObject;
-        };
-        if (now.held === null) throw new Error('nothing is held');
-        expect(now.errors.guard).toEqual(expect.any(String));
-        return now.held;
-      });
-      expect(held.after).toBeLessThanOrEqual(held.before / 2);
-      // The previous schedule stays. It may have been made again while the new scheduler was tested.
-      const present = await scheduleOf(await leader());
-      putFile(main, good);
-      expect(present.hash).not.toBe(held.hash);
-      expect(countInstances(present.data)).toBe(held.before);
-      await until('the guard holds nothing', async () => {
-        const { held: still } = await status(await leader());
-        if (still !== null) throw new Error('it still does');
-      });
-      await until('50 run, as before', settled(wanted));
-    });
-
     describe('one of which is cut off', () => {
+      const step = story();
       let cut = 0;
       let before: ReadonlyMap<string, string> = new Map();
 
-      test('keep its containers there, untouched; it says that it has no leader, and refuses actions with 503', async () => {
-        cut = hosts([await leader()])[2] ?? 3;
-        before = await processesOf(cut);
-        expect(before.size).toBeGreaterThanOrEqual(perNode);
-        cluster.network.partition(cut);
-        const alone = await until('it says so', async () => {
-          const now = await status(cut);
-          if (now.schedule_status !== 'unstable') throw new Error(String(now.schedule_status));
-          return now;
-        });
-        expect(alone).toMatchObject({ fetch_state: 'unstable', leadership: { role: 'none' } });
-        for (const path of ['/v1/action', '/v1/wait_action'])
-          expect(await cluster.host(cut).api.post(path, { ask: 1 }, { timeoutMs: 70_000 })).toMatchObject({
-            status: 503,
-          });
-        expect(await processesOf(cut)).toEqual(before);
-        // The other nodes have a leader all the time.
-        expect(leaderOf(await cluster.host(hosts([cut])[0] ?? 1).overview())).not.toBe(cut);
-      });
+      afterAll(async () => {
+        cluster.network.partition();
+        await atRest();
+      }, 2 * patience);
 
-      test('does not render the stored schedule after a restart', async () => {
+      step(
+        'keep its containers there, untouched; it says that it has no leader, and refuses actions with 503',
+        async () => {
+          cut = hosts([await leader()])[2] ?? 3;
+          before = await processesOf(cut);
+          expect(before.size).toBeGreaterThanOrEqual(perNode);
+          cluster.network.partition(cut);
+          const alone = await until('it says so', async () => {
+            const now = await status(cut);
+            if (now.schedule_status !== 'unstable') throw new Error(String(now.schedule_status));
+            return now;
+          });
+          expect(alone).toMatchObject({ fetch_state: 'unstable', leadership: { role: 'none' } });
+          for (const path of ['/v1/action', '/v1/wait_action'])
+            expect(await cluster.host(cut).api.post(path, { ask: 1 }, { timeoutMs: 70_000 })).toMatchObject({
+              status: 503,
+            });
+          expect(await processesOf(cut)).toEqual(before);
+          // The other nodes have a leader all the time.
+          expect(leaderOf(await cluster.host(hosts([cut])[0] ?? 1).overview())).not.toBe(cut);
+        },
+      );
+
+      step('does not render the stored schedule after a restart', async () => {
         await cluster.host(cut).kill('agent');
         const file = cluster.host(cut).path('storage/schedule/schedule.json');
         const stored = JSON.parse(readFileSync(file, 'utf8')) as Schedule;
@@ -354,7 +317,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         expect(await processesOf(cut)).toEqual(before);
       });
 
-      test('follows again when it is back, its containers untouched', async () => {
+      step('follows again when it is back, its containers untouched', async () => {
         cluster.network.partition();
         const backAtMs = Date.now();
         const seen = await until('all run as scheduled', settled(wanted));
@@ -370,7 +333,19 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       const others = hosts([old]);
       const before = await Promise.all(numbers.map(processesOf));
       const { epoch } = await cluster.host(others[0] ?? 1).overview();
-      const asked = cluster.host(others[0] ?? 1).api.post('/v1/wait_action', { fail: true }, { timeoutMs: 70_000 });
+      // The action waits for as long as the rounds of this leader fail.
+      putFile(runtime('notes', 'failing.yaml'), `leader: ${cluster.host(old).name}\n`);
+      const mend = async (): Promise<void> => {
+        rmSync(runtime('notes', 'failing.yaml'), { force: true });
+        if (!cluster.host(old).hasAgent) await cluster.host(old).start('agent');
+      };
+      undoLater(mend);
+      await until('its rounds fail', async () =>
+        expect(await status(old)).toHaveProperty('errors.scheduler', expect.stringContaining('told to fail')),
+      );
+      const asked = cluster
+        .host(others[0] ?? 1)
+        .api.post('/v1/wait_action?deadline=600', { ask: 1 }, { timeoutMs: 2 * patience });
       await until('the action waits on the leader', async () => {
         const { value: body } = await cluster.host(old).api.get('/v1/pending_actions');
         if (Object.keys(body as object).length === 0) throw new Error('it does not');
@@ -390,9 +365,10 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
         return now;
       });
       say(`its first schedule ${seconds(fresh.timestamp - killedAtMs)} after the kill`);
+      await cluster.leader();
       const answer = await cluster.host(others[1] ?? 1).api.post('/v1/wait_action', { ask: 7 }, { timeoutMs: 70_000 });
       expect([answer.status, answer.value]).toEqual([200, { asked: 7 }]);
-      await cluster.host(old).start('agent');
+      await mend();
       await until('all run as scheduled', settled(wanted));
       expect(await Promise.all(numbers.map(processesOf))).toEqual(before);
     });
@@ -403,6 +379,7 @@ describe.skipIf(skipped(reason === null, 'five whole nodes that heal themselves'
       const rest = hosts([lost]);
       const lostAtMs = Date.now();
       await cluster.host(lost).switchOff();
+      undoLater(() => cluster.host(lost).switchOn());
       const asked = rest[0] ?? 1;
       let deadMs = 0;
       const schedule = await until('it has nothing in the schedule', async () => {

@@ -6,17 +6,16 @@ import type { Cluster } from '../../../support/cluster/cluster.ts';
 export interface Numbers {
   readonly instances: number;
   readonly afterSeconds: number;
-  readonly pauseSeconds: number;
 }
 
 const example = join(packageRoot(), 'examples', 'schedulers', 'self-healing');
 
-/** The values of the example with shorter times. */
-export const numbersYaml = ({ instances, afterSeconds, pauseSeconds }: Numbers): string => `instances: ${instances}
+/** The values of the example. Its pause outlasts a test, which can therefore look at an excluded node at leisure. */
+export const numbersYaml = ({ instances, afterSeconds }: Numbers): string => `instances: ${instances}
 max_per_node: 15
 errors_per_second: 50
 after_seconds: ${afterSeconds}
-pause_seconds: ${pauseSeconds}
+pause_seconds: 600
 image: app
 config: /config/django.yaml
 `;

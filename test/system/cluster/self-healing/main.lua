@@ -1,11 +1,12 @@
--- The example, with additions for the test: a role that appears and disappears, and an action that fails.
+-- The example, with additions for the test: a role that appears and disappears, a leader whose rounds fail, and an action.
 local healing = require 'healing'
 
 local function scheduler(input)
+  local failing = input.runtime.notes and input.runtime.notes.failing
+  if failing and failing.leader == input.current_host then error('told to fail', 0) end
   local output = healing.scheduler(input)
   local schedule = output.schedule
   for id, action in pairs(input.actions) do
-    if action.fail then error('told to fail', 0) end
     if action.ask then output.actions[id] = { asked = action.ask } end
   end
   local notes = input.runtime.notes and input.runtime.notes.on or {}
