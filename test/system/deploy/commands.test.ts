@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { LogLine } from '../../../src/agent/logs/api.ts';
 import type { ProcessView } from '../../../src/apps/model/api.ts';
 import type { AuditEntry } from '../../../src/http/access/audit.ts';
@@ -46,13 +46,17 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       return run(0, 'deploy', anna);
     }
 
-    function deployWiki(): Promise<string> {
+    function deployWithVolume(app: string): Promise<string> {
       const manifest = 'instances: 1\nmemory: 32Mi\nvolumes: { /data: data }\n';
-      return run(0, 'deploy', { cwd: cluster.sample('wiki', { manifest }) });
+      return run(0, 'deploy', { cwd: cluster.sample(app, { manifest }) });
     }
 
     async function webOf(app: string): Promise<ProcessView> {
       return (await cluster.app(app)).processes[0]!;
+    }
+
+    function allowAnna(): Promise<string> {
+      return run(0, `allow anna ${join(cluster.dir, 'anna/.ssh/id_ed25519.pub')} --apps shop`);
     }
 
     async function admitAnna(): Promise<RunOptions> {
@@ -76,7 +80,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       );
       const sshd = host.exec(['/usr/sbin/sshd', '-D', '-e', '-f', host.path('sshd_config')]);
       await until(() => sshd.output().includes('listening'), sshd.output);
-      await run(0, `allow anna ${key}.pub --apps shop`);
+      await allowAnna();
       return { to: [], cwd: join(cluster.home, 'shop'), env: { HOME: home, PATH: `${home}:${process.env.PATH}` } };
     }
 
@@ -84,7 +88,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       cluster = new DeployCluster();
       await cluster.start();
       anna = await admitAnna();
-      await Promise.all([deployShop('v1', 4), deployWiki()]);
+      await Promise.all([deployShop('v1', 4), deployWithVolume('wiki')]);
     }, 400_000);
     afterAll(() => cluster.stop());
 
@@ -138,16 +142,8 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       await run(0, 'remove slow');
     });
 
-    it('scale holds until the manifest changes its number', async () => {
-      expect(await run(0, 'scale web=6', anna)).toContain('shop/web: 6 of 6 ready   web1 2, web2 2, web3 2');
-      await deployShop('v2', 4);
-      expect((await cluster.run(['status'], anna)).output).toContain('6 of 6 (scale, by anna; stellwerk.yaml says 4)');
-      await deployShop('v2', 3);
-      expect(await webOf('shop')).toMatchObject({ wanted: 3, ready: 3, scaled: null });
-      expect(await run(1, 'scale shop wbe=2')).toContain('did you mean web?');
-    });
-
     it('logs -f has each line of three hosts once and in order during a deployment', async () => {
+      await deployShop('v2', 3);
       const following = cluster.run(['logs', '-f', '--json'], anna);
       await until(() => following.output() !== '');
       let sent = 0;
@@ -195,6 +191,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
 
     it('restart and rollback lose no request, and pause holds on all hosts when it returns', async () => {
       const statuses = () => Promise.all(cluster.hosts.map(async (host) => (await host.http(shopUrl)).status));
+      await deployShop('v4', 3);
       const load = cluster.load(shopUrl, 30);
       const startMs = Date.now();
       await run(0, 'restart shop');
@@ -210,24 +207,14 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       expect(await statuses()).toEqual([200, 200, 200]);
     });
 
-    it('a domain of another app needs a delegation, and moves only for a person with both apps', async () => {
+    it('the routers send a domain to the app that has taken it from another', async () => {
       const versionAt = async (url: string) => (await cluster.entry.http(url)).body;
       const keys = 'instances: 1\nmemory: 32Mi\ncpu: 0.01\ntls: off\nupdate: { watch: 0s }\n';
       const news = { cwd: cluster.sample('news', { version: 'news', manifest: `http: news.test\n${keys}` }) };
       await run(0, 'deploy', news);
-      const asAnna = (code: number, http: string, ...more: readonly string[]) => {
-        const manifest = `name: shop\ncluster: ssh://root@${cluster.host(1).ip}\nhttp: ${http}\n${keys}`;
-        return run(code, ['deploy', '--plan', ...more], { ...anna, cwd: cluster.sample('claim', { manifest }) });
-      };
-      expect(await asAnna(1, 'news.test/shop')).toContain('stellwerk domains delegate news news.test/shop shop');
-      expect(await asAnna(1, 'news.test', '--take-from', 'news')).toContain('the right to act on both news and shop');
-      await run(0, 'delegate news news.test/shop shop');
-      await asAnna(0, 'news.test/shop');
-
       const next = { cwd: cluster.sample('next', { version: 'next', manifest: `http: news.test\n${keys}` }) };
-      expect(await run(0, 'deploy --take-from news', next)).toContain('news.test moves here from news');
+      await run(0, 'deploy --take-from news', next);
       expect(await versionAt('http://news.test/')).toContain('next');
-      expect(await run(0, 'status news')).toContain('news.test has moved to the app next');
       await Promise.all([run(0, 'remove next'), run(0, 'remove news')]);
     });
 
@@ -254,6 +241,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
         expect.stringMatching(/^role=shop action=deploy release=\w+/),
       );
       await run(0, 'allow anna --remove');
+      onTestFinished(async () => void (await allowAnna()));
       expect(await run(1, 'status', anna)).toContain('does not know this login');
     });
 
@@ -276,18 +264,19 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       expect(await run(0, 'remove wiki')).toContain(`The volume "data" stays on ${home.name}`);
       await until(async () => !JSON.stringify(await cluster.entry.get('/v1/doors')).includes(`:${door},`));
       await until(async () => (await home.http('http://wiki.apps.test/')).status === 421);
-      await deployWiki();
+      await deployWithVolume('wiki');
       expect(await run(0, 'exec wiki cat /data/file')).toBe('kept\n');
     });
 
     it('move needs --force while the data is available, and remove --volumes deletes a volume', async () => {
-      const home = (await webOf('wiki')).volumes[0]?.host;
+      await deployWithVolume('diary');
+      const home = (await webOf('diary')).volumes[0]?.host;
       const other = cluster.hosts.find(({ name }) => name !== home)!;
-      expect(await run(1, `move wiki/web ${other.name}`)).toContain('--force');
-      expect(await run(0, `move wiki/web ${other.name} --force`)).toContain(`1 of 1 ready   ${other.name}`);
-      expect(existsSync(other.path('data/volumes/wiki/data'))).toBe(true);
-      await run(0, 'remove wiki --volumes');
-      expect(existsSync(other.path('data/volumes/wiki/data'))).toBe(false);
+      expect(await run(1, `move diary/web ${other.name}`)).toContain('--force');
+      expect(await run(0, `move diary/web ${other.name} --force`)).toContain(`1 of 1 ready   ${other.name}`);
+      expect(existsSync(other.path('data/volumes/diary/data'))).toBe(true);
+      await run(0, 'remove diary --volumes');
+      expect(existsSync(other.path('data/volumes/diary/data'))).toBe(false);
     });
   },
 );

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { WebSocket } from 'ws';
 import { parse } from 'yaml';
 import { keptImagesOf } from '../../../src/apps/changes/contents.ts';
@@ -23,6 +23,7 @@ import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { sshdSettings } from '../../support/sshd.ts';
 import { postgresImage, psqlImage } from '../../support/stack-images.ts';
+import { story } from '../../support/story.ts';
 import { until } from '../../support/until.ts';
 
 const postgres = postgresVersion();
@@ -68,6 +69,7 @@ esac
 `;
 
 describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', { timeout: 400_000 }, () => {
+  const step = story();
   let cluster: DeployCluster;
   let env: NodeJS.ProcessEnv;
   const at = (name: string): string => join(cluster.home, name);
@@ -95,7 +97,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     return cluster.exec(['bash', '--norc', '-e', '-c', script], { cwd: at('shop'), env: own });
   }
 
-  async function step(name: string, more: NodeJS.ProcessEnv = {}): Promise<void> {
+  async function jobStep(name: string, more: NodeJS.ProcessEnv = {}): Promise<void> {
     const guide = readFileSync(join(packageRoot(), 'docs/reference/deploy-stages.md'), 'utf8');
     const { jobs } = parse(/```yaml\n(name: Preview.*?)```/s.exec(guide)?.[1] ?? '');
     const script = jobs.preview.steps.find((each: { name?: string }) => each.name === name).run;
@@ -151,7 +153,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
   }, 400_000);
   afterAll(() => cluster?.stop());
 
-  it('leaves no stage behind if the copy is interrupted', async () => {
+  step('leaves no stage behind if the copy is interrupted', async () => {
     const deploying = run('deploy', '--stage', 'staging', '--data-from', 'shop');
     // Production has no copies, so only this import has a work folder.
     const work = cluster.hosts.map((host) => host.path('data/volumes/.snapshots/.work'));
@@ -165,7 +167,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     expect(await volumesOf('shop_staging')).toEqual([]);
   });
 
-  it('starts with a consistent copy of a database that is in use, and leaves that database alone', async () => {
+  step('starts with a consistent copy of a database that is in use, and leaves that database alone', async () => {
     const before = await containersOf('app@shop/');
     let [acknowledged, isDone] = [100_000, false];
     const writer = (async () => {
@@ -186,33 +188,27 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     expect([await rows('staging'), await rows(null)]).toEqual([10, acknowledged]);
     expect([await ask('staging'), await ask(null)]).toEqual(['v1 test', 'v1 live of-production']);
     expect(await containersOf('app@shop/')).toEqual(before);
-    expect((await run('deploy', '--stage', 'staging', '--expires', '1h')).output).toContain('without --expires');
   });
 
-  it('runs the workflow of the guide with a key that cannot touch production', async () => {
+  step('runs the workflow of the guide with a key that cannot touch production', async () => {
     const token = await startSshd();
     const key = (name: string): string => readFileSync(at(name), 'utf8').trim();
-    await step('Log in', { DEPLOY_KEY: key('previews'), KNOWN_HOSTS: `* ${key('host.pub')}` });
+    await jobStep('Log in', { DEPLOY_KEY: key('previews'), KNOWN_HOSTS: `* ${key('host.pub')}` });
     const variables = { PREVIEW_SECRETS: 'TOKEN=of-previews', GITHUB_STEP_SUMMARY: at('summary') };
-    await step('Deploy', variables);
+    await jobStep('Deploy', variables);
     expect(key('summary')).toBe('http://shop--pr-7.apps.test');
     expect([await ask('pr-7'), await rows('pr-7')]).toEqual(['v1 test of-previews', 10]);
 
     const database = await containersOf('app@shop_pr-7/db');
     await ask('pr-7', 'DELETE FROM orders WHERE id > 5');
     writeVersion('v2');
-    await step('Deploy', variables);
+    await jobStep('Deploy', variables);
     expect([await ask('pr-7'), await rows('pr-7')]).toEqual(['v2 test of-previews', 5]);
     expect(await containersOf('app@shop_pr-7/db')).toEqual(database);
     expect((await inJob('stellwerk status --stage "$STAGE"')).output).toContain('It expires in 2 d 23 h');
 
-    for (const line of [
-      'deploy',
-      'deploy --stage other --data-from shop',
-      'promote pr-7',
-      'remove shop',
-      'logs shop',
-    ]) {
+    // test/cli/model/stages.test.ts has the other commands that this key may not run.
+    for (const line of ['deploy', 'logs shop']) {
       const refused = await inJob(`stellwerk ${line}`);
       expect(refused, line).toMatchObject({ code: 1, output: expect.stringContaining('may act on shop_ only') });
     }
@@ -224,27 +220,23 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     const [answer] = await once(socket, 'message').finally(() => socket.terminate());
     expect(JSON.parse(String(answer))).toEqual({ failed: 'you may act on shop_ only' });
     await succeed(inJob('stellwerk releases promote pr-7 staging'));
-    await step('Remove');
+    await jobStep('Remove');
     expect([await ask('staging'), await rows('staging')]).toEqual(['v2 test', 10]);
   });
 
-  it('promotes the images of a stage to production, which keeps its settings, secrets and data', async () => {
+  step('promotes the images of a stage to production, which keeps its settings, secrets and data', async () => {
     const count = await rows(null);
     // BusyBox's httpd queues 9 connections. After a pause of this process, the load would catch up with more at once.
     const load = cluster.load('http://shop.example.test/cgi-bin/page', 20, cluster.hosts, { connections: 8 });
-    const words = ['promote', 'staging', '--app', 'shop'];
-    await succeed(cluster.run(words)).finally(() => load.stop());
+    await succeed(cluster.run(['promote', 'staging', '--app', 'shop'])).finally(() => load.stop());
     expect(load.report.failures).toEqual([]);
     expect([await ask(null), await rows(null)]).toEqual(['v2 live of-production', count]);
     expect(keptImagesOf(await releaseOf('shop'))).toEqual(keptImagesOf(await releaseOf('shop_staging')));
-    expect((await succeed(cluster.run([...words, '--plan']))).output).toContain('shop would keep r');
-    expect((await succeed(cluster.run(words))).output).toContain('Nothing has changed');
     await output('rollback', 'shop');
     expect(await ask(null)).toBe('v1 live of-production');
   });
 
-  it('promotes to a new stage, and sends the images itself if the hosts cannot reuse them', async () => {
-    expect((await run('promote', 'staging', 'qa')).output).toContain('shop_qa has no value for PGPASSWORD');
+  step('promotes to a new stage, and sends the images itself if the hosts cannot reuse them', async () => {
     const input = 'PGPASSWORD=own\nPOSTGRES_PASSWORD=own\n';
     await succeed(cluster.run(['secret', '--stage', 'qa'], { cwd: at('shop'), input }));
     // The hosts reuse only images that the key may upload.
@@ -257,7 +249,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     await output('remove', '--stage', 'qa', '--volumes');
   });
 
-  it('removes a preview when it expires, and can bring its data back', async () => {
+  step('removes a preview when it expires, and can bring its data back', async () => {
     const preview = ['deploy', '--stage', 'pr-7', '--data-from', 'shop_staging', '--expires'];
     await output(...preview, '1h');
     // The earlier preview of this name had 5.

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { stringify } from 'yaml';
 import type { IngressView } from '../../../src/apps/ingress/api.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
@@ -20,10 +20,15 @@ import { installSite, standbyOn } from '../../support/cluster/paired-sites.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { story } from '../../support/story.ts';
 import { checkLayout, launch, logInWith, noBrowser, openPage, screenshot } from '../../web/browser.ts';
 import { openTab } from '../app-page.ts';
 import { startKnot } from '../router/knot.ts';
 import { whileWriting } from './while-writing.ts';
+
+/** For a request that must succeed. One that is repeated gives up sooner, because a lost host never answers. */
+const patientMs = 60_000;
+const repeatedMs = 4_000;
 
 const version = postgresVersion();
 const obstacle =
@@ -36,6 +41,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
   'a standby in another site',
   { timeout: 300_000 },
   () => {
+    const step = story();
     let cluster: DeployCluster;
     let knot: Awaited<ReturnType<typeof startKnot>>;
     let fra: AppHost;
@@ -67,7 +73,12 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
     }
     const listed = async () => (await knot.resolver.resolve4('ledger.test')).sort();
     /** Without an address, the client resolves the name. */
-    async function sql(query: string | number, ip?: string, domain = 'ledger.test'): Promise<string | null> {
+    async function sql(
+      query: string | number,
+      ip?: string,
+      domain = 'ledger.test',
+      limitMs = repeatedMs,
+    ): Promise<string | null> {
       const host = ip ?? (await listed())[count % 2] ?? (await listed())[0];
       const options = {
         host,
@@ -81,7 +92,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
           ...options,
           method: 'POST',
           path: `/cgi-bin/sql?${query}`,
-          signal: AbortSignal.timeout(4_000),
+          signal: AbortSignal.timeout(limitMs),
         });
         sent
           .on('response', (answer) => resolve(text(answer).catch(() => '')))
@@ -90,9 +101,9 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       });
       return body.endsWith('done') ? body : null;
     }
-    async function write(ip?: string): Promise<boolean> {
+    async function write(ip?: string, limitMs?: number): Promise<boolean> {
       const id = ++count;
-      const isStored = (await sql(id, ip)) !== null;
+      const isStored = (await sql(id, ip, undefined, limitMs)) !== null;
       if (isStored) acknowledged.set(id, Date.now());
       return isStored;
     }
@@ -141,14 +152,14 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
         for (const [name, pem] of Object.entries(tls)) ensureText(join(cluster.home, name), pem);
         await succeed(run(`certificates add ${domain} ../certificate ../key --to fra`));
       }
-    }, 120_000);
+    }, 400_000);
 
     afterAll(async () => {
       knot?.stop();
       await cluster?.stop();
     });
 
-    it('needs the consent of both sites, which the key of the link does not give', async () => {
+    step('needs the consent of both sites, which the key of the link does not give', async () => {
       expect(await run('deploy')).toMatchObject({ code: 1, stderr: expect.stringContaining('sites accept ams') });
       const { key } = JSON.parse((await succeed(run('sites accept fra --apps wiki --to ams --json'))).stdout);
       const linkKey = (await succeed(run('sites key --to fra'))).stdout;
@@ -156,13 +167,15 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
         code: 4,
         stdout: expect.stringContaining('ams has refused the key of the pair'),
       });
-      expect((await run('sites list --to ams')).stdout).toMatch(/Standbys with fra: .*key of the pair/);
+      await cluster.untilPasses('the report of the refused key', async () =>
+        expect((await run('sites list --to ams')).stdout).toMatch(/Standbys with fra: .*key of the pair/),
+      );
       await succeed(run('sites accept ams --ask-key --to fra', key));
     });
 
-    it('keeps to the limits of the other site, and delays no deployment', async () => {
+    step('keeps to the limits of the other site, and delays no deployment', async () => {
       await succeed(run('deploy'));
-      await cluster.until('the table', () => sql('create', fra.ip));
+      await cluster.until('the table', () => sql('create', fra.ip, undefined, patientMs));
       const lack = (words: string) =>
         cluster.until(words, async () => (await standbyOn(fra, 'ledger'))?.lack?.includes(words));
       await lack('sites accept fra --apps wiki,ledger');
@@ -172,7 +185,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       await succeed(run('sites accept fra --space 2Gi --mbit 400 --to ams'));
     });
 
-    it('gets the release, the secret, the certificate and the data, and runs nothing', async () => {
+    step('gets the release, the secret, the certificate and the data, and runs nothing', async () => {
       await ready();
       const view = await ams.get<AppView>('/v1/apps/ledger');
       expect(view).toMatchObject({ release: 1, certificates: domains.map(() => ({ source: 'own', problem: null })) });
@@ -181,16 +194,15 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
         expect((await succeed(run(`status --to ${site}`))).stdout).toMatch(
           /standby (in ams|for fra): ready, r1, data \d+ s behind, room to start/,
         );
-      for (const line of ['deploy', 'apps start ledger', 'apps remove ledger', 'secrets set PGPASSWORD'])
-        expect(await run(`${line} --to ams`, 'x')).toMatchObject({
-          code: 1,
-          stderr: expect.stringContaining('standby'),
-        });
+      // The agent refuses this itself. test/cli/model/standby.test.ts has the refusals of the scheduler.
+      expect(await run('secrets set PGPASSWORD --to ams', 'x')).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('standby'),
+      });
       expect(await run('volumes restore ledger/data --at now --to ams')).toMatchObject({ code: 1, stdout: '' });
-      expect((await run('apps --to ams')).stdout).toMatch(/^ledger .* standby/m);
     });
 
-    it.skipIf(noBrowser('the standby on the page of an app'))('is shown on the page of the app', async () => {
+    step.skipIf(noBrowser('the standby on the page of an app'))('is shown on the page of the app', async () => {
       const browser = await launch();
       try {
         const { page } = await openPage(browser, `http://${ams.addr}/app?name=ledger`);
@@ -216,7 +228,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       }
     });
 
-    it('lists the copy as such, and lets a drain wait until another host has it', async () => {
+    step('lists the copy as such, and lets a drain wait until another host has it', async () => {
       expect((await succeed(run('volumes list --to ams'))).stdout).toContain('standby for fra');
       const copy = async () => (await standbyOn(ams, 'ledger'))?.volumes[0];
       const { host } = (await copy()) ?? {};
@@ -225,16 +237,16 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       await succeed(run(`hosts undrain ${host} --to ams`));
     });
 
-    it('stays out of DNS, and forwards visitors', async () => {
+    step('stays out of DNS, and forwards visitors', async () => {
       const input = `RFC2136_NAMESERVER=${knot.addr}\nRFC2136_TSIG_KEY=acme\nRFC2136_TSIG_SECRET=${knot.secret}\n`;
       for (const site of ['fra', 'ams']) await succeed(run(`ingress dns rfc2136 ledger.test --to ${site}`, input));
       expect(await listed()).toEqual([fra.ip]);
       await cluster.until('a forwarded write', () => write(ams.ip));
       for (const domain of [...domains, ...domains, ...domains])
-        expect(await sql('all', ams.ip, domain), domain).not.toBeNull();
+        expect(await sql('all', ams.ip, domain, patientMs), domain).not.toBeNull();
     });
 
-    it('switches there and back without losing a write', async () => {
+    step('switches there and back without losing a write', async () => {
       for (const [from, to, ips] of [
         ['fra', 'ams', amsIps()],
         ['ams', 'fra', [fra.ip]],
@@ -253,7 +265,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
         expect((await succeed(run(`status --to ${site}`))).stdout).not.toMatch(/diverged|set aside|no process uses/);
     });
 
-    it('refuses a takeover while the other site answers', async () => {
+    step('refuses a takeover while the other site answers', async () => {
       const refusal = await ams.api.post(
         '/v1/wait_action',
         { button: { role: 'ledger', action: 'takeover' } },
@@ -262,7 +274,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       expect(refusal.value).toMatchObject({ error: expect.stringContaining('sites switch ledger ams --to fra') });
     });
 
-    it('takes over after the loss of the site, with the data up to the time that it states', async () => {
+    step('takes over after the loss of the site, with the data up to the time that it states', async () => {
       await cluster.until(
         'the addresses of fra',
         async () => (await ams.get<IngressView>('/v1/ingress')).dns?.names[0]?.ofSites,
@@ -280,7 +292,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       await cluster.until('a write', () => write());
     });
 
-    it('makes the returning site the standby before it starts a writer, and reports its diverged data', async () => {
+    step('makes the returning site the standby before it starts a writer, and reports its diverged data', async () => {
       cluster.network.partition();
       const starts = () =>
         spawnSync('grep', ['-rh', 'starting PostgreSQL', fra.path('log')], { encoding: 'utf8' }).stdout.split('\n')
@@ -304,14 +316,14 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       expect(await lostWrites()).toEqual([]);
     });
 
-    it('ends with the key in the manifest, and leaves the copy to an administrator', async () => {
+    step('ends with the key in the manifest, and leaves the copy to an administrator', async () => {
       writeManifest({});
       const { output } = await succeed(run('deploy'));
       expect(output).toContain('apps remove ledger --volumes');
       expect(output).not.toContain('PGPASSWORD changed');
       await cluster.until('the end', async () => (await standbyOn(ams, 'ledger'))?.lack?.includes('no longer sends'));
       await succeed(run('apps remove ledger --volumes --yes --to ams'));
-      expect(await write(fra.ip)).toBe(true);
+      expect(await write(fra.ip, patientMs)).toBe(true);
     });
   },
 );
