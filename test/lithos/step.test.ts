@@ -237,6 +237,14 @@ describe('an OOM kill', () => {
     expect(counts(step(told.state, ended(20, { signal: 9, oomKills: 3 })).state)?.oomKills).toBe(2);
   });
 
+  it('is not dated after the end that it has caused, although the tree may notice it later', () => {
+    const { state } = play(configured(), spawned(), reported, { kind: 'out-of-memory', name, kills: 4, nowMs: 25 });
+    const afterEndAt = (endedAtMs: number) =>
+      step(state, ended(40, { signal: 9, oomKills: 4, endedAtMs })).state.instances.get(name);
+    expect(afterEndAt(20)).toMatchObject({ oomKillAtMs: 20, lastEnd: { atMs: 20, oomKilled: true } });
+    expect(afterEndAt(30)).toMatchObject({ oomKillAtMs: 25, lastEnd: { atMs: 30, oomKilled: true } });
+  });
+
   it('is not the cause of a requested end, unless the kernel has sent the last signal', () => {
     // A tree that has adopted the container knows nothing of earlier kills.
     const { state } = play(configured(), spawned(), reported, configured('b', 16));

@@ -393,7 +393,10 @@ function ended(state: State, name: string, status: KnotStatus | null, nowMs: num
     // Kills reported during the run are already counted.
     oomKills: (status?.oomKills ?? 0) > instance.oomKills ? 1 : 0,
   });
-  const after = afterEnd(counted, { ...instance, lastEnd: end, ...crashed(instance, end.atMs, failed ? 1 : 0) }, nowMs);
+  // The tree may see the kernel's counter before the knot's report. A later time would mean that the container survived.
+  const lastKill = (instance.oomKillAtMs ?? 0) > end.atMs && { oomKillAtMs: end.atMs };
+  const crashes = crashed(instance, end.atMs, failed ? 1 : 0);
+  const after = afterEnd(counted, { ...instance, lastEnd: end, ...lastKill, ...crashes }, nowMs);
   const isStopped = instance.stopSentAtMs !== null && end.signal === sigterm;
   const text = `${name}: ${isStopped ? 'stopped as requested' : describeEnd(end, status)}`;
   const released: readonly Effect[] = instance.holds.length === 0 ? [] : [{ kind: 'released', paths: instance.holds }];
