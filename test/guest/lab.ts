@@ -6,7 +6,8 @@ import type { Guest } from './guest.ts';
  * Runs the scripts that arrive in a FIFO. So the load comes from the program itself, and an idle one uses no CPU time at
  * all. The FIFO has a folder of its own because of fs.protected_fifos.
  */
-const obey = 'mkdir -p /tmp/lab; mkfifo /tmp/lab/script; while :; do sh -c "$(cat /tmp/lab/script)"; done';
+const obey = `mkdir -p /tmp/lab; cd /tmp/lab; mkfifo receipt script
+while :; do script=$(cat script); echo > receipt; sh -c "$script"; done`;
 
 /** Answers a request with the id and the limits of its own cgroup, which a test cannot read in time while it is awake. */
 const describeCgroup = `while read -r line && [ \${#line} -gt 1 ]; do :; done
@@ -55,9 +56,10 @@ const scope = '/sys/fs/cgroup/system.slice/lithos.scope';
 /** A pattern for the shell. */
 export const cgroupOf = (process: LabProcess): string => `${scope}/app@lab:${process}-r*.scope`;
 
-/** Returns when the process has begun the script. It does so after the end of the previous one. */
+/** Returns when the process has read the script. It does so after the end of the previous one. */
 export async function tell(guest: Guest, process: LabProcess, script: string): Promise<void> {
-  await guest.must(`cat > ${await folderOf(guest, process)}/script`, { input: script });
+  // Without the receipt, the next script could enter the FIFO before the process has closed it, and be lost.
+  await guest.must(`cd ${await folderOf(guest, process)} && cat > script && cat receipt`, { input: script });
 }
 
 /** The folder with the FIFO, as the guest sees it. */
