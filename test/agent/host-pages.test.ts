@@ -35,7 +35,7 @@ describe('the relay to other hosts', () => {
 
   beforeAll(async () => {
     agents = await startAgents(['first', 'second']);
-  }, 120_000);
+  });
   afterAll(() => agents?.stop());
 
   it('passes on only routes that every reader may ask', async () => {

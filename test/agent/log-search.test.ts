@@ -36,7 +36,7 @@ const jobOf = (more: Partial<SearchJob>): SearchJob => ({
 });
 const textsOf = (more: Partial<SearchJob>) => search(jobOf(more)).lines.map(({ text }) => text);
 
-describe('a search of logs', { timeout: 60_000 }, () => {
+describe('a search of logs', () => {
   const numbered = (from: number, count: number) =>
     Array.from({ length: count }, (_, index) => `línea ${from + index} of a long log`);
 

@@ -106,7 +106,7 @@ test('no sequence of key files loses a record', async () => {
     expect([store.all('people').size, store.get('last/step') ?? -1]).toEqual([steps.length, steps.length - 1]);
   });
   await fc.assert(property, { numRuns: 20 });
-}, 60_000);
+});
 
 test.each([
   ['cut', (text: string) => text.slice(0, 40)],

@@ -63,7 +63,7 @@ it('avoids a dead host without a leader, resets its connections later, and still
   const tableAt = (nowMs: number) => doorTable(state, 'h1', new Map([['h3', 0]]), nowMs);
   expect([tableAt(0).doors[0]?.remote, tableAt(0).lost]).toEqual([{ '10.0.0.2': 1 }, []]);
   expect(tableAt(2_000)).toMatchObject({ hosts: ['10.0.0.2', '10.0.0.3'], lost: ['10.0.0.3'] });
-}, 60_000);
+});
 
 it('lists missing instances as a problem, with the reasons', async () => {
   const { state } = await shopWith(releaseOf('a'), 1, 2 ** 30);
@@ -74,7 +74,7 @@ it('lists missing instances as a problem, with the reasons', async () => {
       message: 'shop/web has 1 of 3 instances ready. h1: 256 MiB free of 768 MiB',
     },
   ]);
-}, 60_000);
+});
 
 it('lists the image of a serving release as a problem while no living host has it', async () => {
   const { state } = await shopWith(releaseOf('a'));
@@ -84,4 +84,4 @@ it('lists the image of a serving release as a problem while no living host has i
   expect(findings({ h1: ['/apps/shop/b'], h2: ['/apps/wiki/a'] })).toMatchObject([
     { kind: 'image-missing', message: 'shop r1 needs an image that no living host has.' },
   ]);
-}, 60_000);
+});

@@ -60,7 +60,7 @@ it('shows the next start of a job with a time zone, also years later', async () 
   shop.nowMs = Date.parse('2047-07-01T12:00Z');
   await shop.round();
   expect(shop.view.jobs[0]?.next).toBe(Date.parse('2047-07-02T02:00Z'));
-}, 60_000);
+});
 
 describe('a leader of version 0.2.0', () => {
   useProjectFolder();

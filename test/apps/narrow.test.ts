@@ -156,7 +156,7 @@ async function play(seed: number) {
   return cluster.narrowed;
 }
 
-describe('a round without the settled apps', { timeout: 120_000 }, () => {
+describe('a round without the settled apps', () => {
   const seeds = Array.from({ length: isThorough ? 40 : 2 }, (_, seed) => seed);
 
   it.each(seeds)('has the result of a whole round under random changes with seed %d', async (seed) => {

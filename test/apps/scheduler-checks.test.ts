@@ -22,7 +22,7 @@ async function answering(status: number, release: Release = routed('a')): Promis
   return shop;
 }
 
-describe('the answer of the serving release', { timeout: 60_000 }, () => {
+describe('the answer of the serving release', () => {
   it('is the measure for a new instance, also when the old one has stopped for its volume', async () => {
     const shop = await answering(200, routed('a', { volumes: ['data'] }));
     await shop.round(shop.upload(routed('b', { volumes: ['data'] })));
@@ -82,9 +82,9 @@ it('gives the check the name and the scheme that visitors use', async () => {
   ]);
   await shop.deploy({ ...web('c', {}), routes });
   expect(requestOf(shop, 3)).toMatchObject({ domain: 'api.test', visit: undefined });
-}, 60_000);
+});
 
-describe('the watch', { timeout: 60_000 }, () => {
+describe('the watch', () => {
   it.each([
     ['a sharp rise of refusals', [30, 6, 500, 0], {}, 'failed'],
     ['a handful of requests', [5, 10, 500, 0], {}, 'done'],
@@ -109,4 +109,4 @@ it('gives prepare the time of prepare-within', async () => {
   const shop = new Shop(1);
   const update = await shop.deploy({ ...routed('a'), prepare: programOf('a'), prepareWithinMs: 1_800_000 });
   expect(update?.failure?.text).toBe('has not ended within 1800 s (limit: prepare-within)');
-}, 60_000);
+});

@@ -63,7 +63,7 @@ class Sites extends Shop {
   }
 }
 
-describe('a domain', { timeout: 60_000 }, () => {
+describe('a domain', () => {
   const assets = { static: { '/assets': '/work' } };
 
   it('moves with its paths, stays there, and returns', async () => {

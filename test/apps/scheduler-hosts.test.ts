@@ -10,7 +10,7 @@ import { readSources } from '../../src/verwalter/scheduler/sources.ts';
 import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop, shopWith, web, withDb } from './scheduled.ts';
 
-describe('placement of apps', { timeout: 60_000 }, () => {
+describe('placement of apps', () => {
   it('spreads over zones first and respects labels', async () => {
     const shop = new Shop(4);
     for (const [name, host] of shop.hosts)
@@ -167,7 +167,7 @@ describe('placement of apps', { timeout: 60_000 }, () => {
   });
 });
 
-describe('the included scheduler', { timeout: 120_000 }, () => {
+describe('the included scheduler', () => {
   it('keeps the roles of another scheduler', async () => {
     const shop = new Shop(1);
     const other = {

@@ -39,7 +39,7 @@ async function duringCopy() {
   return { shop, change: { release, from: 1, token: 'own' } };
 }
 
-describe('a stop with a token', { timeout: 60_000 }, () => {
+describe('a stop with a token', () => {
   it('ends with a switch, which runs no prepare and never two servers on a volume', async () => {
     const { shop, change } = await duringCopy();
     expect(await shop.press('switch', change)).toMatchObject({ release: 2, update: expect.any(Number) });

@@ -42,7 +42,7 @@ async function withJob(at: string) {
   return { shop, job, startsAfter };
 }
 
-describe('a job', { timeout: 60_000 }, () => {
+describe('a job', () => {
   it('makes up a missed start once, unless it is an hour late', async () => {
     expect(await (await withJob('*/5 * * * *')).startsAfter(31)).toBe(1);
     expect(await (await withJob('5 8 * * *')).startsAfter(66)).toBe(0);

@@ -43,7 +43,7 @@ function leaveGossip(shop: Shop, host: string): () => void {
   return () => void Object.assign(shop, { input });
 }
 
-describe('a host whose agent is silent', { timeout: 60_000 }, () => {
+describe('a host whose agent is silent', () => {
   it('keeps its instances while any host reaches it, and nothing changes when the agent returns', async () => {
     const { shop, home, see, states } = await shopWithWitnesses();
     const before = shop.state.apps.shop!.instances;

@@ -16,7 +16,7 @@ async function deploy(shop: JobShop, release: ReturnType<typeof withReport>, mor
   return shop.act('deploy', { release: id, ...more });
 }
 
-describe('an app in several sites', { timeout: 60_000 }, () => {
+describe('an app in several sites', () => {
   it.each([
     [first, true],
     [second, false],

@@ -17,7 +17,7 @@ const stack = {
 };
 const routerOf = (shop: JobShop) => (shop.parents[0] as unknown as { roles: { router: RouterRole } }).roles.router;
 
-describe('a stopped app', { timeout: 60_000 }, () => {
+describe('a stopped app', () => {
   it('ends its programs before those that they need, and keeps its address and volume without a problem', async () => {
     const shop = await jobShop({ at: '* * * * *' }, stack);
     shop.reported = running;

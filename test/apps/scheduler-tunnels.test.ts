@@ -26,7 +26,7 @@ async function plainCluster(): Promise<Shop> {
   return shop;
 }
 
-describe('tunnels in the schedule', { timeout: 60_000 }, () => {
+describe('tunnels in the schedule', () => {
   it('gives new hosts distinct addresses, and never lets them use clear text', async () => {
     const shop = new Shop(120);
     for (const host of shop.hosts.values()) host.more = { tunnel: {} };

@@ -7,7 +7,7 @@ import { ready, Shop, shopWith, web, withDb } from './scheduled.ts';
 const three = (name: string) => [name, name, name];
 const roomForOne = 2 ** 30;
 
-describe('an update', { timeout: 60_000 }, () => {
+describe('an update', () => {
   it('watches one new instance, starts the others before the old ones stop, and keeps the sites', async () => {
     const shop = await shopWith(releaseOf('a'));
     const { roles } = shop.parents[0] as JsonObject;

@@ -33,7 +33,7 @@ events: [!Load {at: 5m, for: 2m, factor: 4}]`;
   }
 }
 
-describe('the simulation of an app', { timeout: 120_000 }, () => {
+describe('the simulation of an app', () => {
   it('compares the scheduler with the HPA and fixed numbers', async () => {
     const { sizing = [], failed, warnings } = await simulated('time,count\n0,72000\n10,72000\n', 20);
     const [own, hpa, peak, mean] = sizing;

@@ -45,7 +45,7 @@ describe('written files', () => {
   });
 });
 
-describe('a restart of instances that keep their files', { timeout: 60_000 }, () => {
+describe('a restart of instances that keep their files', () => {
   const processes = {
     db: processOf('d', { instances: 1, keepsFiles: true }),
     web: processOf('w', { instances: 2, keepsFiles: true, after: ['db'] }),

@@ -155,7 +155,7 @@ it('the sentences for people who deploy apps have no internal terms', () => {
   expect(sentences.filter(({ text }) => internal.test(text))).toEqual([]);
 });
 
-it('the command line accepts each command in the texts of the source', { timeout: 60_000 }, () => {
+it('the command line accepts each command in the texts of the source', () => {
   const withCommands = texts
     .filter(({ text }) => text.includes('stellwerk '))
     .map(({ file }) => file.split('.').at(-1));

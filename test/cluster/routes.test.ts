@@ -179,7 +179,7 @@ test('a peer that is rarely contacted is known through others', async () => {
     },
     { what: 'told' },
   );
-}, 90_000);
+});
 
 test('GET /v1/election shows the state, its timer, the votes needed', async () => {
   await meet();

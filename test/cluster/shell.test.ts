@@ -60,7 +60,7 @@ describe('three nodes with the default timing', () => {
       const member = node.members().find(({ id }) => id === again.self.id);
       expect(member).toMatchObject({ liveness: 'alive', addr: again.self.addr, hostname: `node${number}` });
     }
-  }, 180_000);
+  });
 });
 
 describe('restarts', () => {
@@ -91,7 +91,7 @@ describe('restarts', () => {
     expect(alone.leadership().role).toBe('none');
     await nodes.start(2, { ...quick, join: [alone.self.addr] });
     await until(() => alone.leadership().role !== 'none', { what: 'one of the two leads' });
-  }, 120_000);
+  });
 
   test('a host that returns before others miss it is recognised as restarted', async () => {
     const first = await nodes.start(1);
@@ -159,7 +159,7 @@ describe('announcements', () => {
       },
       { what: 'followed' },
     );
-  }, 90_000);
+  });
 
   test('values that do not fit into a packet are refused at once', async () => {
     const node = await nodes.start(1);
@@ -249,7 +249,7 @@ describe('strangers', () => {
     // One line for each kind of problem, however many packets there were.
     expect(nodes.lines(1).length).toBeLessThanOrEqual(4);
     tap.close();
-  }, 90_000);
+  });
 });
 
 describe('problems at the start and later', () => {

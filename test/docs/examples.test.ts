@@ -39,7 +39,7 @@ async function faultsOf(page: string): Promise<readonly string[]> {
   return faults;
 }
 
-describe('the manual', { timeout: 60_000 }, () => {
+describe('the manual', () => {
   it('has commands and manifests that the test finds', () => {
     const code = pages.flatMap(({ text }) => codeOf(text));
     expect(code.flatMap(commandsIn).length).toBeGreaterThan(400);
@@ -66,7 +66,7 @@ describe('the manual', { timeout: 60_000 }, () => {
   });
 });
 
-describe('the check', { timeout: 60_000 }, () => {
+describe('the check', () => {
   const block = (language: string, text: string): string => `\`\`\`${language}\n${text}\n\`\`\`\n`;
 
   it.each([

@@ -9,7 +9,7 @@ import { type RouteIndex, routeTables } from './route-tables.ts';
 
 const page = 'docs/reference/routes.md';
 
-test(`${page} is current; to write it, run: npm test -- test/docs/routes --update`, { timeout: 120_000 }, async () => {
+test(`${page} is current; to write it, run: npm test -- test/docs/routes --update`, async () => {
   const agents = await startAgents(['first']);
   onTestFinished(() => agents.stop());
   const index = (await agents.all[0]?.get('/v1')) as RouteIndex;

@@ -39,11 +39,11 @@ describe.skipIf(skipped(reason === null, 'the commands of docs/reference/install
       machine = await boot();
       network = connectMachines(`guide-${process.pid}`, [machine]);
       machine.copyIn(debianPackage(), `/root/${basename(debianPackage())}`);
-    }, 120_000);
+    });
     afterAll(async () => {
       await machine?.stop();
       network?.remove();
-    }, 60_000);
+    });
 
     it('are marked in the page', () => expect(blocks.length).toBeGreaterThan(5));
 

@@ -14,10 +14,10 @@ describe.skipIf(skipped(reason === null, 'the quickstart of an installation', re
       machine.copyIn(debianPackage(), '/root/stellwerk.deb');
       await machine.must('dpkg -i /root/stellwerk.deb', { timeoutMs: 120_000 });
       await machine.must('useradd --create-home anna; mount --bind /usr /usr; mount -o remount,bind,ro /usr');
-    }, 120_000);
+    });
     afterAll(async () => {
       await machine?.stop();
-    }, 60_000);
+    });
 
     it('runs the whole demonstration as an ordinary user and leaves nothing in the home folder', async () => {
       const before = await machine.must('find /home/anna');

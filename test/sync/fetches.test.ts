@@ -53,4 +53,4 @@ it('an upload without a source is withdrawn, unless the image is needed, has exi
   expect(fetches.expect('/s/d')).toBe(true);
   node.write('keep', 'a\nb\n');
   expect(await update()).toEqual(['wanted', waits, waits, 'wanted']);
-}, 60_000);
+});

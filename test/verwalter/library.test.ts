@@ -33,7 +33,7 @@ it('gives the modules of the caller to rounds, queries, the shadow and trials', 
   const dryRun = () => timeTravel.dryRun(null, 0, Date.now());
   await expect.poll(async () => (await dryRun()).rounds, patiently).toBeGreaterThan(0);
   expect((await dryRun()).failed).toEqual([]);
-}, 120_000);
+});
 
 it('includes the modules in the hash of a scheduler', () => {
   const files = { 'main.lua': main };

@@ -15,7 +15,7 @@ import { releaseOf } from '../../support/model-cluster.ts';
 const startMs = Date.UTC(2026, 2, 1, 12);
 const eventsIn = (timeline: Timeline) => timeline.find({}).events;
 
-describe('the events of an app', { timeout: 60_000 }, () => {
+describe('the events of an app', () => {
   it('follow from the schedule, and name who has acted', async () => {
     const shop = await shopWith(releaseOf('a'));
     const timeline = new Timeline();
@@ -75,7 +75,7 @@ describe('the events of an app', { timeout: 60_000 }, () => {
   });
 });
 
-describe('the ends of containers', { timeout: 60_000 }, () => {
+describe('the ends of containers', () => {
   const running = { sandbox: 'app@shop', process: 'web-r2-0', phase: 'running', oomKills: 0, failing: null } as const;
   const web: Container = { ...running, name: 'app@shop/web-r2-0.0', lastEnd: null };
   const ended = (afterMs: number, ends: number | null, more = {}): Container => ({

@@ -24,7 +24,7 @@ function timelineOf(...records: readonly unknown[]): Timeline {
 
 const textsIn = (timeline: Timeline, filter = {}) => timeline.find(filter).events.map(({ text }) => text);
 
-describe('a timeline', { timeout: 60_000 }, () => {
+describe('a timeline', () => {
   it('is the same in whichever order and however often it gets the records', () => {
     const records = fc.array(
       fc
@@ -80,7 +80,7 @@ describe('a timeline', { timeout: 60_000 }, () => {
   });
 });
 
-describe('the files of a timeline', { timeout: 60_000 }, () => {
+describe('the files of a timeline', () => {
   let folder: string;
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'events-'));
@@ -120,7 +120,7 @@ describe('the files of a timeline', { timeout: 60_000 }, () => {
   });
 });
 
-describe('hosts with a timeline', { timeout: 60_000 }, () => {
+describe('hosts with a timeline', () => {
   const hosts = new Map<string, { timeline: Timeline; replica: Replica }>();
   const dead = new Set<string>();
   const ids = ['a-old', 'b', 'c'];

@@ -22,7 +22,7 @@ async function watched(settings: object = {}) {
   return { cluster, home, copy, eventsAfter };
 }
 
-describe('the timeline has one event', { timeout: 60_000 }, () => {
+describe('the timeline has one event', () => {
   it('for an automatic failover', async () => {
     const { cluster, home, copy, eventsAfter } = await watched({ storage: { data: { failover: 'auto' } } });
     home.reboot();

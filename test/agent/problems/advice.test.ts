@@ -133,7 +133,7 @@ async function parse({ program, args }: AdvisedCommand): Promise<void> {
   await line.parseAsync(args, { from: 'user' });
 }
 
-describe('the command line', { timeout: 60_000 }, () => {
+describe('the command line', () => {
   it.each([...ownCommands])('accepts the advice %s', async (_, advised) => {
     await expect(parse(advised)).resolves.toBeUndefined();
   });

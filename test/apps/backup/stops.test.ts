@@ -42,7 +42,7 @@ async function clusterWith(leaderVersion = '0.4.0') {
   return { shop, host, agent, stops, rounds, obtain, untilJobIsDue };
 }
 
-describe('the stop for a backup without snapshots', { timeout: 60_000 }, () => {
+describe('the stop for a backup without snapshots', () => {
   it('is explained, keeps the instance in the schedule, and leaves nothing behind', async () => {
     const { shop, rounds, obtain } = await clusterWith();
     const before = structuredClone(shop.state);

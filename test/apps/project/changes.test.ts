@@ -44,7 +44,7 @@ async function compare(first: string, second: string, edit = () => {}, lacksOld 
   return compareReleases(before, await releaseOf(second, true), images);
 }
 
-describe('the changes of a release', { timeout: 60_000 }, () => {
+describe('the changes of a release', () => {
   it('name limits with their values, and variables without', async () => {
     const first = `${base}memory: 64Mi\nenviron: { GREETING: one }`;
     expect(await compare(first, `${base}memory: 80Mi\nenviron: { GREETING: two, CACHE: none }`)).toEqual({

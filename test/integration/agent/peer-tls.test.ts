@@ -88,4 +88,4 @@ test('agents ask each other over TLS, and without it if one of them has switched
     expect(isConnected(2, port)).toBe(true);
     expect((await status(1)).unencrypted).toMatchObject([{ reason: expect.stringContaining('--peer-tls off') }]);
   });
-}, 200_000);
+});

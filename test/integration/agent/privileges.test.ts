@@ -97,7 +97,7 @@ describe.skipIf(
     // more.
     expect(await hidden(capabilities)).toBeLessThan(5);
     expect(await hidden([])).toBeGreaterThan(5);
-  }, 60_000);
+  });
 
   it('sees neither without them, and the rest all the same', () => {
     const { row, secret } = scan([]);

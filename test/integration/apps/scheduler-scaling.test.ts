@@ -26,7 +26,7 @@ async function loaded(release: Release, hosts = 3, memory?: number): Promise<Loa
 
 const statusOf = (shop: LoadedShop): string => appLines({ ...shop.view, usage: null }, shop.nowMs).join('\n');
 
-describe('a range of instances', { timeout: 120_000 }, () => {
+describe('a range of instances', () => {
   it('has the same rules on the hosts and in the scheduler', async () => {
     const fields = '{ nowMs = now_ms, calmMs = calm_ms, surge = surge, deviations = deviations, slack = slack }';
     expect(await valueIn('apps/autoscale', fields)).toEqual(loadRules);
@@ -146,7 +146,7 @@ describe('a range of instances', { timeout: 120_000 }, () => {
   });
 });
 
-describe('giving way', { timeout: 120_000 }, () => {
+describe('giving way', () => {
   const filler = (priority: number, app = 'batch') =>
     releaseOf('f', {
       app,
@@ -216,7 +216,7 @@ describe('giving way', { timeout: 120_000 }, () => {
   });
 });
 
-describe('rebalancing', { timeout: 120_000 }, () => {
+describe('rebalancing', () => {
   const join = (shop: LoadedShop) => shop.hosts.set('h3', { ...shop.host('h1'), more: {}, running: new Map() });
 
   it('moves one instance at a time to a new host, the new one first', async () => {

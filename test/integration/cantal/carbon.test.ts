@@ -550,7 +550,7 @@ describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', (
     await until(() => receivers()[0]?.connected === true);
     expect(await carbon.valueAt(waited[0] ?? '', Number(waited[2]))).toBeCloseTo(Number(waited[1]), 5);
     await verify();
-  }, 180_000);
+  });
 
   it('has stored all data that the bridge has read, and a failing host delays no other', async () => {
     const carbon = await carbonCache();
@@ -589,7 +589,7 @@ describe.skipIf(skipped(hasCarbon, 'Graphite', withoutCarbon))('carbon-cache', (
     expect(path).toMatch(/^cantal\.test\.node7\.(apps\.demo|cgroups\..*)\.groups\.sensor\.heat\d+$/);
     await until(() => carbon.valuesSince(path, started).length > 0);
     expect(carbon.valuesSince(path, started)).toEqual([36.6]);
-  }, 180_000);
+  });
 });
 
 const exported = async (port: number): Promise<unknown> =>

@@ -99,7 +99,7 @@ const queries = [
 describe.skipIf(skipped(hasPrometheus, 'scrapes of the names of node_exporter', withoutPrometheus))(
   'GET /metrics/node',
   () => {
-    it('answers the queries of dashboards for node_exporter in Prometheus', { timeout: 90_000 }, async () => {
+    it('answers the queries of dashboards for node_exporter in Prometheus', async () => {
       const folder = mkdtempSync(join(tmpdir(), 'node-exporter-'));
       const agent = await startAlone();
       const port = await freePort();

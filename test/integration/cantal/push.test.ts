@@ -577,7 +577,7 @@ service:
       expect(written().find(({ name }) => name === 'cantal.cpu.ctxt')?.sum?.isMonotonic).toBe(true);
       expect(written().find(({ name }) => name === 'cantal.memory.MemFree')?.unit).toBe('By');
       expect(status()).toMatchObject({ refused: 0, dropped: 0, connected: true });
-    }, 60_000);
+    });
   },
 );
 
@@ -634,5 +634,5 @@ describe.skipIf(skipped(hasPrometheus, 'remote-write', withoutPrometheus))('Prom
     await until(() => status().queued < 10, status);
     await verify();
     expect(status()).toMatchObject({ dropped: 0, refused: 0 });
-  }, 90_000);
+  });
 });

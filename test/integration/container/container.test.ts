@@ -354,5 +354,5 @@ describe.skipIf(noOther)('as an ordinary user', () => {
     rmSync(home, { recursive: true, force: true });
     expect(status, stdout + stderr).toBe(0);
     expect(stdout).toContain('sees a root that cannot be written to');
-  }, 60_000);
+  });
 });

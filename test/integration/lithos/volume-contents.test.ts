@@ -155,7 +155,7 @@ describe.skipIf(isSkipped)('a new volume', () => {
     for (let index = 0; index < 110; index++) writeFileSync(join(source, `${index}`), '');
     await start({ user: 1000 });
     expect(readdirSync(path)).toHaveLength(112);
-  }, 120_000);
+  });
 
   it('is filled only once, even if its program deletes everything', async () => {
     await start({ user: 1000 });

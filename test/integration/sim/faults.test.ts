@@ -3,7 +3,7 @@ import * as broken from '../../../src/sim/broken.ts';
 import { describeFailure, runSeed, runSeeds } from '../../../src/sim/runs.ts';
 import { isThorough } from '../../support/thorough.ts';
 
-describe('small clusters under random faults', { timeout: 120_000 }, () => {
+describe('small clusters under random faults', () => {
   it('keep all guarantees and become stable, over many plans of crashes, pauses, partitions and packet loss', () => {
     const count = isThorough ? 200 : 8;
     const { failures, slowestRest, steps } = runSeeds({ from: 1, count });

@@ -27,7 +27,8 @@ const say = (what: string, ms: number): void => {
   process.stdout.write(`${what} after ${(ms / second).toFixed(1)} virtual s\n`);
 };
 
-describe('many nodes', { timeout: 120_000 }, () => {
+// The simulations end by their own clock. A limit of real time would only measure the machine.
+describe('many nodes', { timeout: 0 }, () => {
   it('find each other and elect a leader with a tenth of all packets lost and the rest delayed', () => {
     const sim = started(11, bad, 100);
     say('100 nodes know each other and one leads', settle(sim, 60 * second));

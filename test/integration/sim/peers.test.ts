@@ -125,7 +125,7 @@ describe('halves that are separated for ten minutes', () => {
     const took = heal(20);
     say('halves of 20 healed', took);
     expect(took).not.toBeNull();
-  }, 120_000);
+  });
 
   it('stay separated if nobody contacts dead nodes', () => {
     expect(heal(10, leavesTheDead)).toBeNull();

@@ -3,7 +3,7 @@ import * as broken from '../../../src/sim/broken-verwalters.ts';
 import { describeFailure, type RunOptions, runSeeds } from '../../../src/sim/runs.ts';
 import { isThorough } from '../../support/thorough.ts';
 
-describe('small clusters with their schedules under random faults', { timeout: 180_000 }, () => {
+describe('small clusters with their schedules under random faults', () => {
   it('keep all guarantees, and merge schedules that two leaders made separately, over many plans', () => {
     const count = isThorough ? 40 : 3;
     const { failures, steps } = runSeeds({ from: 1, count, schedules: true });
@@ -13,7 +13,7 @@ describe('small clusters with their schedules under random faults', { timeout: 1
 });
 
 /** The checker must detect each of these faults, otherwise it proves nothing. */
-describe('a faulty verwalter is detected by the guarantee that it violates:', { timeout: 180_000 }, () => {
+describe('a faulty verwalter is detected by the guarantee that it violates:', () => {
   const step = (stepVerwalter: NonNullable<RunOptions['stepVerwalter']>): RunOptions => ({ stepVerwalter });
   const mistakes: readonly (readonly [name: string, RunOptions, invariant: string])[] = [
     ['believesBodies', step(broken.believesBodies), 'only verified bodies of the leader are rendered'],

@@ -315,7 +315,7 @@ describe('replacing', () => {
       await node.push(trees[round % 2]!, '/s/a', 'replace');
     node.write('end', '');
     expect(await seen).toBe('11\n22\n');
-  }, 200_000);
+  });
 
   it('keeps a replaced tree for a minute, and as long as it is mounted', async () => {
     const node = new LocalPlacer('append-only: false');

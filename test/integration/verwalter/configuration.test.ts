@@ -31,7 +31,7 @@ it('loads the scheduler again if it has exceeded its time limit on a busy host',
   });
   await until(() => configuration.sources() !== null);
   expect(errors).toEqual([expect.stringContaining('time limit'), null]);
-}, 90_000);
+});
 
 it('tries a changed scheduler again if its dry run has exceeded the time limit', async () => {
   const configDir = mkdtempSync(join(tmpdir(), 'configuration-'));

@@ -67,7 +67,7 @@ describe('the same input', () => {
       const { stdout } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, ...env } });
       expect(JSON.parse(stdout)).toEqual([[own, 25]]);
     }
-  }, 120_000);
+  });
 
   // Another architecture's Node.js in an emulator: STELLWERK_FOREIGN_NODE='qemu-aarch64-static /path/to/node'.
   const [foreign, ...words] = (process.env.STELLWERK_FOREIGN_NODE ?? '').split(' ').filter((word) => word !== '');

@@ -69,7 +69,7 @@ beforeAll(async () => {
   const configDir = putScheduler('live', main.replace('PER_INSTANCE', '10'));
   const options = { ...simulated, configDir, plan: join(root, 'plan.yaml'), record: recordings };
   story = await withTerminal((terminal) => simulateCommand(options, terminal, schedulerWorker.url));
-}, 120_000);
+});
 afterAll(() => {
   worker?.remove();
   schedulerWorker?.remove();
@@ -227,7 +227,7 @@ describe('verwalter replay', () => {
     );
     expect(found.map(({ error }) => error === null)).toEqual([true, true, false, true, true, true]);
     expect(found[2]?.error).toContain('time limit of 500 ms exceeded');
-  }, 60_000);
+  });
 
   it('passes each replayed schedule to the next round when chaining', async () => {
     const counting = `return { scheduler = function(input)

@@ -12,7 +12,7 @@ describe.skipIf(noBrowser('the pages of an agent in no cluster'))(
 
     beforeAll(async () => {
       [browser, agent] = await Promise.all([launch(), startAlone()]);
-    }, 60_000);
+    });
 
     afterAll(async () => {
       await browser?.close();

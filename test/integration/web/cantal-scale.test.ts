@@ -138,7 +138,7 @@ describe.skipIf(noBrowser('pages of large hosts and clusters'))(
         streams: [queryStream(cantal)],
       });
       browser = await launch();
-    }, 60_000);
+    });
 
     afterAll(async () => {
       await browser?.close();

@@ -31,7 +31,7 @@ describe.skipIf(noBrowser('the login'))('the login', { timeout: 2 * pageTestMs }
   beforeAll(async () => {
     agents = await startAgents(['a', 'b'], join(import.meta.dirname, '../../web/scheduling'), closed);
     browser = await launch();
-  }, 180_000);
+  });
   afterAll(async () => {
     await browser?.close();
     await agents?.stop();

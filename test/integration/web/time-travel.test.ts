@@ -43,7 +43,7 @@ describe.skipIf(noBrowser('the pages of recorded rounds'))('pages of recorded ro
     await until(async () => (await rounds()).filter(({ changed }) => changed).length === 2, {
       what: 'the change is recorded',
     });
-  }, 120_000);
+  });
 
   afterAll(async () => {
     await browser?.close();

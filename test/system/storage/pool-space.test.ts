@@ -18,7 +18,7 @@ const what = 'the space of a pool';
 const obstacle = poolsObstacle();
 const mebibyte = 2 ** 20;
 
-describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeout: 60_000 }, () => {
+describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, () => {
   let host: LocalHost;
   const idsOf = async (volume: string) => (await host.snapshots(volume)).map(({ id }) => id);
 

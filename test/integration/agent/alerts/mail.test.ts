@@ -5,11 +5,11 @@ import { messageOf } from '../../../../src/agent/alerts/receivers/message.ts';
 import { context, crash } from '../../../agent/alerts/examples.ts';
 import { type MailServer, mailLogin, noMailServer, startMailServer } from '../../../agent/alerts/mail-server.ts';
 
-describe.skipIf(noMailServer)('a mail', { timeout: 60_000 }, () => {
+describe.skipIf(noMailServer)('a mail', () => {
   let server: MailServer;
   beforeAll(async () => {
     server = await startMailServer();
-  }, 60_000);
+  });
   afterAll(() => server?.stop());
 
   const sent = { isSent: true, error: null };
