@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
@@ -32,7 +32,8 @@ const env = {
 const installed = shortHash(readFileSync(join(import.meta.dirname, 'node_modules/.package-lock.json')));
 // Each start of Vitest would otherwise transform the same sources again.
 const experimental = {
-  fsModuleCache: true,
+  // A test starts Vitest as a user who cannot write to the checkout.
+  fsModuleCache: [0, statSync(import.meta.dirname).uid].includes(process.getuid?.() ?? 0),
   fsModuleCachePath: join(import.meta.dirname, 'build', `test-modules-${process.getuid?.()}-${installed}`),
 };
 

@@ -11,7 +11,7 @@ const folder = 'build/asan';
 const jobs = String(availableParallelism());
 
 /** Builds the tests at the lowest priority. Resolves to null if GoogleTest is missing. */
-export async function buildNativeTests() {
+async function buildNativeTests() {
   const installed = ['/usr/lib', '/usr/lib64', '/usr/local/lib'].some(
     (lib) => existsSync(`${lib}/cmake/GTest`) || existsSync(`${lib}/${tuple()}/cmake/GTest`),
   );

@@ -5,19 +5,23 @@ import { runInBackground } from './background.mjs';
 import { ownArchitecture } from './package/architectures.mjs';
 import { root } from './run.mjs';
 
-/** Sets STELLWERK_PACKAGES, unless it already names a folder with packages. Returns the result of their build. */
-export async function preparePackageTests() {
-  const [built] = await Promise.all([buildPackages(), createRoots()]);
+/**
+ * Sets STELLWERK_PACKAGES, unless it already names a folder with packages. Returns the result of their build.
+ * @param {{ rpm: boolean }} wanted
+ */
+export async function preparePackageTests({ rpm }) {
+  const [built] = await Promise.all([buildPackages(rpm), createRoots()]);
   return built;
 }
 
-async function buildPackages() {
+/** @param {boolean} rpm */
+async function buildPackages(rpm) {
   if (process.env.STELLWERK_PACKAGES !== undefined) return { passed: true, output: '' };
   const out = join(root, 'build', 'package', 'tested');
   rmSync(out, { recursive: true, force: true });
   process.env.STELLWERK_PACKAGES = out;
   const words = ['--fast', '--arch', ownArchitecture(), '--only', 'deb', '--only', 'archive', '--out', out];
-  if (process.env.STELLWERK_THOROUGH) words.push('--only', 'rpm');
+  if (rpm) words.push('--only', 'rpm');
   return runInBackground(process.execPath, [join(root, 'scripts', 'package', 'main.mjs'), ...words]);
 }
 

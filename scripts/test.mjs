@@ -102,7 +102,8 @@ async function runFiles(fixed, selected) {
 
 /** @returns {(outcome: import('./tests/job.mjs').Outcome) => void} */
 function recorder() {
-  if (checkout === null || options.isPartial) return () => {};
+  const hasOtherBuild = Boolean(process.env.STELLWERK_PACKAGES || process.env.STELLWERK_OTHER_BUILD);
+  if (checkout === null || options.isPartial || hasOtherBuild) return () => {};
   const tested = { variant, source: results.addSource(checkout.source), commit: checkout.commit };
   return (outcome) => results.add({ ...outcome, ...tested, at: new Date().toISOString() });
 }
@@ -117,15 +118,17 @@ async function runWithinBudget(run, selected) {
   const left = duration(Math.max(0, options.seconds - process.uptime()));
   process.stdout.write(`The changes select ${selected.length} further files. ${taken.length} fit into ${left}.\n`);
   await run.add(taken, (file) => timeOf(file).seconds <= secondsLeft());
-  process.stdout.write(leftOutSummary(selected.filter((file) => !run.outcomes.some((each) => each.file === file))));
+  const leftOut = selected.filter((file) => !run.outcomes.some((each) => each.file === file));
+  const { resultOf } = history();
+  process.stdout.write(leftOutSummary(leftOut, (file) => Boolean(resultOf(file)?.failed)));
 }
 
 function saveTimes() {
   const measured = filesOf('system', []).flatMap((file) => {
-    const result = [results.of(file, 'usual'), results.of(file, 'long')].find((each) => each?.failed === false);
+    const result = results.of(file, 'usual');
+    if (result === null || result.failed) return times.has(file) ? [[file, times.get(file)]] : [];
     // The start of Vitest takes about a second.
-    const time = result && { seconds: Math.ceil(result.ms / 1000) + 1, cpuSeconds: Math.ceil(result.cpuMs / 1000) + 1 };
-    return time || times.has(file) ? [[file, time || times.get(file)]] : [];
+    return [[file, { seconds: Math.ceil(result.ms / 1000) + 1, cpuSeconds: Math.ceil(result.cpuMs / 1000) + 1 }]];
   });
   writeTimes(new Map(measured));
 }

@@ -1,6 +1,7 @@
 // Fetches the pinned release of uWebSockets.js from its authors, and tests the HTTP server with it.
 import { cpSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { backendTests } from '../../test/http/backend-tests.mjs';
 import { ownArchitecture } from '../package/architectures.mjs';
 import { bundledNode } from '../package/node.mjs';
 import { installUpstreamUws, readUpstreamUws } from '../package/upstream-uws.mjs';
@@ -34,9 +35,6 @@ export function fetchUws({ repository, tag, commit }, folder) {
   return folder;
 }
 
-/** The first fails if the binary does not load. */
-const httpTests = ['http/choose-backend', 'integration/http/server', 'http/streams', 'http/peer-streams', 'http/wire'];
-
 /**
  * All other tests use the binary of the checkout. These run in a copy of it, with the Node.js of the packages.
  * @param {string} release
@@ -44,13 +42,21 @@ const httpTests = ['http/choose-backend', 'integration/http/server', 'http/strea
 export function testUws(release) {
   const copy = join(root, 'build', 'release', 'tested');
   rmSync(copy, { recursive: true, force: true });
-  for (const name of ['package.json', 'tsconfig.json', 'vitest.config.ts', 'prebuilds', 'scripts', 'src', 'test'])
+  for (const name of [
+    'package.json',
+    'tsconfig.json',
+    'vitest.config.ts',
+    'prebuilds',
+    'scripts',
+    'src',
+    'test',
+    'bench/test',
+  ])
     cpSync(join(root, name), join(copy, name), { recursive: true, verbatimSymlinks: true });
   for (const name of ['dist', 'node_modules']) symlinkSync(join(root, name), join(copy, name));
   const { folder, abi } = bundledNode(ownArchitecture());
   const targets = [{ arch: process.arch, abi }];
   installUpstreamUws(readUpstreamUws(release, targets), targets, copy);
-  const files = httpTests.map((name) => `test/${name}.test.ts`);
-  run(join(folder, 'node'), ['node_modules/vitest/vitest.mjs', 'run', ...files], { cwd: copy });
+  run(join(folder, 'node'), ['node_modules/vitest/vitest.mjs', 'run', ...backendTests], { cwd: copy });
   rmSync(copy, { recursive: true });
 }

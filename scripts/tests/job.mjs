@@ -1,11 +1,12 @@
 // Runs test files in one process of Vitest, or the C++ tests, and keeps the output in a log.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
 import { root, succeeds } from '../run.mjs';
+import { makeFolder } from './folders.mjs';
 import { recordsFd } from './reporter.mjs';
 import { readSkips } from './skipped.mjs';
 import { nativeTests } from './tiers.mjs';
@@ -45,7 +46,8 @@ export async function runJob(name, files, { words, isVerbose, onFile }) {
   const log = join(root, 'test-results', 'logs', `${name}.log`);
   // test/support/skipped.ts adds its lines to this file.
   const skipList = `${log}.skipped-${process.pid}`;
-  mkdirSync(dirname(log), { recursive: true });
+  makeFolder(dirname(log));
+  rmSync(log, { force: true });
   writeFileSync(skipList, '');
   // A pipe would stay open for as long as any process of a failed test remains.
   const fd = openSync(log, 'w');

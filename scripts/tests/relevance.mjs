@@ -1,7 +1,7 @@
 // Which tests a set of changed files selects, and how strongly.
 import { basename, dirname } from 'node:path';
 import { outsideProduct, subjects } from './subjects.mjs';
-import { nativeTests } from './tiers.mjs';
+import { nativeTests, tierOf } from './tiers.mjs';
 
 /**
  * Each way in which a path selects tests divides one point among them. So a test that alone covers a change comes before
@@ -26,7 +26,8 @@ function groupsOf(path, uses) {
   const tests = [...uses.keys()];
   const names = [path, ...foldersOf(path).flatMap((folder) => [folder, `${folder}/`])];
   const users = tests.filter((test) => names.some((name) => uses.get(test).has(name)));
-  if (path.startsWith('test/') && !/\.(tsx?|md)$/.test(path)) return [users, neighboursOf(path, uses)];
+  const isFixture = /\.tsx?$/.test(path) ? users.length === 0 && !path.endsWith('.test.ts') : !path.endsWith('.md');
+  if (path.startsWith('test/') && isFixture) return [users, neighboursOf(path, uses)];
   if (outsideProduct.test(path)) return [users];
   const ofSubjects = subjects
     .filter(([sources]) => sources.some((source) => path.startsWith(source)))
@@ -34,7 +35,8 @@ function groupsOf(path, uses) {
   const words = path.replace(/\.\w+$/, '').split('/');
   const namesakes = [...new Set(ofSubjects.flat())].filter((test) => words.includes(basename(test, '.test.ts')));
   const native = path.startsWith('native/') ? tests.filter((test) => test === nativeTests) : [];
-  return [users, namesakes, native, ...(ofSubjects.length > 0 ? ofSubjects : [tests])];
+  const ofWhole = tests.filter((test) => tierOf(test).isBroad && test !== nativeTests);
+  return [users, namesakes, native, ...(ofSubjects.length > 0 ? [...ofSubjects, ofWhole] : [tests])];
 }
 
 /**

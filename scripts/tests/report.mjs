@@ -1,5 +1,6 @@
 // What scripts/test.mjs prints.
 import { skippedSummary, unexpectedSummary } from './skipped.mjs';
+import { shortName } from './tiers.mjs';
 
 /** @typedef {import('./job.mjs').Outcome} Outcome */
 
@@ -27,12 +28,13 @@ export function progressLine({ file, failed, ms }, number, total) {
 
 /**
  * @param {readonly string[]} files The most relevant first.
+ * @param {(file: string) => boolean} hasFailed In an earlier run.
  * @returns {string}
  */
-export function leftOutSummary(files) {
+export function leftOutSummary(files, hasFailed) {
   if (files.length === 0) return '';
   const lines = [' '];
-  for (const name of files.map((file) => file.replace(/^test\/|\.test\.ts$/g, '')))
+  for (const name of files.map((file) => `${shortName(file)}${hasFailed(file) ? ' (FAILED earlier)' : ''}`))
     if (lines.at(-1).length + name.length < 120) lines.push(`${lines.pop()} ${name}`);
     else lines.push(`  ${name}`);
   const title = `Selected, but left out for lack of time (${files.length}, the most relevant first)`;

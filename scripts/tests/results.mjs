@@ -1,6 +1,7 @@
 // The last result of each test file, with the source that it has tested.
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { makeFolder } from './folders.mjs';
 import { shortHash } from './source.mjs';
 
 /**
@@ -87,7 +88,7 @@ export class Results {
    */
   #write(path, value) {
     const file = join(this.#folder, path);
-    mkdirSync(dirname(file), { recursive: true });
+    makeFolder(dirname(file));
     writeFileSync(`${file}.${process.pid}`, `${JSON.stringify(value)}\n`);
     renameSync(`${file}.${process.pid}`, file);
   }

@@ -4,7 +4,8 @@ import { preparePackageTests } from '../test-packages.mjs';
 import { completeRecords, runJob } from './job.mjs';
 import { runQueue } from './queue.mjs';
 import { progressLine } from './report.mjs';
-import { tierOf, tiers } from './tiers.mjs';
+import { isLongOnly } from './suites.mjs';
+import { shortName, tierOf, tiers } from './tiers.mjs';
 import { usedBy } from './uses.mjs';
 
 /** @typedef {import('./job.mjs').Outcome} Outcome */
@@ -38,7 +39,7 @@ export class Run {
    */
   async add(files, isInTime = () => true) {
     // The build uses the CPU time that the tests of earlier tiers leave.
-    if (files.some(needsPackages)) this.#packages ??= preparePackageTests();
+    if (files.some(needsPackages)) this.#packages ??= preparePackageTests({ rpm: files.some(isLongOnly) });
     for (const tier of tiers) {
       const own = files.filter((file) => tierOf(file) === tier);
       if (own.length === 0) continue;
@@ -89,7 +90,7 @@ export class Run {
       });
       return { ...record, skips: [], log: 'none' };
     }
-    const [outcome] = await runJob(file.replace(/^test\/|\.test\.ts$/g, ''), [file], this.#job);
+    const [outcome] = await runJob(shortName(file), [file], this.#job);
     return outcome;
   }
 

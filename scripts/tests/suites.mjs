@@ -1,5 +1,5 @@
 // The commands that run tests, and the files of each.
-import { testFiles, tierOf } from './tiers.mjs';
+import { nativeTests, testFiles, tierOf } from './tiers.mjs';
 import { hasLongVariant } from './uses.mjs';
 
 const systemTiers = ['system', 'integration', 'timed', 'core', 'packages'];
@@ -13,10 +13,18 @@ export const suites = {
   system: { command: 'npm run test:system', has: (tier) => systemTiers.includes(tier) },
   long: {
     command: 'npm run test:long',
-    has: (tier, file) => tier === 'long' || tier === 'guest' || (tier !== 'examples' && hasLongVariant(file)),
+    has: (tier, file) => isLongOnly(file) || file === nativeTests || (tier !== 'examples' && hasLongVariant(file)),
   },
   examples: { command: 'npm run test:examples', has: (tier) => tier === 'examples' },
 };
+
+/**
+ * @param {string} file
+ * @returns {boolean}
+ */
+export function isLongOnly(file) {
+  return ['long', 'guest'].includes(tierOf(file).name);
+}
 
 /** The environment of `npm run test:long`. */
 export const longEnv = { STELLWERK_THOROUGH: '1', STELLWERK_SWARM_SEEDS: '1000', STELLWERK_MODEL_SEEDS: '5000' };

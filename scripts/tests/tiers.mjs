@@ -7,6 +7,7 @@ import { root } from '../run.mjs';
  * @typedef {object} Tier
  * @property {string} name Also its folder in test/. All other folders are the tier `unit`.
  * @property {boolean} [alone] Its files run one at a time.
+ * @property {boolean} [isBroad] Each change of the product selects its files.
  */
 
 /**
@@ -16,14 +17,14 @@ import { root } from '../run.mjs';
  */
 export const tiers = [
   { name: 'unit' },
-  { name: 'demo', alone: true },
+  { name: 'demo', alone: true, isBroad: true },
   { name: 'system' },
   { name: 'integration' },
   { name: 'timed', alone: true },
-  { name: 'core' },
+  { name: 'core', isBroad: true },
   { name: 'packages' },
-  { name: 'long' },
-  { name: 'guest', alone: true },
+  { name: 'long', isBroad: true },
+  { name: 'guest', alone: true, isBroad: true },
   { name: 'examples', alone: true },
 ];
 
@@ -37,6 +38,14 @@ export const nativeTests = 'native';
 export function tierOf(file) {
   const folder = file === nativeTests ? 'core' : /^test\/([^/]+)\//.exec(file)?.[1];
   return tiers.find(({ name }) => name === folder) ?? tiers[0];
+}
+
+/**
+ * @param {string} file
+ * @returns {string}
+ */
+export function shortName(file) {
+  return file.replace(/^test\/|\.test\.ts$/g, '');
 }
 
 /** @returns {string[]} */

@@ -3,6 +3,9 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { root } from '../run.mjs';
 
+/** A page, an example, a script, or code that a test starts as a program. */
+const namedPath = /\b(?:(?:docs|examples|scripts)\/[\w./-]+|test\/[\w./-]+\.ts|[A-Z]+\.md)/g;
+
 /** @type {Map<string, { imports: string[], named: string[], text: string }>} */
 const parsed = new Map();
 
@@ -13,7 +16,7 @@ function parse(file) {
     const text =
       /\.(tsx?|mjs)$/.test(file) && existsSync(path) && statSync(path).isFile() ? readFileSync(path, 'utf8') : '';
     const imports = [...text.matchAll(/(?:^(?:import|export) (?!type )[^;']*|\bimport\()'(\.[^']+)'/gm)];
-    const named = file.startsWith('test/') ? [...text.matchAll(/\b(?:docs|examples|scripts)\/[\w./-]+/g)] : [];
+    const named = file.startsWith('test/') ? [...text.matchAll(namedPath)] : [];
     parsed.set(file, {
       imports: imports.map(([, target]) => join(dirname(file), target)),
       named: named.map(([name]) => name),
@@ -25,7 +28,7 @@ function parse(file) {
 
 /**
  * @param {string} test
- * @returns {Set<string>} The test, all that it imports, and the pages, examples and scripts that its code names. A
+ * @returns {Set<string>} The test, all that it imports, and the files that its code names. A
  *   named path can be a folder.
  */
 export function usedBy(test) {

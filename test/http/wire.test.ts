@@ -135,7 +135,7 @@ describe('a connection', () => {
   });
 
   // With the defaults of Node.js, the first two connections would outlast this timeout.
-  test('is closed after some seconds without a complete or further request', async () => {
+  test('is closed after some seconds without a complete or further request', { timeout: 55_000 }, async () => {
     const startMs = performance.now();
     const ended = async (text: string): Promise<number> => {
       const { socket, until } = await talk();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { belowTier, relevanceOf } from '../../scripts/tests/relevance.mjs';
 import { subjects } from '../../scripts/tests/subjects.mjs';
-import { filesOf } from '../../scripts/tests/suites.mjs';
+import { filesOf, isLongOnly } from '../../scripts/tests/suites.mjs';
 import { usedBy } from '../../scripts/tests/uses.mjs';
 import { packageRoot } from '../../src/native/load.ts';
 
@@ -29,7 +29,8 @@ describe('a change', () => {
 
   it('of a page selects only the tests that follow it', () => {
     expect(selectedBy('docs/guides/recovery.md')).toEqual(['test/packages/recovery.test.ts']);
-    expect(selectedBy('README.md', 'docs/concepts/glossary.md')).toEqual([]);
+    expect(selectedBy('docs/concepts/glossary.md')).toEqual([]);
+    expect(selectedBy('SECURITY.md')).toContain('test/packages/ssh-setup.test.ts');
   });
 
   it('of a part selects its tests and no others, and first the one with its name', () => {
@@ -37,6 +38,20 @@ describe('a change', () => {
     expect(selected[0]).toBe('test/system/deploy/stages.test.ts');
     expect(selected).toContain('test/system/deploy/updates.test.ts');
     expect(selected).not.toContain('test/system/vagga/run.test.ts');
+  });
+
+  it('of code that a test starts as a program selects that test', () => {
+    expect(selectedBy('test/verwalter/golden/process.ts')).toEqual(['test/integration/verwalter/determinism.test.ts']);
+    expect(selectedBy('test/http/wire.test.ts')).toContain('test/integration/http/node-versions.test.ts');
+  });
+
+  it('of any part selects the core and the tests that only test:long runs', () => {
+    const broad = [...filesOf('core', ['test/']), ...filesOf('long', []).filter(isLongOnly)];
+    const selected = relevanceOf(
+      ['src/lithos/supervise/step.ts'],
+      new Map(broad.map((file) => [file, new Set([file])])),
+    );
+    expect([...selected.keys()]).toEqual(expect.arrayContaining([...broad, 'test/guest/guest.test.ts']));
   });
 
   it('of C++ selects the C++ tests', () => {

@@ -1,4 +1,4 @@
-// Setup of the system tests: frees the buffers of images and dumps. A waiting test causes no collection, and Node.js forks for each
+// Setup of all tests: frees the buffers of images and dumps. A waiting test causes no collection, and Node.js forks for each
 // program that it starts, which takes 50 ms for each GiB of the process.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';

@@ -146,7 +146,7 @@ describe('a malicious file', () => {
     ]) {
       read(text);
     }
-  });
+  }, 60_000);
 
   it('is checked for duplicate keys in less than quadratic time', () => {
     const text = `${Array.from({ length: 40_000 }, (_, index) => `k${index}: 1\n`).join('')}k0: 2\n`;

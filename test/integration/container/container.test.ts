@@ -335,8 +335,6 @@ describe.skipIf(noOther)('as an ordinary user', () => {
         process.execPath,
         vitest,
         'run',
-        '--project',
-        'integration',
         '--configLoader',
         'runner',
         '--pool',

@@ -2,14 +2,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { backendTests as files } from '../../http/backend-tests.mjs';
 import { downloadEnv } from '../../support/node.ts';
 import { skipped } from '../../support/skipped.ts';
 import { isThorough } from '../../support/thorough.ts';
-
-/** Tests that depend on the backend. The other tests in test/http run only with the current Node.js. */
-const ofBackend = ['choose-backend', 'server', 'streams', 'peer-streams', 'wire'];
-
-const files = ofBackend.map((name) => `test/http/${name}.test.ts`);
 
 const own = process.versions.node.split('.')[0];
 /** Node.js 24 is in the packages and uses uWebSockets.js. Node.js 20 uses node:http. */
