@@ -24,10 +24,16 @@ function overrideOf(version: Released): string | null {
 /** Why the released version is not available; null: it is. */
 export function releasedObstacle(version: Released): string | null {
   if (overrideOf(version) !== null) return null;
+  const obstacle = commitObstacle(version);
+  return obstacle && `${obstacle}, or name a built checkout in STELLWERK_OTHER_BUILD`;
+}
+
+/** Why the release cannot be built from the history, as its package always is; null: it can. */
+export function commitObstacle(version: Released): string | null {
   const commit = commits[version];
   const { status } = spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: packageRoot() });
   if (status === 0) return null;
-  return `git cannot find the released commit ${commit.slice(0, 7)}; run "git fetch --unshallow", or name a built checkout in STELLWERK_OTHER_BUILD`;
+  return `git cannot find the released commit ${commit.slice(0, 7)}; run "git fetch --unshallow"`;
 }
 
 /** Returns the folder of the built release. Other test files wait for the first build, and reuse it. */
@@ -37,9 +43,19 @@ export async function buildReleased(version: Released): Promise<string> {
     if (existsSync(join(override, 'dist/main.js'))) return resolve(override);
     throw new Error(`STELLWERK_OTHER_BUILD: ${override} has no dist/main.js; run "npm run build" there`);
   }
-  const folder = join(packageRoot(), 'build/released', commit);
+  return build(commit, [commit]);
+}
+
+/** Returns the Debian package of the release. */
+export async function buildReleasedPackage(version: Released): Promise<string> {
+  const commit = commits[version];
+  return join(await build(`${commit}-deb`, ['--deb', commit]), 'stellwerk.deb');
+}
+
+async function build(name: string, words: readonly string[]): Promise<string> {
+  const folder = join(packageRoot(), 'build/released', name);
   const script = join(packageRoot(), 'scripts/build-released.mjs');
-  const lock = join(packageRoot(), `build/released-${version}.lock`);
-  await succeed(follow(spawn('flock', [lock, process.execPath, script, commit, folder], { env: downloadEnv })));
+  const lock = join(packageRoot(), `build/released-${name}.lock`);
+  await succeed(follow(spawn('flock', [lock, process.execPath, script, ...words, folder], { env: downloadEnv })));
   return folder;
 }
