@@ -1,19 +1,28 @@
 import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { EventsAnswer } from '../../../src/agent/events/api.ts';
-import { type BackupsView, backupsPath } from '../../../src/apps/storage/backup/api.ts';
-import type { DoorTable } from '../../../src/lithos/doors/api.ts';
-import type { AppHost } from '../../support/cluster/app-host.ts';
-import { type DeployCluster, tunnelObstacle } from '../../support/cluster/deploy-cluster.ts';
-import { poolsObstacle } from '../../support/cluster/pool.ts';
-import { missingPrograms, skipped } from '../../support/skipped.ts';
-import { current, expectVersions, letLead } from './mixed-cluster.ts';
-import { MixedShop, shopManifest, url } from './mixed-shop.ts';
-import { buildReleased, lastRelease, releasedObstacle } from './released.ts';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
+import type { EventsAnswer } from '../../src/agent/events/api.ts';
+import { type BackupsView, backupsPath } from '../../src/apps/storage/backup/api.ts';
+import type { DoorTable } from '../../src/lithos/doors/api.ts';
+import type { AppHost } from '../support/cluster/app-host.ts';
+import { type DeployCluster, tunnelObstacle } from '../support/cluster/deploy-cluster.ts';
+import { poolsObstacle } from '../support/cluster/pool.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
+import { current, expectVersions, letLead } from '../system/upgrade/mixed-cluster.ts';
+import { MixedShop, shopManifest, url } from '../system/upgrade/mixed-shop.ts';
+import { buildReleased, lastRelease, type Released, releasedObstacle } from '../system/upgrade/released.ts';
 
-const obstacle = tunnelObstacle() ?? poolsObstacle() ?? missingPrograms('restic') ?? releasedObstacle(lastRelease);
+// test/core/story.test.ts upgrades the last release in each run. This adds rollbacks, a stage, and each version as the leader.
+const versions: readonly Released[] = ['0.3.0', lastRelease];
+const obstacle =
+  tunnelObstacle() ??
+  poolsObstacle() ??
+  missingPrograms('restic') ??
+  versions.map(releasedObstacle).find(Boolean) ??
+  null;
+const isSkipped = skipped(obstacle === null, 'mixed versions', obstacle ?? '');
 const manifest = `${shopManifest}stages:
   staging:
     processes: { web: { instances: 1 } }
@@ -27,8 +36,8 @@ interface Saved {
   readonly lines: readonly string[];
 }
 
-// Each test continues where the one before has ended.
-describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('hosts of the last release', () => {
+describe.skipIf(isSkipped).each(versions)('hosts of version %s', (version) => {
+  const step = story();
   let released: string;
   let shop: MixedShop;
   let cluster: DeployCluster;
@@ -60,9 +69,9 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
     });
   }
 
-  async function expectStage(version: string): Promise<void> {
+  async function expectStage(body: string): Promise<void> {
     const ask = (path: string) => cluster.entry.http(`http://shop--staging.apps.test${path}`, { method: 'POST' });
-    expect(await ask('/')).toMatchObject({ status: 200, body: version });
+    expect(await ask('/')).toMatchObject({ status: 200, body });
     expect((await ask('/environ')).body).toContain('KEY=of the stage\n');
     expect(await shop.run(current, 1, ['exec', 'shop_staging/db', 'cat', '/data/log'])).toBe('line 0\n');
   }
@@ -89,7 +98,7 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
   }
 
   beforeAll(async () => {
-    released = await buildReleased(lastRelease);
+    released = await buildReleased(version);
     shop = new MixedShop();
     cluster = shop.cluster;
     await shop.start(released, manifest, { pool: {}, tunnel: true });
@@ -102,18 +111,18 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
   }, 1_200_000);
   afterAll(() => cluster?.stop());
 
-  it('restart no container and lose no request when the first is upgraded', async () => {
+  step('restart no container and lose no request when the first is upgraded', async () => {
     await shop.undisturbed(() => cluster.host(1).installVersion(current));
     await expectVersions(cluster, current, released, released);
     await shop.expectName(cluster.host(1));
   });
 
-  it('deploy, roll back and copy with the new command under a leader of the released version', async () => {
+  step('deploy, roll back and copy with the new command under a leader of the released version', async () => {
     await shop.deployAndRollBack(current, 1, 'v2');
     await expectCopied();
   });
 
-  it('search the logs of the released version', async () => {
+  step('search the logs of the released version', async () => {
     await cluster.host(3).http(`${url}?id=wanted`);
     for (const host of [1, 3])
       expect(await shop.run(current, host, ['logs', 'shop', '--grep', 'GET want'])).toMatch(
@@ -121,7 +130,7 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
       );
   });
 
-  it('restart no container and lose no request when the second is upgraded and takes the lead', async () => {
+  step('restart no container and lose no request when the second is upgraded and takes the lead', async () => {
     await shop.undisturbed(async () => {
       await cluster.host(2).installVersion(current);
       await letLead(cluster, cluster.host(2));
@@ -130,19 +139,19 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
     for (const number of [1, 2]) await shop.expectName(cluster.host(number));
   });
 
-  it('deploy, roll back and copy with the released command and host under a new leader', async () => {
+  step('deploy, roll back and copy with the released command and host under a new leader', async () => {
     await shop.deployAndRollBack(released, 3, 'v3');
     await expectCopied();
   });
 
-  it('restart no container and lose no request when the last is upgraded', async () => {
+  step('restart no container and lose no request when the last is upgraded', async () => {
     await shop.undisturbed(() => cluster.host(3).installVersion(current));
     await expectVersions(cluster, current, current, current);
     await expectTunnel();
     for (const host of cluster.hosts) await shop.expectName(host);
   });
 
-  it('deploy after the upgrade, and roll back to the first release with its secret and its data', async () => {
+  step('deploy after the upgrade, and roll back to the first release with its secret and its data', async () => {
     await shop.deployAndRollBack(current, 3, 'v4');
     const releases = async () =>
       (await cluster.host(3).get<EventsAnswer>('/v1/events?app=shop&kind=deploy,rollback')).events.map(
@@ -151,15 +160,15 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
     await expect.poll(releases, { timeout: 60_000 }).toEqual([1, 2, 1, 3, 1, 4, 1]);
   });
 
-  it('continue the copy that the released version has begun', expectCopied);
+  step('continue the copy that the released version has begun', expectCopied);
 
-  it('keep the stage with its secret and its data, and deploy to it', async () => {
+  step('keep the stage with its secret and its data, and deploy to it', async () => {
     await expectStage('staged');
     await shop.run(current, 1, ['deploy', ...stage]);
     await expectStage('v4');
   });
 
-  it('restore the snapshot of the released version', async () => {
+  step('restore the snapshot of the released version', async () => {
     await shop.run(current, 1, ['volume restore', 'data', '--at', snapshot.id]);
     shop.written = [...snapshot.lines];
     await shop.expectData(current, 1);
@@ -167,7 +176,7 @@ describe.skipIf(skipped(obstacle === null, 'mixed versions', obstacle ?? ''))('h
     await shop.expectData(current, 1);
   });
 
-  it('restore the backup of the released version', async () => {
+  step('restore the backup of the released version', async () => {
     await shop.run(current, 1, ['backups restore', 'shop/data', '--backup', backup.id]);
     shop.written = [...backup.lines];
     await shop.expectData(current, 1);
