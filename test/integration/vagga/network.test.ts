@@ -7,7 +7,7 @@ import { packageRoot } from '../../../src/native/load.ts';
 import { freePort } from '../../support/free-port.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { until } from '../../support/until.ts';
-import { missingForRootless, type Project, usualUsers, vaggaHost } from './host.ts';
+import { missingForRootless, type Project, usualUsers, vaggaHost } from '../../system/vagga/host.ts';
 
 const missing = missingForRootless() ?? missingPrograms('ip', 'nft') ?? missingForNetworks();
 const noNetworks = skipped(missing === null, 'test networks of vagga', missing ?? '');
@@ -66,7 +66,7 @@ mute() {
 for node in one two three; do until ask $node $node > /dev/null 2>&1; do sleep 0.1; done; done
 `;
 
-/** The interfaces of the machine itself. */
+/** The interfaces of the machine itself. The clusters of test/system add their own, so this file is in another tier. */
 const interfaces = (): readonly string[] => readdirSync('/sys/class/net').sort();
 
 let host: Awaited<ReturnType<typeof vaggaHost>>;
