@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { NodeReport } from '../../src/agent/overview/api.ts';
+import { askReport } from '../../src/agent/overview/node-report.ts';
 import { collectOverview, type OverviewSources } from '../../src/agent/overview/overview.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';
 
@@ -38,7 +39,7 @@ function sources(members: readonly Member[], leadership: Leadership, answers: Se
     },
     schedule: () => null,
     ownReport: async () => report('b', 'node2'),
-    async reportOf(addr) {
+    async reportOf({ addr }) {
       const hostname = addr.split(':')[0] ?? '';
       if (!answers.has(hostname)) throw new Error('no answer');
       return report(members.find((each) => each.hostname === hostname)?.id ?? '', hostname);
@@ -71,12 +72,20 @@ describe('overview', () => {
     expect(nodes[2]).toMatchObject({ hostname: 'node3', reachable: false, cpuShare: null, liveness: 'dead' });
   });
 
+  it('does not take the answer of a reinstalled host for that of its former self', async () => {
+    const all = sources([member('old', 'node1'), member('new', 'node1')], { role: 'leader', epoch: 1 }, new Set());
+    const http = { getJson: async () => JSON.parse(JSON.stringify(report('new', 'node1'))) };
+    const { nodes } = await collectOverview({ ...all, reportOf: (asked) => askReport(http, asked, 1_000) });
+    const reached = Object.fromEntries(nodes.map(({ id, reachable }) => [id, reachable]));
+    expect(reached).toEqual({ old: false, new: true, b: true });
+  });
+
   it('counts no containers of a dead node', async () => {
     const containers = [{ name: 'shop/web.0', phase: 'running' }] as unknown as NodeReport['containers'];
     const base = sources([member('a', 'node1')], { role: 'leader', epoch: 1 }, new Set(['node1']));
     await collectOverview({
       ...base,
-      reportOf: async (addr) => ({ ...(await base.reportOf(addr)), containers }),
+      reportOf: async (asked) => ({ ...(await base.reportOf(asked)), containers }),
     });
     const peers = { ...base.peers, members: () => [member('a', 'node1', 'dead')] };
     const { nodes } = await collectOverview({ ...base, peers });
@@ -87,10 +96,10 @@ describe('overview', () => {
     const all = sources([member('a', 'node1', 'suspect')], { role: 'leader', epoch: 1 }, new Set(['node1']));
     const isReached = async (reportOf: OverviewSources['reportOf']) =>
       (await collectOverview({ ...all, reportOf })).nodes[0]?.reachable;
-    const slowly = (addr: string) => sleep(1_100).then(() => all.reportOf(addr));
+    const slowly: OverviewSources['reportOf'] = (asked) => sleep(1_100).then(() => all.reportOf(asked));
     expect(await isReached(() => Promise.reject(new Error('refused')))).toBe(false);
     expect(await isReached(slowly)).toBe(true);
-    expect(await isReached(() => slowly('nobody'))).toBe(false);
+    expect(await isReached(() => slowly(member('x', 'nobody')))).toBe(false);
     let answer = (_: NodeReport) => {};
     const late = new Promise<NodeReport>((resolve) => {
       answer = resolve;

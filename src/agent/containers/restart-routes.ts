@@ -56,8 +56,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
     if (node === undefined)
       return problem(404, host === null ? 'name the host with ?host=' : `no host ${host} is known`);
     try {
-      const { containers } =
-        node.id === peers.self.id ? await tree.status() : await askReport(http, node.addr, timeoutMs);
+      const { containers } = node.id === peers.self.id ? await tree.status() : await askReport(http, node, timeoutMs);
       return json({ host: node.hostname, container: containers.find((each) => each.name === name) ?? null });
     } catch (error) {
       return problem(503, `${node.hostname}: ${errorText(error)}`);

@@ -81,11 +81,13 @@ export function reportRoute(report: () => Promise<NodeReport>): Route {
 /** Asks the agent at this address for its report. */
 export async function askReport(
   http: Pick<PeerClient, 'getJson'>,
-  addr: string,
+  { id, addr }: { readonly id: string; readonly addr: string },
   timeoutMs: number,
 ): Promise<NodeReport> {
   const report = await http.getJson(addr, reportPath, timeoutMs, maxReportBytes);
   if (!isNodeReport(report)) throw new Error(`${addr}: its report is not understood`);
+  // A reinstalled host answers at the address of its former self, which gossip has not declared dead yet.
+  if (report.id !== id) throw new Error(`${addr}: another host has this address now`);
   return report;
 }
 

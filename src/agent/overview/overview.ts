@@ -11,7 +11,7 @@ export interface OverviewSources {
   readonly schedule: () => Overview['schedule'];
   readonly ownReport: () => Promise<NodeReport>;
   /** Rejects after `busyAnswerMs` at the latest. */
-  readonly reportOf: (addr: string) => Promise<NodeReport>;
+  readonly reportOf: (member: Pick<Member, 'id' | 'addr'>) => Promise<NodeReport>;
   /** By id, kept from call to call. */
   readonly lastAnswers: Map<string, LastAnswer>;
   readonly problems: (nodes: readonly AskedNode[]) => readonly Problem[];
@@ -78,7 +78,7 @@ export async function collectOverview(sources: OverviewSources): Promise<Overvie
 /** Null: the node does not answer. The late answer of a silent one counts for the next overview. */
 function ask({ reportOf, lastAnswers }: OverviewSources, { id, addr }: Member): Promise<NodeReport | null> {
   const startMs = Date.now();
-  const answer = reportOf(addr).then(
+  const answer = reportOf({ id, addr }).then(
     (report) => {
       lastAnswers.set(id, { report, atMs: Date.now(), isSilent: false });
       return report;

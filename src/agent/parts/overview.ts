@@ -4,7 +4,7 @@ import type { Stops } from '../daemon.ts';
 import type { NodeReport, Overview } from '../overview/api.ts';
 import { liveStream } from '../overview/live.ts';
 import { askReport, nodeReport, reportRoute } from '../overview/node-report.ts';
-import { busyAnswerMs, collectOverview, type LastAnswer } from '../overview/overview.ts';
+import { busyAnswerMs, collectOverview, type LastAnswer, type OverviewSources } from '../overview/overview.ts';
 import { agentRoutes } from '../overview/routes.ts';
 import type { ProblemWatch } from '../problems/watch.ts';
 import { removalOf } from '../removal/follow.ts';
@@ -38,7 +38,7 @@ export function startOverview(
       removed: () => removalOf(node.records, cluster),
     });
   const lastAnswers = new Map<string, LastAnswer>();
-  const reportOf = (addr: string): Promise<NodeReport> => askReport(node.http, addr, busyAnswerMs);
+  const reportOf: OverviewSources['reportOf'] = (member) => askReport(node.http, member, busyAnswerMs);
   stops.push(keepReports({ peers: cluster, reportOf, lastAnswers }));
   const collect = (): Promise<Overview> =>
     collectOverview({

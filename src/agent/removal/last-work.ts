@@ -36,7 +36,7 @@ export function keepReports({ peers, reportOf, lastAnswers }: KeepReportsOptions
       turn += 1;
       if (member === undefined) continue;
       // A node that does not answer keeps its last report.
-      reportOf(member.addr).then(
+      reportOf(member).then(
         (report) => lastAnswers.set(member.id, { report, atMs: Date.now(), isSilent: false }),
         () => {},
       );
