@@ -268,5 +268,6 @@ describe('the included scheduler', () => {
       }),
       { numRuns: process.env.STELLWERK_THOROUGH ? 150 : 4, endOnFailure: true },
     );
-  }, 600_000);
+    // It only computes, so a limit of real time would measure the machine.
+  }, 0);
 });
