@@ -11,7 +11,7 @@ import { nativeTests, tierOf } from './tiers.mjs';
 
 const timesFile = join(root, 'test', 'times.tsv');
 /** Of a new file: about that of a test with three hosts. */
-const unknownTime = { seconds: 120, cpuSeconds: 60 };
+const unknownTime = { seconds: 120, cpuSeconds: 90 };
 
 /** @returns {Map<string, Time>} */
 export function readTimes() {
