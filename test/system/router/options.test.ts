@@ -486,9 +486,12 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
   it('reports a restricted app that an older template does not serve', async () => {
     const template = 'config/templates/stellwerk/router/server.hbs';
     const original = readFileSync(join(host.tree.dir, template), 'utf8');
-    onTestFinished(() => {
+    onTestFinished(async () => {
+      // nginx has closed the inherited sockets that this template lacks, and gets them again only at its next start.
+      await host.serve({ sites: {}, paused: {} });
+      await until(async () => (await host.tree.status()).containers.length === 0);
       host.put(template, original);
-      return host.serve({ sites, paused: {} });
+      await host.serve({ sites, paused: {} });
     });
     host.put(
       template,
