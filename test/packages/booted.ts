@@ -153,7 +153,9 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
       child.once('exit', (code, signal) => {
         clearTimeout(timer);
         const number = signal === null ? 0 : 128 + (signal === 'SIGKILL' ? 9 : 15);
-        setImmediate(() => resolve({ code: code ?? number, output }));
+        // Node.js can report the exit of several children at once, before it has polled their output. The second
+        // callback runs after another poll, which reads all that the child has written.
+        setImmediate(() => setImmediate(() => resolve({ code: code ?? number, output })));
       });
       child.stdin.on('error', () => {});
       child.stdin.end(input);
