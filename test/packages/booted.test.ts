@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { skipped } from '../support/skipped.ts';
 import { boot, cannotBoot } from './booted.ts';
 import { bootInstalled } from './installed.ts';
@@ -18,6 +18,11 @@ test.skipIf(skipped(reason === null, 'booted machine', reason ?? ''))(
       expect(await machine.must(`dpkg --status ${recommended.replaceAll(',', '')}`)).toContain('Package: btrfs-progs');
       expect(await machine.run('echo out; echo err >&2; exit 7')).toEqual({ code: 7, output: 'out\nerr\n' });
       expect(await machine.must('cat', { input: 'text' })).toBe('text');
+      // While this process is stalled, several commands end at once.
+      const stalls = setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3), 1);
+      onTestFinished(() => clearInterval(stalls));
+      for (let round = 0; round < 100; round++)
+        expect(await Promise.all([1, 2, 3, 4].map((number) => machine.must(`printf ${number}`)))).toEqual([...'1234']);
       machine.copyIn(import.meta.filename, '/root/copy');
       expect(await machine.must('systemd-run --wait --pipe --quiet head -c 6 /root/copy')).toBe('import');
     } finally {
