@@ -1,9 +1,6 @@
-// Runs builds in the CPU time that tests leave.
+// Runs builds beside other work. They have the usual priority, because tests wait for them, also on a busy machine.
 import { spawn } from 'node:child_process';
 import { ending, root } from './run.mjs';
-
-/** Linux shares the CPU between sessions first (autogroups), so the session needs the lowest priority too. */
-const lowered = ['-c', '{ echo 19 > /proc/self/autogroup; } 2> /dev/null; exec nice -n 19 "$@"', 'sh'];
 
 /** @type {Set<number>} */
 const sessions = new Set();
@@ -31,14 +28,14 @@ for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM']) {
 export function runInBackground(program, args) {
   return new Promise((resolve) => {
     const stdio = ['ignore', 'pipe', 'pipe'];
-    const child = spawn('sh', [...lowered, program, ...args], { cwd: root, stdio, detached: true });
+    const child = spawn(program, args, { cwd: root, stdio, detached: true });
     // Not in the event `spawn`, which a caller that blocks and then exits would never see.
     if (child.pid !== undefined) sessions.add(child.pid);
     child.once('exit', () => sessions.delete(child.pid));
     let output = '';
     for (const stream of [child.stdout, child.stderr])
       stream.setEncoding('utf8').on('data', (text) => (output += text));
-    child.on('error', (error) => (output += `cannot run sh: ${error.message}\n`));
+    child.on('error', (error) => (output += `cannot run ${program}: ${error.message}\n`));
     child.on('close', (status, signal) => {
       if (status !== 0) output += `${ending(program, args, status, signal)}\n`;
       resolve({ passed: status === 0, output });

@@ -10,7 +10,7 @@ import { nativeSkips } from './tests/skipped.mjs';
 const folder = 'build/asan';
 const jobs = String(availableParallelism());
 
-/** Builds the tests at the lowest priority. Resolves to null if GoogleTest is missing. */
+/** Builds the tests. Resolves to null if GoogleTest is missing. */
 async function buildNativeTests() {
   const installed = ['/usr/lib', '/usr/lib64', '/usr/local/lib'].some(
     (lib) => existsSync(`${lib}/cmake/GTest`) || existsSync(`${lib}/${tuple()}/cmake/GTest`),

@@ -38,7 +38,7 @@ export class Run {
    * @param {(file: string) => boolean} isInTime
    */
   async add(files, isInTime = () => true) {
-    // The build uses the CPU time that the tests of earlier tiers leave.
+    // The build runs beside the tests of earlier tiers.
     if (files.some(needsPackages)) this.#packages ??= preparePackageTests({ rpm: files.some(isLongOnly) });
     for (const tier of tiers) {
       const own = files.filter((file) => tierOf(file) === tier);
