@@ -1,7 +1,7 @@
 // Exports the metrics of a test case and waits until its standard input ends. With `--kill` it ends without cleaning
 // up.
 import { readFileSync } from 'node:fs';
-import { Counter, exportMetrics, Float, Integer, State } from '../../../clients/node/index.js';
+import { Counter, exportMetrics, Float, Integer, State } from '../../../../clients/node/index.js';
 
 const { metrics } = JSON.parse(readFileSync(process.argv[2], 'utf8'));
 const made = metrics.map(({ type, labels, size, value, since }) => {

@@ -4,7 +4,7 @@ import json
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../../clients/python"))
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../../../clients/python"))
 
 from stellwerk_cantal import Counter, Float, Integer, State, export  # noqa: E402
 
