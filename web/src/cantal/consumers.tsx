@@ -163,7 +163,7 @@ function ConsumerRow({ process, use }: { process: TopProcess; use: Resource }) {
   return (
     <tr>
       <th scope="row">
-        {name}{' '}
+        <span>{name}</span>{' '}
         {process.running ? <Link href={`/local/process_metrics?pid=${pid}`}>{pid}</Link> : <span>{pid} (ended)</span>}
       </th>
       <td class="number" data-label="Memory">
