@@ -355,9 +355,11 @@ describe('starting and stopping', () => {
     const released = new Promise<void>((resolve) => {
       finish = resolve;
     });
-    const slow: Route = { ...echo('GET', '/v1/slow', 'read'), handle: () => released.then(() => json('done')) };
+    // On a separate thread, reads would also wait in a queue, whose time limit a busy machine can reach.
+    const slow: Route = { ...echo('POST', '/v1/slow', 'open'), handle: () => released.then(() => json('done')) };
     const short = await startHttp({ host: '127.0.0.1', port: 0, routes: [slow] });
-    const replies = Array.from({ length: 501 }, () => ask({ port: short.port, path: '/v1/slow' }));
+    const question = { port: short.port, method: 'POST', path: '/v1/slow', headers: asJson, body: '{}' };
+    const replies = Array.from({ length: 501 }, () => ask(question));
     const first = await Promise.race(replies);
     expect(first.status).toBe(503);
     finish();
