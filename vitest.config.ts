@@ -59,7 +59,8 @@ function changesProcess(file: string): boolean {
   const ofVitest = /\bvi\.(mock|doMock|resetModules|setSystemTime|spyOn|stubEnv|stubGlobal|useFakeTimers)\(/;
   const ofProcess = /\bprocess\.(chdir\(|umask\(|on\(|once\(|(env\S+|exitCode) = )|delete process\.|setFlagsFromString/;
   const text = readFileSync(join(import.meta.dirname, file), 'utf8');
-  return ofVitest.test(text) || ofProcess.test(text);
+  // A scanner keeps up to a third of the descriptors until it is collected.
+  return ofVitest.test(text) || ofProcess.test(text) || text.includes('createScanner(');
 }
 
 const files = testFiles().filter((file) => file !== nativeTests);

@@ -3,11 +3,11 @@ import { bulkJobs } from '../../src/cantal/bulk/jobs.ts';
 import { bulkThread } from '../../src/cantal/bulk/thread.ts';
 import { scannerSource } from '../../src/cantal/scanner-source.ts';
 import { shareScanner } from '../../src/native/export.ts';
-import { createScanner } from '../../src/native/scanner.ts';
 import { threadProgram } from '../../src/native/thread-program.ts';
+import { smallScanner } from '../scanner/small-scanner.ts';
 
 function start(limitMs = 60_000) {
-  const scanner = createScanner();
+  const scanner = smallScanner();
   scanner.scanOnce();
   const source = scannerSource(scanner);
   const program = threadProgram(new URL('../../dist/bulk-worker.cjs', import.meta.url));

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openScanner, shareScanner } from '../../src/native/export.ts';
-import { createScanner } from '../../src/native/scanner.ts';
+import { smallScanner } from './small-scanner.ts';
 
 const root = join(import.meta.dirname, '../..');
 let folder: string;
@@ -52,7 +52,7 @@ describe('a scanner that several threads read', () => {
   });
 
   it('is scanned only by the first one', () => {
-    const scanner = createScanner();
+    const scanner = smallScanner();
     const reader = openScanner(shareScanner(scanner));
     scanner.scanOnce();
     expect(reader.snapshot().generation).toBe(1);
@@ -62,7 +62,7 @@ describe('a scanner that several threads read', () => {
   });
 
   it('never changes earlier views, however many scans follow', () => {
-    const scanner = createScanner();
+    const scanner = smallScanner();
     const reader = openScanner(shareScanner(scanner));
     scanner.scanOnce();
     const shown = reader.snapshot();

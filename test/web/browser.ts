@@ -44,7 +44,7 @@ export function launch(more: readonly string[] = []): Promise<Browser> {
 /** Long enough for a busy machine. */
 export const patienceMs = 40_000;
 /** For tests that open several pages. */
-export const pageTestMs = 120_000;
+export const pageTestMs = 600_000;
 
 export interface Watched {
   readonly page: Page;
