@@ -46,6 +46,13 @@ describe('the action rename-volume', () => {
     expect(processes()).toEqual(['db']);
   });
 
+  it('causes no warning of an unused volume for the old name', async () => {
+    const { cluster } = await clusterWith();
+    await cluster.round(rename);
+    const release = releaseFrom({ db: ['store'] }, 'second');
+    expect((await cluster.round({ action: 'plan', release })).unused).toEqual([]);
+  });
+
   it('refuses releases with the old name', async () => {
     const { cluster } = await clusterWith();
     await deploy(cluster, ['data'], 'second');

@@ -142,6 +142,23 @@ describe('a release', () => {
     expect((await plan(cluster, { db: ['data'] })).unused).toEqual([expect.stringContaining('"store"')]);
   });
 
+  it('warns of a volume that a job of the serving release can still create during the update', async () => {
+    const cluster = new DataCluster(1);
+    const dump = { ...programOf('first'), volumes: ['store'], at: '* * * * *' };
+    await cluster.round(cluster.upload(releaseFrom({ web: [] }, 'first', { jobs: { dump } })));
+    await cluster.settle();
+    expect((await plan(cluster, { web: ['store'] })).unused).toEqual([]);
+    const planned = await plan(cluster, { web: [] });
+    cluster.lag = 1;
+    const { unused } = await cluster.round(cluster.upload(releaseFrom({ web: [] }, 'next')));
+    expect(cluster.app?.volumes.store).toBeUndefined();
+    cluster.nowMs = cluster.app!.jobs.dump!.timer.next!;
+    await cluster.round();
+    expect(cluster.app?.volumes.store).toBeDefined();
+    expect(unused).toEqual([expect.stringMatching(/not use the volume "store".*dump can still create it/)]);
+    expect(planned.unused).toEqual(unused);
+  });
+
   it('finds the newest folder of a volume after the state of the cluster is lost', async () => {
     const { cluster, home, other } = await clusterWith();
     await cluster.move('db', other.name, { careful: false });

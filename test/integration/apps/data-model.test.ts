@@ -10,6 +10,10 @@ describe('the data of apps under random edits, actions and faults', { timeout: 2
     for (const seed of seeds) await playSequence(seed);
   });
 
+  it('keeps all invariants if a job creates its volume in the round of a deployment (seed 994)', async () => {
+    await playSequence(994);
+  });
+
   // The number is a seed that finds the defect. It only saves time: if the model changes, the search continues from it.
   it.each<[Invariant, string, number, Defects]>([
     [

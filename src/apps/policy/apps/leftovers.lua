@@ -38,6 +38,12 @@ function leftovers.unused(app, spec)
       texts[#texts + 1] = ('The release does not use the volume "%s". Its data stays on %s.%s'):format(name, host, instead)
     end
   end
+  -- A volume is created at its first use, and the serving release starts its programs until the update replaces it.
+  for name, user in pairs(serving) do
+    if not (kept[name] or app.volumes[name] or (app.renamed or {})[name]) then
+      texts[#texts + 1] = ('The release does not use the volume "%s". It does not exist yet, but %s can still create it during the update.'):format(name, user)
+    end
+  end
   return texts
 end
 
