@@ -54,3 +54,9 @@ test.skipIf(reason !== null)(
     }
   },
 );
+
+test.skipIf(reason !== null)('the agent of a patient host gets the slower timing', async () => {
+  const machine = await bootInstalled({ patient: true });
+  onTestFinished(machine.stop);
+  expect(await machine.must('systemctl show --property Environment stellwerk-agent')).toContain('--network wan');
+});

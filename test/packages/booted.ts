@@ -94,9 +94,10 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
   const { disk = join(work, 'disk') } = options;
   if (options.upper !== undefined) symlinkSync(options.upper, join(work, 'upper'));
   ensureText(join(work, 'upper/etc/cantal/kernel.alerts.yaml'), JSON.stringify({ disable: kernelAlerts }));
+  // Not in /etc, where tests look for what a removal of the package has left.
   if (options.patient)
     ensureText(
-      join(work, 'upper/etc/systemd/system/stellwerk-agent.service.d/timing.conf'),
+      join(work, 'upper/usr/local/lib/systemd/system/stellwerk-agent.service.d/timing.conf'),
       `[Service]\nEnvironment="STELLWERK_AGENT_OPTIONS=--network ${patientNetwork}"\n`,
     );
   let log = '';
