@@ -4,10 +4,13 @@ import { existsSync } from 'node:fs';
 /** @typedef {{ file: string, what: string, reason: string, isSilent?: true }} Skip `isSilent`: its file gives no reason. */
 
 export const longReason = 'only in npm run test:long';
+/** That of Debian 12 fails to set the registers of its first process. test/guest covers cgroup v2 on any processor. */
+export const amxReason = 'User Mode Linux does not start on this processor, which has AMX';
 
 /** Allowed for any test. The last three come from C++ tests. */
 const allowedReasons = [
   longReason,
+  amxReason,
   'this processor lacks the instructions',
   'this kernel has no Landlock',
   'this kernel has no udp_diag',

@@ -1,6 +1,8 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { amxReason } from '../../../scripts/tests/skipped.mjs';
+import { readProc } from '../../support/proc.ts';
 import { skipped } from '../../support/skipped.ts';
 
 const isRoot = process.getuid?.() === 0;
@@ -42,7 +44,9 @@ describe.skipIf(
       const timer = setTimeout(() => guest.kill('SIGKILL'), maxMs);
       await new Promise((resolve) => guest.on('close', resolve));
       clearTimeout(timer);
-      if (skipped(said.includes('GUEST STARTED'), 'cgroup v2', 'User Mode Linux does not start here')) context.skip();
+      const hasAmx = /\bamx_tile\b/.test(readProc('cpuinfo'));
+      const reason = hasAmx ? amxReason : 'User Mode Linux does not start here';
+      if (skipped(said.includes('GUEST STARTED'), 'cgroup v2', reason)) context.skip();
       expect(said).toContain('GUEST ENDED WITH 0');
       expect(said).toMatch(/Tests\s+6 passed/);
     },

@@ -6,7 +6,8 @@ import { downloadEnv } from '../../support/node.ts';
 
 // The registries of npm and pip that are configured on this machine.
 
-const quick = { encoding: 'utf8', timeout: 30_000, env: downloadEnv } as const;
+/** pip alone can need half a minute on a busy machine, which must not look like a missing registry. */
+const quick = { encoding: 'utf8', timeout: 180_000, env: downloadEnv } as const;
 
 /** The data that `npm view` prints for a package; null: the registry does not answer. */
 export function npmView(spec: string): { readonly tarball: string; readonly integrity: string } | null {
