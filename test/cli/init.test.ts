@@ -29,6 +29,19 @@ it('writes the missing files, and names the next step', () => {
   expect(projectAt(folder).manifest.processes.map(({ name }) => name)).toEqual(['web']);
 });
 
+it('says that an existing .dockerignore lets .env into the image', () => {
+  write({ ...app, '.dockerignore': 'dist', '.env': 'A=1' });
+  expect(init().stdout).toContain('does not exclude .env');
+});
+
+it('gives a package of a workspace the context of the root', () => {
+  write({ 'package.json': '{"workspaces": ["apps/*"]}', 'apps/api/package.json': app['package.json'] });
+  expect(init().stderr).toContain('cd apps/api && stellwerk deploy');
+  expect(init('apps/api').stdout).toContain('Wrote Dockerfile.dockerignore.');
+  const [web] = projectAt(join(folder, 'apps/api')).manifest.processes;
+  expect(web?.keys).toMatchObject({ build: { context: '../..', file: 'Dockerfile' }, init: true });
+});
+
 it('prints the keys that an existing manifest needs from now on', () => {
   write({ ...app, Procfile: 'release: migrate', 'stellwerk.yaml': 'name: shop' });
   expect(init().stdout).toContain('your stellwerk.yaml lacks:\n\nprepare: migrate\n');

@@ -1,16 +1,15 @@
 import { workOn } from '../../base/at-once.ts';
-import { dockerfileIn } from '../../vagga/dockerfile/read.ts';
 import type { Program, Release, ReleaseProcess } from '../model/release.ts';
 import { chooser } from './choose.ts';
 import { withDatabases } from './databases.ts';
 import { type Draft, Drafts } from './image/images.ts';
 import { type PackedImage, pack } from './image/pack.ts';
 import { type Items, Tree } from './image/tree.ts';
+import { processKeyOf } from './kind.ts';
 import type { Project } from './locate.ts';
-import { namesOf } from './manifest/declaration.ts';
 import { type Heir, inherit } from './manifest/inherit.ts';
-import { appKeys, processKeys } from './manifest/keys.ts';
-import { type Declared, has, hasOwnImage, manifestFile } from './manifest/manifest.ts';
+import { appKeys } from './manifest/keys.ts';
+import { type Declared, has, hasOwnImage } from './manifest/manifest.ts';
 import { localImagePrefix } from './manifest/values.ts';
 import { originsToRecord, type SourceUse } from './origins.ts';
 import { borrowedVolumes, withImageVolumes } from './program/image-volumes.ts';
@@ -128,7 +127,7 @@ async function addPrograms(
   { drafts, sourceOf, imageOf, plainImageOf, uses }: Workshop,
 ): Promise<Finish> {
   const { keys, originOf, ...manifest } = context.project.manifest;
-  const site = staticSite(context.project);
+  const site = staticSite(context.project) ?? (await builtSite(context.project, sourceOf));
   const daemons = manifest.processes.filter((each) => each !== site);
   const main = mainProgram(context.project, [...daemons, ...manifest.jobs]);
   const isIdle = ({ name }: Declared): boolean => context.project.stage?.idleJobs.includes(name) === true;
@@ -168,7 +167,7 @@ async function addPrograms(
 
   const mainDraft =
     site !== null || main === null
-      ? drafts.of(await siteSource(context, sourceOf), null, null)
+      ? drafts.of(await siteSource(context, site, sourceOf), null, null)
       : (await inputOf(main, 'process', settings)).draft;
   if (site !== null || main === null) uses.push({ program: null, source: mainDraft.source });
   const choose = chooser(appKeys, keys, originOf, settings);
@@ -264,16 +263,17 @@ function mainProgram({ kind, manifest }: Project, programs: readonly Declared[])
 
 /** The files of an app without a main program. A Dockerfile may build them. */
 function siteSource(
-  { project, warn }: BuildContext,
+  { project }: BuildContext,
+  site: Declared | null,
   sourceOf: ReturnType<typeof openSources>,
 ): Source | Promise<Source> {
-  if (project.kind === 'dockerfile' || project.kind === 'starter')
-    return sourceOf({ name: 'web', keys: { readOnly: true }, pathOf: () => 'static' });
-  const file = dockerfileIn(project.folder);
-  if (file !== null && !project.manifest.keys.static)
-    warn(
-      `The folder is published as a static site because of index.html. To build ${file} instead, set "build: ." in ${manifestFile}.`,
-    );
+  const build = site?.keys.build;
+  if (build || project.kind === 'dockerfile' || project.kind === 'starter')
+    return sourceOf({
+      name: 'web',
+      keys: { readOnly: true, ...(build && { build }) },
+      pathOf: () => (build ? 'build' : 'static'),
+    });
   return staticSource;
 }
 
@@ -284,7 +284,7 @@ function staticSite({ kind, manifest }: Project): Declared | null {
   const waiting = manifest.processes.find(({ keys }) => keys.after?.includes('web'));
   if (waiting)
     throw manifest.errorAt(waiting.pathOf('after'), 'web is a static site, which runs no program; remove it');
-  const key = namesOf(processKeys).find((each) => each !== 'http' && has(web.keys, each));
+  const key = processKeyOf(web);
   const hasImage = [...manifest.processes, ...manifest.jobs].some(hasOwnImage);
   const task = hasImage ? undefined : (['prepare', 'jobs'] as const).find((each) => manifest.keys[each] !== null);
   const path = key === undefined ? task : web.pathOf(key);
@@ -293,4 +293,17 @@ function staticSite({ kind, manifest }: Project): Declared | null {
     path,
     'a static site runs no program; remove this key, or add image, a Dockerfile or a vagga.yaml',
   );
+}
+
+/** Returns `web` if it exists only because of `http` or `build`, and its Dockerfile makes files without a program. */
+async function builtSite(
+  { kind, manifest }: Project,
+  sourceOf: ReturnType<typeof openSources>,
+): Promise<Declared | null> {
+  const [web] = manifest.processes;
+  if (web?.name !== 'web' || !manifest.keys.static?.size) return null;
+  const { build, ...others } = web.keys;
+  if (processKeyOf({ keys: others }) !== undefined || !(build || kind === 'dockerfile' || kind === 'starter'))
+    return null;
+  return (await sourceOf(web)).run === undefined ? web : null;
 }

@@ -1,47 +1,66 @@
 // Adds what a project without a manifest or a Dockerfile leaves unsaid.
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import type { Release } from '../model/release.ts';
 import { replacesDerivedDatabase } from './databases.ts';
+import { processKeyOf } from './kind.ts';
 import type { Project } from './locate.ts';
+import { usualBuild } from './manifest/build.ts';
 import { withDefaults } from './manifest/defaults.ts';
 import { hasOwnImage, manifestFile } from './manifest/manifest.ts';
+import { filesIn } from './starter/files.ts';
 import type { DatabaseForm } from './starter/starter.ts';
+import { wishesOf, withoutGeneratedBuild } from './starter/wishes.ts';
+import { servesFolder } from './unbuilt-site.ts';
 
-/**
- * `servesFolder` tells whether the app that runs now publishes the project folder as it is. `databaseForm` tells which form
- * of its database fits its secrets and the hosts.
- */
-export async function withProjectDefaults(
-  project: Project,
-  servesFolder: () => Promise<boolean>,
-  databaseForm: () => Promise<DatabaseForm> = async () => 'key',
-): Promise<Project> {
-  const { folder, kind, manifest } = project;
+/** What the cluster knows of the app. It is asked only where that matters. */
+export interface AppFacts {
+  serving(): Promise<Pick<Release, 'static' | 'origins' | 'secrets'> | null>;
+  /** The form of the database that fits the secrets of the app and the hosts. */
+  databaseForm(): Promise<DatabaseForm>;
+}
+
+export const newApp: AppFacts = { serving: async () => null, databaseForm: async () => 'key' };
+
+export async function withProjectDefaults(project: Project, facts: AppFacts = newApp): Promise<Project> {
+  const { folder, kind } = project;
   if (kind !== 'dockerfile' && kind !== 'starter') return project;
-  const exists = (file: string): boolean => existsSync(join(folder, file));
+  const files = filesIn(folder);
+  const { manifest, build } = withoutGeneratedBuild(folder, project.manifest);
   const web = manifest.processes.find(({ name }) => name === 'web');
   if ((web === undefined ? [...manifest.processes, ...manifest.jobs] : [web]).some(hasOwnImage)) return project;
-  const asBefore: Project = { ...project, kind: exists('index.html') ? 'static' : null };
-  // Version 0.2.0 published such a folder without its build.
+  const asBefore: Project = { ...project, kind: files.has('index.html') && build === null ? 'static' : null };
+  // Earlier versions published such a folder without its build.
   if (
     asBefore.kind === 'static' &&
     web !== undefined &&
-    Object.keys(web.keys).every((key) => key === 'http') &&
-    (await servesFolder())
+    processKeyOf(web) === undefined &&
+    servesFolder(await facts.serving())
   )
     return asBefore;
   if (kind === 'dockerfile') {
-    const text = exists(manifestFile) ? null : (await import('./starter/procfile.ts')).procfileManifest(folder);
+    const text = files.has(manifestFile) ? null : (await import('./starter/procfile.ts')).procfileManifest(folder);
     return text === null ? project : { ...project, manifest: withDefaults(manifest, text, 'Procfile') };
   }
-  const { starterOf } = await import('./starter/starter.ts');
-  const usual = starterOf(folder);
+  const { starterFor } = await import('./starter/starter.ts');
+  const own = wishesOf(folder, manifest, build);
+  const usual = starterFor(files, 'key', own);
+  if (usual === null) return { ...asBefore, manifest };
   const formOf = async (): Promise<DatabaseForm> => {
     if (manifest.processes.some(({ name }) => name === 'db')) return 'process';
-    return replacesDerivedDatabase(manifest) ? 'own' : databaseForm();
+    return replacesDerivedDatabase(manifest) ? 'own' : facts.databaseForm();
   };
-  const starter = usual?.needsPostgres ? starterOf(folder, await formOf()) : usual;
-  if (starter === null) return asBefore;
-  return { ...project, starter, manifest: withDefaults(manifest, starter.manifest, starter.title) };
+  const serving = await facts.serving();
+  // Unlike the router, nginx answers /about with about.html, so a site that has it keeps it.
+  const hasNginx = serving?.origins?.some(({ kind, name }) => kind === 'base' && /(?:^|\/)nginx:/.test(name)) === true;
+  const wishes = {
+    ...own,
+    needsServer: own.needsServer === true || (hasNginx && !manifest.keys.static),
+    hasDatabase: own.hasDatabase === true || Object.hasOwn(serving?.secrets ?? {}, 'DATABASE_URL'),
+  };
+  const starter = starterFor(files, usual.needsPostgres ? await formOf() : 'key', wishes) ?? usual;
+  return {
+    ...project,
+    starter: { ...starter, build: build ?? usualBuild },
+    manifest: withDefaults(manifest, starter.manifest, starter.title),
+  };
 }

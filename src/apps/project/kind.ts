@@ -1,53 +1,48 @@
 // Decides from which files the programs of a project are made, unless they have `image` or `build`.
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { readRegularFile } from '../../config/load.ts';
 import { isBelow } from '../../config/paths.ts';
-import { dockerfileIn } from '../../vagga/dockerfile/read.ts';
+import { lithosConfigFiles, matchesIn } from './kind-rules.ts';
 import { namesOf } from './manifest/declaration.ts';
 import { processKeys } from './manifest/keys.ts';
-import { has, type Manifest } from './manifest/manifest.ts';
-import { hasBuildScript } from './unbuilt-site.ts';
+import { type Declared, has, type Manifest } from './manifest/manifest.ts';
+import { hasProgramSign } from './program-signs.ts';
+import { filesIn } from './starter/files.ts';
 
 /** `starter`: plain source, for which a Dockerfile may be generated. */
 export type ProjectKind = 'vagga' | 'lithos' | 'static' | 'dockerfile' | 'starter';
 
-/** Each language of `starter/` has one of these. Most commands need only the kind, and do not load that code. */
-const sourceMarks = [
-  ...['package.json', 'pyproject.toml', 'requirements.txt', 'uv.lock', 'Pipfile', 'manage.py'],
-  ...['go.mod', 'Gemfile', 'composer.json', 'index.php'],
-  ...['public', 'web', 'public_html'].map((folder) => `${folder}/index.php`),
-];
-
-/** The kinds of version 0.2.0 come first, so that a project keeps its source. */
+/** Compose files are not considered, because the choice of them also depends on the cluster. */
 export function kindOf(folder: string, manifest: Manifest | null): ProjectKind | null {
-  const exists = (file: string): boolean => existsSync(join(folder, file));
-  if (hasVagga(folder)) return 'vagga';
-  if (lithosConfigs(folder).length > 0) return 'lithos';
+  const files = filesIn(folder);
+  const kinds = matchesIn(files).map(({ rule }) => rule.kind);
+  const built = kinds.find(
+    (kind) => kind === 'vagga' || kind === 'lithos' || kind === 'dockerfile' || kind === 'starter',
+  );
+  if (built === 'vagga' || built === 'lithos') return built;
   const served = [...(manifest?.keys.static?.values() ?? [])];
-  const built = dockerfileIn(folder) !== null ? 'dockerfile' : sourceMarks.some(exists) ? 'starter' : null;
-  if (served.length === 0 && !exists('index.html')) return built;
+  if (served.length === 0 && !kinds.includes('static')) return built ?? null;
+  if (built === undefined) return 'static';
   const web = manifest?.processes.find(({ name }) => name === 'web');
-  const runs = web !== undefined && namesOf(processKeys).some((key) => key !== 'http' && has(web.keys, key));
   const needsBuild =
     served.length === 0
-      ? hasBuildScript(folder)
+      ? hasProgramSign(files)
       : served.some((each) => each.startsWith('/') && !isBelow(each, '/work'));
-  return runs || needsBuild ? (built ?? 'static') : 'static';
+  return (web !== undefined && processKeyOf(web) !== undefined) || needsBuild ? built : 'static';
+}
+
+/** A key that makes sense only for a running program. A static site also has an address. */
+export function processKeyOf({ keys }: Pick<Declared, 'keys'>): string | undefined {
+  return namesOf(processKeys).find((key) => key !== 'http' && has(keys, key));
 }
 
 export function hasVagga(folder: string): boolean {
   return ['vagga.yaml', '.vagga/vagga.yaml'].some((file) => existsSync(join(folder, file)));
 }
 
-/** Names of the container configs in config/. Other projects have YAML files there too, so the content counts. */
+/** Names of the container configs in config/. */
 export function lithosConfigs(folder: string): readonly string[] {
-  const configs = join(folder, 'config');
-  if (statSync(configs, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
-  return readdirSync(configs)
-    .filter(
-      (name) => name.endsWith('.yaml') && Buffer.from(readRegularFile(join(configs, name))).includes('executable'),
-    )
-    .map((name) => basename(name, '.yaml'))
+  return lithosConfigFiles(filesIn(folder))
+    .map((path) => basename(path, '.yaml'))
     .sort();
 }

@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve } from '../../base/local-path.ts';
 import { type LoadedConfig, readRegularFile } from '../../config/load.ts';
 import { ManifestError } from './failure.ts';
 import { hasVagga, kindOf, type ProjectKind } from './kind.ts';
+import type { Build } from './manifest/build.ts';
 import type { ManifestKeys } from './manifest/keys.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
 import { readKeys, readManifest } from './manifest/read.ts';
@@ -29,7 +30,7 @@ export interface Project {
   readonly manifest: Manifest;
   readonly kind: ProjectKind | null;
   /** Stands for the Dockerfile that the project lacks. */
-  readonly starter?: Starter;
+  readonly starter?: Starter & { readonly build: Build };
   /** Set if the manifest is converted from Compose files. */
   readonly compose?: ComposeSource;
   /** Set if the manifest is that of a stage. */

@@ -1,45 +1,68 @@
-// Finds a front end that would be served without its build: the page stays blank, and all sources are public.
-import { join } from 'node:path';
-import { decodeText } from '../../base/text-file.ts';
-import { readRegularFile } from '../../config/load.ts';
+// Finds a project that would be published as it is, with its source code and its config files.
 import type { Release } from '../model/release.ts';
+import { someOf } from './image/incomplete.ts';
+import { matchesIn } from './kind-rules.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
+import { hasBuildScript, programSigns } from './program-signs.ts';
+import { type Files, filesIn } from './starter/files.ts';
 
 type Served = Pick<Release, 'static'>;
 
 /** The project folder in the image. */
 const projectRoot = '/work';
 
-export function servesFolder(release: Served | undefined): boolean {
+export function servesFolder(release: Served | null | undefined): boolean {
   return Object.values(release?.static ?? {}).includes(projectRoot);
 }
 
+export interface SiteFacts {
+  readonly folder: string;
+  readonly manifest: Manifest;
+  /** Whether a file of the project is in the release. */
+  isSent(path: string): boolean;
+}
+
 /** `serving` is the release that the app has now. An app that is public already must stay deployable. */
-export function judgeUnbuiltSite(
-  { folder, manifest }: { readonly folder: string; readonly manifest: Manifest },
+export async function judgeUnbuiltSite(
+  { folder, manifest, isSent }: SiteFacts,
   release: Served,
   serving: Served | undefined,
-): { readonly refusal?: string; readonly warning?: string } {
+): Promise<{ readonly refusal?: string; readonly warning?: string }> {
   const listed = manifest.keys.static;
   const path = Object.keys(release.static).find((each) => release.static[each] === projectRoot && !listed?.has(each));
-  if (path === undefined || !hasBuildScript(folder)) return {};
-  const advice =
-    `Run the build, and name its output in ${manifestFile}: "static: {${path}: dist}". ` +
-    `To publish the whole folder on purpose, write "static: {${path}: .}".`;
-  const reason = 'package.json has a build script, but this project is deployed without a build.';
-  return listed?.size || servesFolder(serving)
-    ? { warning: `${reason} The whole folder is public, with its sources. ${advice}` }
+  if (path === undefined) return {};
+  const files = filesIn(folder);
+  // With `files`, the user has chosen what is public. Otherwise, a file that git ignores shows a program too.
+  const signs = programSigns(files).filter((each) => manifest.keys.files === null || isSent(each));
+  if (signs.length === 0) return {};
+  const reason =
+    signs[0] === 'package.json' && hasBuildScript(files)
+      ? 'package.json has a build script, but this project is deployed without a build.'
+      : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
+  const advice = [
+    await howToRun(files, manifest, signs),
+    `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}   or   files: ["!${signs[0]}"]`,
+    `To publish the whole folder on purpose, write:  static: {${path}: .}`,
+  ].join('\n');
+  return servesFolder(serving)
+    ? { warning: `${reason} The whole folder is public, with its sources.\n${advice}` }
     : { refusal: `${reason} The whole folder would be public, with its sources.\n${advice}` };
 }
 
-export function hasBuildScript(folder: string): boolean {
-  const bytes = readRegularFile(join(folder, 'package.json'));
-  if (typeof bytes === 'string') return false;
-  const text = decodeText(bytes);
-  try {
-    return Object.keys(JSON.parse(text)?.scripts ?? {}).some((name) => /^build(?:$|[:-])/.test(name));
-  } catch {
-    // A syntax error must not publish the sources.
-    return /"build[":-]/.test(text);
-  }
+async function howToRun(files: Files, manifest: Manifest, signs: readonly string[]): Promise<string> {
+  const [{ gapOf }, { starterFor }] = await Promise.all([
+    import('./starter/languages.ts'),
+    import('./starter/starter.ts'),
+  ]);
+  const { rule, file } = matchesIn(files)[0] ?? {};
+  if (rule?.kind === 'compose') return `To run the program, write into ${manifestFile}:  compose: {files: ${file}}`;
+  if (rule?.kind === 'dockerfile' || starterFor(files) !== null)
+    return `To build and run it, write into ${manifestFile}${manifest.keys.static ? ', in place of static' : ''}:  build: .`;
+  const folder = signs.map((each) => /^(.+)\/[^/]+$/.exec(each)?.[1]).find(Boolean);
+  return (
+    gapOf(files) ??
+    (folder === undefined
+      ? 'To run the program, add a Dockerfile, or the list of its packages; see "stellwerk init --help".'
+      : `To run the program, add a Dockerfile, or deploy it from its own folder:  cd ${folder} && stellwerk deploy`)
+  );
 }

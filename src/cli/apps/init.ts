@@ -2,15 +2,22 @@ import { statSync, writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { composeCandidate } from '../../apps/project/candidates.ts';
 import { ManifestError } from '../../apps/project/failure.ts';
-import { kindOf } from '../../apps/project/kind.ts';
+import { kindRules } from '../../apps/project/kind-rules.ts';
+import { projectAt } from '../../apps/project/locate.ts';
 import { manifestFile } from '../../apps/project/manifest/manifest.ts';
+import { hasProgramSign } from '../../apps/project/program-signs.ts';
 import { existing, filesIn } from '../../apps/project/starter/files.ts';
+import { gapOf, needsText } from '../../apps/project/starter/languages.ts';
 import { procfileManifest } from '../../apps/project/starter/procfile.ts';
-import { type Starter, starterOf } from '../../apps/project/starter/starter.ts';
+import { type Starter, starterFor } from '../../apps/project/starter/starter.ts';
+import { wishesOf, withoutGeneratedBuild } from '../../apps/project/starter/wishes.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { join, resolve } from '../../base/local-path.ts';
 import { attempt, exits, UsageError } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
+import { dockerfileIn } from '../../vagga/dockerfile/read.ts';
+
+const languages = kindRules.flatMap(({ kind, title }) => (kind === 'starter' ? title : []));
 
 type NewFile = readonly [name: string, text: string];
 
@@ -31,8 +38,8 @@ export function initCommand(): Command {
     );
   return withNotes(command, {
     text: [
-      'It recognises Node.js, static sites with a build script, Python, Go, Ruby and PHP, and follows their lock files ' +
-        'and version files. A Procfile gives the processes. Existing files are never changed.',
+      `It recognises ${languages.join(', ')} and static sites with a build script, and follows their lock files, ` +
+        'version files and workspaces. A Procfile gives the processes. Existing files are never changed.',
       'This command is optional: "stellwerk deploy" uses the same result without writing it.',
     ],
     exitStatus: [
@@ -59,39 +66,55 @@ async function init(folder: string, prints: boolean): Promise<readonly string[]>
     const kept = `"stellwerk deploy" reads ${candidate.stack.loaded.files.join(' and ')}. To see the equivalent manifest, add --print.`;
     return [kept, write(folder, [manifestFile, withHeader('')]), '', nextStep];
   }
-  const kind = kindOf(folder, null);
+  const project = projectAt(resolve(folder));
+  const { kind } = project;
   if (!prints && (kind === 'vagga' || kind === 'lithos'))
     throw new Error(`this is a ${kind} project, which "stellwerk deploy" builds without a Dockerfile`);
-  const starter = starterOf(folder);
-  const [own] = existing(files, ['Dockerfile', 'Containerfile']);
+  const isPlainSite = files.has('index.html') && !hasProgramSign(files);
+  const { manifest, build } = withoutGeneratedBuild(folder, project.manifest);
+  const wishes = wishesOf(folder, manifest, build);
+  const starter = isPlainSite && kind === 'static' ? null : starterFor(files, 'key', wishes);
+  const own = dockerfileIn(folder);
   // The other files of a starter fit only its own Dockerfile.
-  if (!prints && own !== undefined && files.text(own) !== starter?.dockerfile) {
+  if (!prints && own !== null && files.text(own) !== starter?.dockerfile) {
     const manifest = withHeader(procfileManifest(folder) ?? '');
     return [`Kept ${own}, which exists.`, write(folder, [manifestFile, manifest]), '', nextStep];
   }
-  if (starter === null && own !== undefined)
+  if (starter === null && own !== null)
     throw new Error(
       `there is nothing to print, because no language is recognised in this folder. Its own ${own} is enough to deploy it`,
     );
-  if (starter === null) throw new Error(files.has('index.html') ? needsNoBuild : notRecognised);
+  if (starter === null && isPlainSite) throw new Error(needsNoBuild);
+  if (starter === null) {
+    const gap = gapOf(files, wishes.run) ?? `Write a Dockerfile, or add what is missing:\n${needsText()}`;
+    throw new Error(`no app is recognised in this folder. ${gap}`);
+  }
   if (prints) {
     process.stderr.write(plainText(starter.notes.map((note) => `note: ${note}`)));
     return filesOf(starter).map(([name, text]) => `==> ${name} <==\n${text}`);
   }
   // With a Dockerfile in the folder, deploy no longer adds these keys, among which are the volumes.
-  const lacksKeys = files.has(manifestFile) && !files.text(manifestFile).includes(starter.manifest);
+  const keys = manifestOf(starter);
+  const lacksKeys = files.has(manifestFile) && !files.text(manifestFile).includes(keys);
+  const [envFile] = starter.isSite ? [] : existing(files, ['.env.production', '.env', '.env.local']);
+  const copiesEnv =
+    envFile !== undefined &&
+    starter.context === '.' &&
+    files.has('.dockerignore') &&
+    !starter.ownIgnore.includes('.env');
+  const notes = copiesEnv
+    ? [
+        ...starter.notes.filter((note) => !note.startsWith(envFile)),
+        `Your .dockerignore does not exclude ${envFile}. Add it there to keep its values out of the image.`,
+      ]
+    : starter.notes;
   return [
     `Found ${starter.title}.`,
     ...filesOf(starter).map((file) => write(folder, file)),
     ...(lacksKeys
-      ? [
-          '',
-          `The Dockerfile needs these keys. Add those that your ${manifestFile} lacks:`,
-          '',
-          starter.manifest.trimEnd(),
-        ]
+      ? ['', `The Dockerfile needs these keys. Add those that your ${manifestFile} lacks:`, '', keys.trimEnd()]
       : []),
-    ...(starter.notes.length > 0 ? ['', ...starter.notes.map((note) => `- ${note}`)] : []),
+    ...(notes.length > 0 ? ['', ...notes.map((note) => `- ${note}`)] : []),
     '',
     nextStep,
   ];
@@ -99,19 +122,19 @@ async function init(folder: string, prints: boolean): Promise<readonly string[]>
 
 const nextStep = `Next: name your cluster in ${manifestFile}, and run "stellwerk deploy".`;
 const needsNoBuild = 'this site has no build script, so "stellwerk deploy" publishes the folder without a Dockerfile';
-const notRecognised = `no app is recognised in this folder. Write a Dockerfile, or add what is missing:
-  Node.js  package.json with a start script, or with a build script for a static site
-  Python   requirements.txt, pyproject.toml or Pipfile.lock, and manage.py, app.py, main.py or a Procfile
-  Go       go.mod, and a main package in this folder or below cmd
-  Ruby     Gemfile, and config.ru or a Procfile
-  PHP      index.php in this folder, in public or in web`;
 
-function filesOf({ dockerfile, ignore, manifest }: Starter): readonly NewFile[] {
+/** In a workspace, the context is its root. The rules beside a Dockerfile replace those of the root. */
+function filesOf(starter: Starter): readonly NewFile[] {
+  const { dockerfile, ignore, ownIgnore, context } = starter;
   return [
     ['Dockerfile', dockerfile],
-    ['.dockerignore', ignore],
-    [manifestFile, withHeader(manifest)],
+    context === '.' ? ['.dockerignore', ignore] : ['Dockerfile.dockerignore', `${ownIgnore}\n${ignore}`.trimStart()],
+    [manifestFile, withHeader(manifestOf(starter))],
   ];
+}
+
+function manifestOf({ manifest, context }: Starter): string {
+  return context === '.' ? manifest : `build: {context: ${context}, file: Dockerfile}\n${manifest}`;
 }
 
 function withHeader(manifest: string): string {

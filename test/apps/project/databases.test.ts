@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { hideValues } from '../../../src/agent/access/reading/hide-values.ts';
 import { versionRefusal } from '../../../src/apps/databases/versions.ts';
 import { withDatabases } from '../../../src/apps/project/databases.ts';
-import { withProjectDefaults } from '../../../src/apps/project/defaults.ts';
+import { newApp, withProjectDefaults } from '../../../src/apps/project/defaults.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
 import { secretsOf } from '../../../src/apps/project/program/secrets.ts';
 import type { BuildContext } from '../../../src/apps/project/sources/source.ts';
@@ -171,11 +171,7 @@ it.each([
       'shop/settings.py': 'DATABASES = {"default": dj_database_url.config()}',
       'shop/wsgi.py': '',
     });
-    const { manifest } = await withProjectDefaults(
-      projectAt(folder),
-      async () => false,
-      async () => form,
-    );
+    const { manifest } = await withProjectDefaults(projectAt(folder), { ...newApp, databaseForm: async () => form });
     expect([[...(manifest.keys.databases?.keys() ?? [])], manifest.processes.map(({ name }) => name)]).toEqual([
       databases,
       processes,

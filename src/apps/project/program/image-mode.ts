@@ -3,6 +3,7 @@
 import { hashText } from '../../../base/canonical-json.ts';
 import { groupsOf } from '../../../oci/user.ts';
 import { appId } from '../../model/app-sandbox.ts';
+import { hasOwnImage } from '../manifest/manifest.ts';
 import type { Ids } from '../sources/source.ts';
 import { furtherGroups } from './adjustments.ts';
 import type { ProgramDraft } from './input.ts';
@@ -30,9 +31,14 @@ export function imageModeKeys(input: ProgramDraft, user: Ids): Readonly<Record<s
     );
   const groups = [...own.supplementaryGroups, ...furtherGroups(input)];
   if (!isImageMode) return declared.keys.groups ? { 'supplementary-groups': groups } : {};
+  const needsInit = project.starter?.init === true && !hasOwnImage(declared);
   return {
     'image-mode': true,
-    init: choose('init', [[own.init || null, own.file]]) || undefined,
+    init:
+      choose('init', [
+        [own.init || null, own.file],
+        [needsInit || null, project.starter?.title ?? ''],
+      ]) || undefined,
     'supplementary-groups': [...new Set([user[1], ...memberships(input, user), ...groups])],
   };
 }

@@ -1,5 +1,6 @@
 // Builds the Dockerfile of a program.
 import { errorText } from '../../../base/error-text.ts';
+import { resolve } from '../../../base/local-path.ts';
 import { hasAddon } from '../../../native/load.ts';
 import { machinePlatform } from '../../../oci/platform.ts';
 import { type DockerfileInput, readDockerfile } from '../../../vagga/dockerfile/read.ts';
@@ -9,6 +10,7 @@ import { warnOfIncompleteFiles } from '../image/incomplete.ts';
 import type { Item } from '../image/tree.ts';
 import { type Build, usualBuild } from '../manifest/build.ts';
 import type { Declared } from '../manifest/manifest.ts';
+import { isGenerated } from '../starter/wishes.ts';
 import { buildProgress } from './dockerfile-progress.ts';
 import type { Unpacked } from './oci-unpack.ts';
 import { architecturesToTry } from './platform.ts';
@@ -23,13 +25,25 @@ export interface BuiltDockerfile extends Unpacked {
 type DockerfileRequest = Omit<BuildRequest, 'onEvent'>;
 
 export async function builtDockerfile(context: BuildContext, program: Declared): Promise<BuiltDockerfile> {
-  const build = program.keys.build ?? usualBuild;
+  const build = program.keys.build ?? context.project.starter?.build ?? usualBuild;
   const request = requestOf(context, program, build);
   const title = `${request.file}${build.target === null ? '' : `, stage ${build.target}`}`;
+  const unused = unusedArgs(request.text, [...build.args.keys()]);
+  if (unused.length > 0)
+    context.warn(
+      `The build does not get ${unused.join(', ')}, because ${request.file} lacks this line in the stage that needs it:  ARG ${unused[0]}`,
+    );
   if (context.builder === undefined) return { title, ...(await byVagga(context, request)) };
   const { byDocker } = await import('./docker.ts');
   const madeFrom = [{ kind: 'engine', name: request.file } as const];
   return { title, madeFrom, ...(await byDocker(context, context.builder, request)) };
+}
+
+/** Builders know the variables of proxies and their own ones without a declaration. */
+function unusedArgs(dockerfile: string, names: readonly string[]): readonly string[] {
+  const declarations = dockerfile.replace(/\\[ \t]*\r?\n/g, ' ').match(/^\s*ARG\s.*/gim) ?? [];
+  const declared = declarations.flatMap((line) => line.split(/[\s=]+/));
+  return names.filter((name) => !declared.includes(name) && !/_PROXY$|^BUILDKIT_|^SOURCE_DATE_EPOCH$/i.test(name));
 }
 
 function requestOf(
@@ -41,13 +55,13 @@ function requestOf(
   const [architecture] = architecturesToTry(hostArchitectures, machinePlatform().architecture);
   try {
     const input: DockerfileInput =
-      starter === undefined || program.keys.build
+      starter === undefined || !isGenerated(folder, build)
         ? readDockerfile(folder, build.file, build.context, build.text)
         : {
-            context: folder,
+            context: resolve(folder, starter.context),
             file: `generated Dockerfile for ${starter.title}`,
             text: starter.dockerfile,
-            ignore: starter.ignore,
+            ignore: `${starter.ownIgnore}\n${starter.ignore}`,
           };
     return {
       ...input,

@@ -4,8 +4,11 @@ import { isToolFile } from '../image/project-files.ts';
 import { readFolder } from '../image/read-folder.ts';
 import type { Items } from '../image/tree.ts';
 import { lithosConfigs } from '../kind.ts';
+import { kindRules } from '../kind-rules.ts';
 import { buildKey } from '../manifest/build.ts';
 import { type Declared, hasOwnImage } from '../manifest/manifest.ts';
+import { filesIn } from '../starter/files.ts';
+import { type Wishes, wishesOf } from '../starter/wishes.ts';
 import type { BuiltDockerfile } from './dockerfile.ts';
 import { modeChooser } from './mode.ts';
 import type { BuildContext, Source } from './source.ts';
@@ -13,15 +16,19 @@ import { keptDigest } from './tags.ts';
 
 export const staticSource: Source = { kind: 'static', title: 'static files', origin: 'index.html', root: [] };
 
-export function nothingToDeploy(folder: string): ManifestError {
+export async function nothingToDeploy(folder: string, run?: Wishes['run']): Promise<ManifestError> {
+  const { gapOf } = await import('../starter/languages.ts');
+  const gap = gapOf(filesIn(folder), run);
+  if (gap !== null) return new ManifestError(`found no program to build in ${folder}.\n${gap}`);
+  const languages = kindRules.flatMap(({ kind, title }) => (kind === 'starter' ? title : []));
   return new ManifestError(`found no program in ${folder}. Expected one of:
   "image" in stellwerk.yaml   an OCI image
   vagga.yaml                  with a command "run"
   config/NAME.yaml            the folder is a lithos image
-  index.html                  a static site
   compose.yaml                or another usual name of a Compose file
   Dockerfile                  or Containerfile
-  source code                 for Node.js, Python, Go, Ruby or PHP; see "stellwerk init --help"`);
+  source code                 for ${languages.join(', ')}; see "stellwerk init --help"
+  index.html                  a static site`);
 }
 
 /** Returns a function that finds the source of a program. The code for each kind is loaded on demand. */
@@ -63,7 +70,7 @@ export function openSources(context: BuildContext): (program: Declared, isPromot
     }
     if (command)
       throw manifest.errorAt(program.pathOf('command'), 'there is no vagga.yaml; to name a program, use run');
-    if (kind !== 'lithos') throw nothingToDeploy(folder);
+    if (kind !== 'lithos') throw await nothingToDeploy(folder, wishesOf(folder, manifest, null).run);
     const memory = { cache: context.cache, key: `root ${folder}` };
     root ??= withGitModes(folder, readFolder(folder, { keepsTimes: true, wants: (path) => !isToolFile(path), memory }));
     const names = lithosConfigs(folder);

@@ -1,6 +1,6 @@
 // The view of a project folder on which the starters decide.
 import { readdirSync, statSync } from 'node:fs';
-import { join, posix } from 'node:path';
+import { join, posix, resolve, sep } from 'node:path';
 import { readTextFile } from '../../../base/text-file.ts';
 import { ManifestError } from '../failure.ts';
 
@@ -12,21 +12,63 @@ export interface Files {
   text(path: string): string;
   /** Sorted names. Empty if the path is not a folder. */
   list(path: string): readonly string[];
+  /** The names in the absolute path of the project. With them, paths may begin with `..`. */
+  readonly place?: readonly string[];
 }
 
+/** What cannot be read counts as empty here. A build or a copy that needs it reports it. */
 export function filesIn(folder: string): Files {
-  const stat = (path: string) => {
+  const tried = <T>(path: string, read: (path: string) => T): T | undefined => {
     try {
-      return statSync(join(folder, path));
+      return read(join(folder, path));
     } catch {
       return undefined;
     }
   };
+  const stat = (path: string) => tried(path, (each) => statSync(each, { throwIfNoEntry: false }));
   return {
     has: (path) => stat(path) !== undefined,
-    text: (path) => (stat(path)?.isFile() ? readTextFile(join(folder, path)).replace(/\r\n?/g, '\n') : ''),
-    list: (path) => (stat(path)?.isDirectory() ? readdirSync(join(folder, path)).sort() : []),
+    text: (path) => (stat(path)?.isFile() ? (tried(path, readTextFile) ?? '').replace(/\r\n?/g, '\n') : ''),
+    list: (path) => (stat(path)?.isDirectory() ? (tried(path, (each) => readdirSync(each).sort()) ?? []) : []),
+    place: resolve(folder).split(sep).filter(Boolean),
   };
+}
+
+/** The view from another folder, which may lie above the project. */
+export function below(files: Files, folder: string): Files {
+  const at = (path: string): string => posix.join(folder, path);
+  const place =
+    files.place &&
+    posix
+      .resolve('/', ...files.place, folder)
+      .split('/')
+      .filter(Boolean);
+  return {
+    has: (path) => files.has(at(path)),
+    text: (path) => files.text(at(path)),
+    list: (path) => files.list(at(path)),
+    ...(place && { place }),
+  };
+}
+
+/** A folder above the project, which may be the root of its workspace. */
+export interface WorkspaceRoot {
+  /** Its path from the project, such as `../..`. This is the `context` of a recipe. */
+  readonly context: string;
+  /** The path of the project from there, such as `apps/api`. */
+  readonly member: string;
+  readonly files: Files;
+}
+
+/** The folders above the project up to the top of its repository, the nearest first. */
+export function workspaceRoots(files: Files): readonly WorkspaceRoot[] {
+  const { place = [] } = files;
+  const roots: WorkspaceRoot[] = [];
+  for (let depth = 1; depth <= place.length && !(roots.at(-1)?.files ?? files).has('.git'); depth++) {
+    const context = Array(depth).fill('..').join('/');
+    roots.push({ context, member: place.slice(-depth).join('/'), files: below(files, context) });
+  }
+  return roots;
 }
 
 export function existing(files: Files, paths: readonly string[]): readonly string[] {

@@ -1,137 +1,154 @@
 // Installs the packages of a package.json. Projects in other languages also need this for their assets.
-import { existing, type Files, jsonOf } from './files.ts';
+import { posix } from 'node:path';
+import { programsOf } from '../shell-commands.ts';
+import { existing, type Files, jsonOf, type WorkspaceRoot } from './files.ts';
+import { bunSetup, type Manager, type ManagerName, managerOf } from './node-managers.ts';
+import { type Member, membersOf, neededBy } from './node-workspace.ts';
+import type { PackageJson } from './package-json.ts';
 import { cachedRun, type Lines } from './recipe.ts';
 import { pinnedVersion, seriesIn } from './versions.ts';
 
-export interface PackageJson {
-  readonly main: string;
-  readonly scripts: Readonly<Record<string, string>>;
-  readonly dependencies: Readonly<Record<string, string>>;
-  readonly devDependencies: Readonly<Record<string, string>>;
-  readonly engines: { readonly node?: string };
-  readonly volta: { readonly node?: string };
-  readonly packageManager: string;
-  readonly workspaces: unknown;
-}
-
 export interface NodePackages {
   readonly json: Partial<PackageJson>;
-  readonly manager: 'npm' | 'pnpm' | 'yarn';
+  readonly manager: ManagerName;
   readonly version: string;
   /** The image for `install`. It has compilers if a package may need them. */
   readonly image: string;
-  /** Installs the package manager. */
+  /** Installs the package manager, and Bun if a script uses it. */
   readonly setup: Lines;
-  /** Installs all packages, and copies the sources. */
+  readonly hasBun: boolean;
+  /** Installs all packages, and copies the sources. In a workspace, it then builds the needed members and enters this one. */
   readonly install: Lines;
   /** Removes the packages for development, if the manager can do so without installing the others again. */
   readonly prune: string | undefined;
+  /** The workspace above the project. */
+  readonly workspace: WorkspaceRoot | undefined;
+  /** The folder of the project in the image, if `install` runs in /app. */
+  readonly home: string;
   readonly ignore: Lines;
   readonly notes: Lines;
-}
-
-interface Manager {
-  readonly name: NodePackages['manager'];
-  readonly lock: string | undefined;
-  readonly setup: Lines;
-  readonly cache: string;
-  readonly install: string;
-  readonly prune?: string;
 }
 
 /** Releases with long-term support, the default first. */
 const series = ['24', '22', '26', '20'] as const;
 const codeNames: Readonly<Record<string, string>> = { hydrogen: '18', iron: '20', jod: '22', krypton: '24' };
+const settingFiles = ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml', '.pnpmfile.cjs', 'bunfig.toml'];
 
-export function nodePackages(files: Files): NodePackages {
-  const json = jsonOf<PackageJson>(files, 'package.json');
-  const { name, lock, setup, cache, install, prune } = managerOf(files, json);
-  const version =
-    pinnedVersion(files, ['.nvmrc', '.node-version'], 'nodejs|node') ??
-    codeNames[files.text('.nvmrc').match(/^lts\/(\w+)/)?.[1] ?? ''] ??
-    seriesIn(json.volta?.node ?? json.engines?.node, series);
-  const compiles = /node-gyp(?!-build)|node-pre-gyp|prebuild-install/.test(files.text(lock ?? 'package.json'));
-  const settings = existing(files, ['.npmrc', '.yarnrc', '.yarnrc.yml', 'pnpm-workspace.yaml']);
+/** `commands` are those that the app runs without being in its package.json. */
+export function nodePackages(files: Files, workspace?: WorkspaceRoot, commands: readonly string[] = []): NodePackages {
+  const root = workspace?.files ?? files;
+  const [json, rootJson] = [jsonOf<PackageJson>(files, 'package.json'), jsonOf<PackageJson>(root, 'package.json')];
+  const manager = managerOf(root, rootJson);
+  const { name, lock } = manager;
+  const version = versionOf(files, json) ?? versionOf(root, rootJson) ?? series[0];
+  const compiles = /node-gyp(?!-build)|node-pre-gyp|prebuild-install/.test(root.text(lock ?? 'package.json'));
+  const settings = existing(root, settingFiles);
   const logins = settings.filter((path) =>
-    /(?:_auth\w*|_password|npmAuth\w+)"?\s*[=:]\s*"?[^\s$"]/.test(files.text(path)),
+    /(?:_auth\w*|_password|npmAuth\w+|\btoken|\bpassword)"?\s*[=:]\s*"?[^\s$"]/.test(root.text(path)),
   );
-  const hasWorkspaces = json.workspaces !== undefined || /^packages:/m.test(files.text('pnpm-workspace.yaml'));
-  const needsSources =
-    hasWorkspaces ||
-    ['preinstall', 'install', 'postinstall', 'prepare'].some((script) => json.scripts?.[script] !== undefined) ||
-    Object.values({ ...json.dependencies, ...json.devDependencies }).some((each) =>
-      /^(?:file|link|portal):/.test(each),
-    );
-  const inputs = ['package.json', ...(lock ? [lock] : []), ...settings.filter((path) => !logins.includes(path))];
-  const folders = existing(files, ['.yarn/releases', '.yarn/plugins', '.yarn/patches', 'patches', 'prisma']);
-  const run = cachedRun([cache], install);
+  const members = membersOf(root);
+  const scripts = json.scripts ?? {};
+  const lines = [...commands, ...['start:prod', 'start', 'build'].map((each) => String(scripts[each] ?? ''))];
+  const runsBun = lines.some((line) => programsOf(line, scripts).some(({ program }) => /^bunx?$/.test(program)));
+  const inputs = existing(root, ['package.json', ...(lock ? [lock] : []), ...settings]).filter(
+    (path) => !logins.includes(path),
+  );
   return {
     json,
     manager: name,
     version,
     image: `node:${version}${compiles ? '' : '-slim'}`,
-    setup,
-    install: needsSources
-      ? ['COPY . .', run]
-      : [`COPY ${inputs.join(' ')} ./`, ...folders.map((folder) => `COPY ${folder} ${folder}`), run, 'COPY . .'],
-    prune: hasWorkspaces ? undefined : prune,
+    setup: [...manager.setup, runsBun && name !== 'bun' && bunSetup(root, rootJson)],
+    hasBun: runsBun || name === 'bun',
+    install: installLines(root, manager, inputs, [{ folder: '.', json: rootJson }, ...members], workspace?.member),
+    prune: members.length > 0 ? undefined : manager.prune,
+    workspace,
+    home: posix.join('/app', workspace?.member ?? '.'),
     ignore: ['**/node_modules', name === 'yarn' && '.pnp.*', name === 'yarn' && '.yarn/install-state.gz', ...logins],
     notes: [
       lock === undefined && `There is no lock file, so builds may get different packages. Run "${name} install".`,
-      ...logins.map((path) => `${path} contains a login, so the build does not get it. Pass it as a build secret.`),
+      ...logins.map(
+        (path) =>
+          `${path} contains a login, so the build does not get it. Pass it as a build secret` +
+          (path === '.npmrc'
+            ? `:  build: {secrets: {npmrc: {file: ${posix.join(workspace?.context ?? '.', path)}}}}`
+            : '.'),
+      ),
     ],
   };
 }
 
-function managerOf(files: Files, json: Partial<PackageJson>): Manager {
-  const [, declared, version] = String(json.packageManager).match(/^(npm|pnpm|yarn)@(\d+(?:\.\d+)*)/) ?? [];
-  const locks = { pnpm: ['pnpm-lock.yaml'], yarn: ['yarn.lock'], npm: ['npm-shrinkwrap.json', 'package-lock.json'] };
-  const names = ['pnpm', 'yarn', 'npm'] as const;
-  const name = names.find((each) => (declared ? each === declared : existing(files, locks[each]).length > 0)) ?? 'npm';
-  const [lock] = existing(files, locks[name]);
-  const locked = lock === undefined ? '' : files.text(lock);
-  // Newer images lack Corepack, and older ones have a Yarn that must be replaced.
-  const global = (spec: string): string => `RUN npm install --global ${name === 'yarn' ? '--force ' : ''}${spec}`;
-  if (name === 'npm')
-    return {
-      name,
-      lock,
-      setup: [],
-      cache: '/root/.npm',
-      install: lock ? 'npm ci' : 'npm install',
-      prune: 'npm prune --omit=dev',
-    };
-  if (name === 'pnpm') {
-    const format = locked.match(/^lockfileVersion: '?(\d+)/)?.[1];
-    return {
-      name,
-      lock,
-      setup: [global(`pnpm@${version ?? (format === '5' ? 7 : format === '6' ? 8 : 10)}`)],
-      cache: '/root/.local/share/pnpm/store',
-      install: `pnpm install${lock ? ' --frozen-lockfile' : ''}`,
-      prune: 'CI=true pnpm prune --prod --ignore-scripts',
-    };
-  }
-  const format = locked.match(/^__metadata:\s+version: (\d+)/m)?.[1];
-  if (version?.startsWith('1.') ?? format === undefined)
-    return {
-      name,
-      lock,
-      setup: [global(`yarn@${version ?? 1}`)],
-      cache: '/usr/local/share/.cache/yarn',
-      install: `yarn install${lock ? ' --frozen-lockfile' : ''}`,
-    };
-  return {
-    name,
-    lock,
-    // With node_modules, programs start without Yarn and without its cache.
-    setup: [
-      global(`@yarnpkg/cli-dist@${version ?? (Number(format) < 7 ? 3 : 4)}`),
-      'ENV YARN_NODE_LINKER=node-modules',
-    ],
-    cache: '/root/.yarn/berry',
-    install: `yarn install${lock ? ' --immutable' : ''}`,
-  };
+function versionOf(files: Files, json: Partial<PackageJson>): string | undefined {
+  const range = json.volta?.node ?? json.engines?.node;
+  return (
+    pinnedVersion(files, ['.nvmrc', '.node-version'], 'nodejs|node') ??
+    codeNames[files.text('.nvmrc').match(/^lts\/(\w+)/)?.[1] ?? ''] ??
+    (range === undefined ? undefined : seriesIn(range, series))
+  );
+}
+
+/** These set up git on a developer's machine. */
+const gitHookScript = /^(?:is-ci \|\| )?(?:npx |bunx |pnpm exec )?(?:husky|lefthook|simple-git-hooks)\b[^;&]*$/;
+const withoutScripts =
+  "RUN node -e 'for (const f of process.argv.slice(1)) fs.writeFileSync(f, JSON.stringify({...require(path.resolve(f)), scripts: {}}))'";
+
+/**
+ * Only `inputs` and the lists of packages precede the installation, so a change of the sources does not repeat it. The
+ * scripts that it would run need the sources, so they run later. `all` are the root and its members.
+ */
+function installLines(
+  root: Files,
+  manager: Manager,
+  inputs: readonly string[],
+  all: readonly Member[],
+  member: string | undefined,
+): Lines {
+  const [top, ...members] = all;
+  const needed = member === undefined ? [] : neededBy(member, members);
+  const own = member === undefined ? members : [...needed, ...members.filter(({ folder }) => folder === member)];
+  const installed = [...own, ...(top ? [top] : [])];
+  const only = member === undefined ? undefined : manager.only?.(own.map(({ folder }) => folder));
+  const install = cachedRun([manager.cache], only ? `${manager.install} ${only}` : manager.install);
+  const inFolder = (folder: string, script: string): string =>
+    `RUN ${folder === '.' ? '' : `cd ${folder} && `}${manager.name} run ${script}`;
+  const afterwards = [
+    ...needed.flatMap(({ folder, json }) => (json.scripts?.build === undefined ? [] : inFolder(folder, 'build'))),
+    member !== undefined && `WORKDIR /app/${member}`,
+  ];
+  const linked = all.flatMap(({ folder, json }) =>
+    Object.values({ ...json.dependencies, ...json.devDependencies }).flatMap((range) => {
+      const path = /^(?:file|link|portal):(.+)/.exec(range)?.[1];
+      return path === undefined ? [] : posix.join(folder, path).replace(/\/$/, '');
+    }),
+  );
+  const paths = [
+    ...members.map(({ folder }) => `${folder}/package.json`),
+    ...existing(root, ['.yarn/releases', '.yarn/plugins', '.yarn/patches', 'patches', 'prisma']),
+    ...new Set(linked.filter((path) => !members.some(({ folder }) => folder === path))),
+  ];
+  const isPrepared = installed.some(
+    ({ json }) => !/^$|^[^;&|]*\bonly-allow\b[^;&|]*$/.test(json.scripts?.preinstall ?? ''),
+  );
+  if (isPrepared || paths.some((path) => !/^[\w@.][\w@./+-]*$/.test(path) || path === '.' || !root.has(path)))
+    return ['COPY . .', install, ...afterwards];
+  const hooked = all.filter(({ json }) =>
+    ['preinstall', 'prepare', ...manager.hooks].some((each) => json.scripts?.[each]),
+  );
+  return [
+    `COPY ${inputs.join(' ')} ./`,
+    ...paths.map((path) => `COPY ${path} ${path}`),
+    hooked.length > 0 && '# The scripts of the installation need the sources, so they run after the next COPY.',
+    hooked.length > 0 &&
+      `${withoutScripts} ${hooked.map(({ folder }) => posix.join(folder, 'package.json')).join(' ')}`,
+    install,
+    'COPY . .',
+    ...installed.flatMap(({ folder, json: { scripts = {} } }) =>
+      manager.hooks
+        .filter((each) => scripts[each] && !gitHookScript.test(scripts[each]))
+        .map((each) => inFolder(folder, each)),
+    ),
+    ...afterwards,
+  ];
 }
 
 export function dependsOn({ json }: NodePackages, ...names: readonly string[]): boolean {

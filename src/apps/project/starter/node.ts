@@ -1,15 +1,17 @@
-// Node.js servers. site.ts has the projects that only build static files.
+// Servers for Node.js and Bun. site.ts has the projects that only build static files.
+import { posix } from 'node:path';
+import { developmentServerIn } from '../development-servers.ts';
 import { manifestFile } from '../manifest/manifest.ts';
-import { codeOf, existing, type Files, placesOf, sourcesIn } from './files.ts';
+import { isServerSource } from '../program-signs.ts';
+import { below, codeOf, existing, type Files, placesOf, sourcesIn, type WorkspaceRoot } from './files.ts';
+import { hasLock } from './node-managers.ts';
 import { configOf, dependsOn, type NodePackages, nodePackages } from './node-packages.ts';
+import { startScript } from './node-start.ts';
+import { membersOf, neededBy, workspaceAbove } from './node-workspace.ts';
 import { prismaOf } from './prisma.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
-import { cachedRun, cmd, type Lines, type Recipe, storageNotes } from './recipe.ts';
+import { cachedRun, cmd, type Gap, type Lines, type Recipe, storageNotes, workspaceGap, writeRun } from './recipe.ts';
 import { site } from './site.ts';
-
-/** Servers for development and previews, and servers of static files. */
-const notForProduction =
-  /(?:^|[\s;&])(?:vite|parcel|ng serve|(?:next|nuxt|nuxi|astro|remix|react-router|vitepress) (?:dev|preview)|next$|(?:react-scripts|craco|docusaurus) start|gatsby (?:develop|serve)|(?:webpack|vue-cli-service) serve|webpack-dev-server|eleventy|http-server|live-server|(?<!run )serve(?= -| dist| build| out|$))(?:\s|$)/;
 
 /** Frameworks with a server: the package that shows it, a title, and the command for production. */
 const frameworks = [
@@ -18,42 +20,107 @@ const frameworks = [
   ['@sveltejs/adapter-node', 'SvelteKit', 'node build'],
   ['@astrojs/node', 'Astro', 'node dist/server/entry.mjs'],
   ['@nestjs/core', 'NestJS', 'node dist/main'],
+  ['@react-router/serve', 'React Router', 'react-router-serve build/server/index.js'],
 ] as const;
 
 const standalone = '.next/standalone';
 const movedServer = 'next-server.js';
 
-export function node(files: Files, procfile: Procfile): Recipe | null {
-  if (!files.has('package.json')) return null;
-  const packages = nodePackages(files);
-  const [, title = 'Node.js', usual] = frameworks.find(([name]) => dependsOn(packages, name)) ?? [];
-  const exportsSite = /\boutput:\s*["']export["']/.test(configOf(files, 'next'));
+export function node(files: Files, procfile: Procfile): Recipe | Gap | null {
+  const [other] = existing(files, ['package.json5', 'package.yaml']);
+  if (!files.has('package.json') && other !== undefined)
+    return { gap: `${other} is not read. Write its content as package.json, or write a Dockerfile.` };
+  const packages = nodePackages(files, workspaceOf(files), [...procfile.processes.values()]);
+  return recipeOf(files, procfile, packages) ?? gapOf(files, packages);
+}
+
+/**
+ * A member with its own lock file is built alone. So is one whose manifest names a path in /app, where version 0.4.0 has
+ * put it: a volume there would no longer get the files that the program writes.
+ */
+function workspaceOf(files: Files): WorkspaceRoot | undefined {
+  const workspace = hasLock(files) ? undefined : workspaceAbove(files);
+  if (workspace === undefined || pathsBeside(files, workspace).length === 0) return workspace;
+  return neededBy(workspace.member, membersOf(workspace.files)).length > 0 ? workspace : undefined;
+}
+
+/** The paths of stellwerk.yaml that are in /app, but not in the folder of the member. */
+function pathsBeside(files: Files, { member }: WorkspaceRoot): readonly string[] {
+  const paths = codeOf(files, manifestFile).match(/(?<![\w./])\/app(?:\/[\w./-]*)?(?![\w-])/g) ?? [];
+  return paths.filter((path) => !`${path}/`.startsWith(`/app/${member}/`));
+}
+
+function recipeOf(files: Files, procfile: Procfile, packages: NodePackages): Recipe | Gap | null {
+  const [, title, usual] = frameworks.find(([name]) => dependsOn(packages, name)) ?? [];
+  const exportsSite =
+    /\boutput:\s*["']export["']/.test(configOf(files, 'next')) ||
+    /\bssr:\s*false/.test(configOf(files, 'react-router'));
   const declared = mainCommand(procfile) ?? (exportsSite ? undefined : (startScript(packages) ?? usual));
   if (declared !== undefined) return server(files, procfile, packages, title, declared);
-  const entries = ['server.js', 'server.mjs', packages.json.main ?? 'index.js', 'app.js', 'index.mjs'];
-  const [entry] = existing(files, entries);
-  const serves = dependsOn(packages, 'express', 'fastify', 'koa', 'hono') && entry !== undefined;
-  const built = serves ? null : site(files, packages);
-  // Beside index.html, a script is probably for the browser.
-  if (built !== null || entry === undefined || (!serves && files.has('index.html'))) return built;
-  return server(files, procfile, packages, title, `node ${entry}`);
+  const { main, module } = packages.json;
+  const typed = ['server.ts', 'index.ts', 'src/index.ts', 'src/server.ts'];
+  const named = existing(files, ['server.js', 'server.mjs', main ?? 'index.js', 'app.js', 'index.mjs']);
+  const further = existing(files, [
+    'src/index.js',
+    'src/server.js',
+    ...(packages.hasBun ? [module ?? 'index.ts', ...typed] : []),
+  ]);
+  const found = [...named, ...further].find((path) => isServerSource(files, path));
+  const hasFramework = dependsOn(packages, 'express', 'fastify', 'koa', 'hono', 'elysia');
+  const entry = named[0] ?? (packages.hasBun ? further[0] : undefined);
+  const start = (path: string): Recipe =>
+    server(files, procfile, packages, title, `${packages.hasBun ? 'bun' : 'node'} ${path}`);
+  if (found !== undefined || (hasFramework && entry !== undefined)) return start(found ?? entry ?? '');
+  const built = site(files, packages);
+  // Beside index.html, a script is probably for the browser. In a workspace, it is probably a library.
+  if (built !== null || entry === undefined || files.has('index.html') || packages.workspace) return built;
+  return start(entry);
 }
 
-/** Package managers do not forward the stop signal reliably, so the script runs without them where it can. */
-function startScript({ json: { scripts = {} }, manager }: NodePackages): string | undefined {
-  const name = ['start:prod', 'start'].find((each) => typeof scripts[each] === 'string');
-  const script = scripts[name ?? '']?.trim();
-  if (script === undefined || notForProduction.test(script.replace(/\b(?:vite|parcel) build/g, ''))) return undefined;
-  if (scripts[`pre${name}`] !== undefined || script.includes('npm_')) return `${manager} run ${name}`;
-  return script.replace(/^nodemon (?=\S+$)/, 'node ');
+function gapOf(files: Files, packages: NodePackages): Gap {
+  const { json, manager } = packages;
+  const members = membersOf(files);
+  if (members.length > 0) {
+    const noProcfile: Procfile = { processes: new Map(), release: undefined };
+    const isApp = (own: Files): boolean =>
+      own.has('Dockerfile') ||
+      own.has('Procfile') ||
+      own.has(manifestFile) ||
+      !('gap' in (node(own, noProcfile) ?? {}));
+    return workspaceGap(
+      manager,
+      members.map(({ folder }) => folder).filter((folder) => isApp(below(files, folder))),
+    );
+  }
+  if (dependsOn(packages, '@sveltejs/kit'))
+    return {
+      gap:
+        `This SvelteKit project has no adapter for a server of its own. Run "${manager} ${manager === 'npm' ? 'install' : 'add'} -D @sveltejs/adapter-node", ` +
+        "and write into svelte.config.js:  import adapter from '@sveltejs/adapter-node';",
+    };
+  const scripts = json.scripts ?? {};
+  const development = developmentServerIn(String(scripts.start ?? ''), scripts);
+  const reason = development
+    ? `The script start of package.json runs ${development}, which is only for development.`
+    : 'package.json has no script start, and no other file shows how to start the app.';
+  return {
+    gap: `${reason} ${writeRun(packages.hasBun ? 'bun src/index.ts' : 'node src/index.js')}\nFor a static site, add a script build, or name the built folder:  static: {/: dist}`,
+  };
 }
 
-function server(files: Files, procfile: Procfile, packages: NodePackages, title: string, given: string): Recipe {
-  const { json, manager, setup, prune } = packages;
+function server(
+  files: Files,
+  procfile: Procfile,
+  packages: NodePackages,
+  framework: string | undefined,
+  given: string,
+): Recipe {
+  const { json, manager, setup, prune, workspace, home } = packages;
+  const title = framework ?? (/^bun /.test(given) ? 'Bun' : 'Node.js');
   const isNext = title === 'Next.js';
   const config = configOf(files, 'next');
-  // These settings move the server to another folder.
-  const isMoved = /\b(?:distDir|outputFileTracingRoot)\b/.test(config);
+  // These settings, and a workspace, move the server to another folder.
+  const isMoved = workspace !== undefined || /\b(?:distDir|outputFileTracingRoot)\b/.test(config);
   const isStandalone =
     isNext && json.scripts?.build !== undefined && /\boutput:\s*["']standalone["']/.test(config) && !isMoved;
   const isMovedUp = isStandalone && given === 'next start';
@@ -73,11 +140,17 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
     Object.keys(json.devDependencies ?? {}).some((name) =>
       used.split(/[\s=/]/).includes(name.replace(/^@nestjs\/cli$/, 'nest').replace(/-cli$/, '')),
     );
-  const hasPublicVariables = ['.env', '.env.production', '.env.local'].some((path) =>
-    /^NEXT_PUBLIC_/m.test(files.text(path)),
-  );
+  const publicVariable = ['.env', '.env.production', '.env.local']
+    .map((path) => /^NEXT_PUBLIC_\w*/m.exec(files.text(path))?.[0])
+    .find(Boolean);
+  const binaries = [...new Set([home, '/app'])].map((folder) => `${folder}/node_modules/.bin`).join(':');
+  const inProject = (path: string): string => posix.join(workspace?.member ?? '.', path);
+  const beside = workspace && pathsBeside(files, workspace)[0];
+  const development = developmentServerIn(given, json.scripts);
   return {
-    title: `${title} with ${manager}`,
+    title: title === 'Bun' && manager === 'bun' ? title : `${title} with ${manager}`,
+    context: workspace?.context,
+    init: true,
     dockerfile: [
       `FROM ${packages.image} AS build`,
       ...(prisma?.libraries ?? []),
@@ -86,7 +159,7 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
       'WORKDIR /app',
       ...packages.install,
       ...(prisma?.generate ?? []),
-      json.scripts?.build !== undefined && cachedRun(isNext ? ['/app/.next/cache'] : [], `${manager} run build`),
+      json.scripts?.build !== undefined && cachedRun(isNext ? [`${home}/.next/cache`] : [], `${manager} run build`),
       ...(isStandalone ? standaloneLines(files, isMovedUp, hasOnlyServer) : []),
       prune !== undefined &&
         json.devDependencies !== undefined &&
@@ -96,29 +169,49 @@ function server(files: Files, procfile: Procfile, packages: NodePackages, title:
       '',
       `FROM node:${packages.version}-slim`,
       ...(prisma?.libraries ?? []),
-      ...(used.includes(`${manager} `) ? setup : []),
-      'ENV NODE_ENV=production HOST=0.0.0.0 PORT=8080 PATH=/app/node_modules/.bin:$PATH',
+      ...(manager !== 'bun' && used.includes(`${manager} `) ? setup : []),
+      packages.hasBun && 'COPY --from=build /usr/local/bin/bun /usr/local/bin/bun',
+      packages.hasBun && /\bbunx /.test(used) && 'RUN ln -sf bun /usr/local/bin/bunx',
+      `ENV NODE_ENV=production HOST=0.0.0.0 PORT=8080 PATH=${binaries}:$PATH`,
       // The server listens on the address of this name.
       isStandalone && 'ENV HOSTNAME=0.0.0.0',
       'COPY --from=build --chown=node:node /app /app',
-      'WORKDIR /app',
+      `WORKDIR ${home}`,
       'USER node',
       cmd(start),
     ],
-    ignore: [...packages.ignore, isNext && '.next', ...(title === 'Nuxt' ? ['.nuxt', '.output'] : [])],
+    ignore: [...packages.ignore, ...(isNext ? ['.next'] : title === 'Nuxt' ? ['.nuxt', '.output'] : []).map(inProject)],
     notes: [
       ...packages.notes,
       ...(prisma?.notes ?? []),
       isNext && requestOriginNote(files),
-      hasPublicVariables &&
-        'The build does not read .env files. Set NEXT_PUBLIC_ variables with ENV in the Dockerfile.',
+      publicVariable !== undefined &&
+        !codeOf(files, manifestFile).includes(publicVariable) &&
+        `The build does not read .env files. Write NEXT_PUBLIC_ variables into ${manifestFile}:  build: {args: {${publicVariable}: VALUE}}`,
+      beside !== undefined &&
+        `The program works in ${home}, but ${manifestFile} names ${beside}. Correct it if it means a path of this package.`,
+      development !== undefined &&
+        `The app starts ${development}, which is only for development. Name the server for production instead.`,
+      dependsOn(packages, 'puppeteer', 'playwright') && browserNote,
       ...storageNotes({
-        sqlite: dependsOn(packages, 'sqlite3', 'better-sqlite3', '@libsql/client') || prisma?.provider === 'sqlite',
+        sqlite:
+          dependsOn(packages, 'sqlite3', 'better-sqlite3', '@libsql/client') ||
+          usesBuiltInSqlite(files) ||
+          prisma?.provider === 'sqlite',
         uploads: dependsOn(packages, 'multer', 'formidable', 'express-fileupload'),
         postgres: dependsOn(packages, 'pg', 'postgres') || prisma?.provider === 'postgresql',
       }),
     ],
   };
+}
+
+const browserNote =
+  'The image has no browser. If the app starts one, run "stellwerk init", add "RUN apt-get update && apt-get install -y chromium" ' +
+  'before USER in the Dockerfile, and launch it with executablePath: "/usr/bin/chromium".';
+
+/** Node.js and Bun have a driver of their own, which no list of packages shows. */
+function usesBuiltInSqlite(files: Files): boolean {
+  return sourcesIn(files, '.', /\.[cm]?[jt]s$/).some((path) => /["'](?:bun|node):sqlite["']/.test(files.text(path)));
 }
 
 /**

@@ -8,6 +8,10 @@ export type Lines = readonly (string | false | undefined)[];
 export interface Recipe {
   readonly title: string;
   readonly dockerfile: Lines;
+  /** The folder that is built, if it is a workspace above the project. Paths in `dockerfile` and `ignore` start there. */
+  readonly context?: string | undefined;
+  /** The program catches SIGTERM by itself and then, as process 1, does not end. It needs an init above it. */
+  readonly init?: boolean;
   /** In addition to the patterns that all languages have. */
   readonly ignore: Lines;
   readonly notes?: Lines;
@@ -19,14 +23,36 @@ export interface Recipe {
   readonly volumes?: Readonly<Record<string, string>>;
   /** Folders of the image by URL path. */
   readonly static?: Readonly<Record<string, string>>;
-  /** The image has only static files. `program: none` also means that the router serves them. */
-  readonly site?: { readonly program: 'none' | 'nginx'; readonly fallback?: string };
+  /** `dockerfile` only builds static files into `output`. `program: none` means that the router can serve them. */
+  readonly site?: { readonly output: string; readonly program: 'none' | 'nginx'; readonly fallback?: string };
   /** The app needs PostgreSQL, and reads DATABASE_URL. */
   readonly postgres?: boolean;
 }
 
-/** Null: the project is not in this language, or nothing shows how to start it. */
-export type Language = (files: Files, procfile: Procfile) => Recipe | null;
+/** Why a project in a known language gets no Dockerfile. It counts only if no other language has a recipe. */
+export interface Gap {
+  /** Complete sentences, with the line that the user must write. */
+  readonly gap: string;
+}
+
+/** Null: the project is not in this language, or the general advice fits. */
+export type Language = (files: Files, procfile: Procfile) => Recipe | Gap | null;
+
+/** Advice for a program whose start is unknown. */
+export function writeRun(example: string): string {
+  return `Write the command that starts it into stellwerk.yaml, such as:  run: ${example}`;
+}
+
+/** For the root of a workspace that is no app itself. `apps` are folders. */
+export function workspaceGap(title: string, apps: readonly string[]): Gap {
+  const lines = apps.map((folder) => `\n  cd ${folder} && stellwerk deploy`).join('');
+  return {
+    gap:
+      apps.length === 0
+        ? `This is the root of a ${title} workspace, and none of its members shows how to start it. In the folder of the app, write its command into stellwerk.yaml:  run: COMMAND`
+        : `This is the root of a ${title} workspace. Deploy each of its apps from its own folder, which may have its own stellwerk.yaml:${lines}`,
+  };
+}
 
 export function present(lines: Lines): readonly string[] {
   return lines.filter((line) => typeof line === 'string');
@@ -34,10 +60,26 @@ export function present(lines: Lines): readonly string[] {
 
 /** A shell does not forward the stop signal, so it is avoided or replaced where possible. */
 export function cmd(line: string): string {
-  const isProgram = /^[\w./-]+(?: |$)/.test(line) && !/[;&|]|^exec /.test(line);
-  const isPlain = isProgram && /^[\w ./+:,=@%-]+$/.test(line);
-  const words = isPlain ? line.split(/ +/) : ['sh', '-c', isProgram ? `exec ${line}` : line];
+  const isPlain = /^[\w./-]+(?: [\w ./+:,=@%-]+)?$/.test(line) && !line.startsWith('exec ');
+  const words = isPlain ? line.split(/ +/) : ['sh', '-c', withExec(line)];
   return `CMD [${words.map((word) => JSON.stringify(word)).join(', ')}]`;
+}
+
+/** Lets the last program of `A && B` or `A=1 B` replace the shell. Other lines stay as they are. */
+function withExec(line: string): string {
+  const [, before, last] =
+    /^((?:[^;&|"'`()]*(?:&&|;) *)*(?:\w+=[^\s;&|"'`()]* +)*)([\w./-]+(?: [^;&|]*)?)$/.exec(line) ?? [];
+  return last === undefined || /^(?:exec|fi|done|esac|wait|cd|\.)(?: |$)/.test(last) ? line : `${before}exec ${last}`;
+}
+
+/** The command line of the last CMD, as `cmd` was given it. */
+export function commandIn(dockerfile: readonly string[]): string | null {
+  const list = dockerfile.findLast((line) => line.startsWith('CMD ['))?.slice('CMD '.length);
+  if (list === undefined) return null;
+  const words: readonly string[] = JSON.parse(list);
+  return words[0] === 'sh' && words[1] === '-c'
+    ? (words[2] ?? '').replace(/(?<=^| )exec (?=[^;&|]*$)(?<!(?:bundle|npm|pnpm|yarn) exec )/, '')
+    : words.join(' ');
 }
 
 export function cachedRun(folders: readonly string[], command: string): string {
@@ -64,8 +106,11 @@ export function storageNotes(uses: { sqlite: boolean; uploads: boolean; postgres
     kinds !== '' &&
       `The app seems to store ${kinds}. Each restart discards the files that it has written. ` +
         'Keep them in one folder, and name it in stellwerk.yaml: "volumes: {/data: data}".',
-    uses.postgres &&
-      'The app has a driver for PostgreSQL. Give it the address of a database as a secret, ' +
-        'or add "databases: {db: postgres:17}" to stellwerk.yaml.',
+    uses.postgres && postgresNote,
   ];
 }
+
+/** It is left out once the user has followed it. */
+export const postgresNote =
+  'The app has a driver for PostgreSQL. Give it the address of a database as a secret, ' +
+  'or add "databases: {db: postgres:17}" to stellwerk.yaml.';

@@ -1,9 +1,8 @@
 // Projects whose build script makes static files.
 import { posix } from 'node:path';
-import { manifestFile } from '../manifest/manifest.ts';
 import { type Files, jsonOf } from './files.ts';
 import { configOf, dependsOn, type NodePackages } from './node-packages.ts';
-import type { Lines, Recipe } from './recipe.ts';
+import type { Gap, Lines, Recipe } from './recipe.ts';
 
 /** The package that shows a tool, its title and its usual output folder. Tools that build on Vite precede it. */
 const tools = [
@@ -13,9 +12,12 @@ const tools = [
   ['@docusaurus/core', 'Docusaurus', 'build'],
   ['gatsby', 'Gatsby', 'public'],
   ['@11ty/eleventy', 'Eleventy', '_site'],
+  ['vitepress', 'VitePress', '.vitepress/dist'],
+  ['@react-router/dev', 'React Router', 'build/client'],
   ['@angular/core', 'Angular', 'dist'],
   ['react-scripts', 'Create React App', 'build'],
   ['@vue/cli-service', 'Vue CLI', 'dist'],
+  ['@rsbuild/core', 'Rsbuild', 'dist'],
   ['parcel', 'Parcel', 'dist'],
   ['vite', 'Vite', 'dist'],
 ] as const;
@@ -26,45 +28,66 @@ const browserRouters = [
   ...['@solidjs/router', 'preact-router', 'preact-iso', 'svelte-routing'],
 ];
 
-export function site(files: Files, packages: NodePackages): Recipe | null {
-  const script = Object.keys(packages.json.scripts ?? {})
-    .filter((name) => /^build(?:$|[:-][\w:-]+$)/.test(name))
+export function site(files: Files, packages: NodePackages): Recipe | Gap | null {
+  const { scripts = {} } = packages.json;
+  const script = Object.keys(scripts)
+    .filter((name) => /^build(?:$|[:-][\w:-]+$)/.test(name) || /^vitepress build/.test(scripts[name] ?? ''))
     .sort()[0];
   const hasPage = ['index.html', 'src/index.html', 'public/index.html'].some((path) => files.has(path));
-  // Libraries are also built with Vite and Parcel.
-  const tool = tools.find(([name]) => dependsOn(packages, name) && (hasPage || !['vite', 'parcel'].includes(name)));
+  // Libraries are also built with Vite and Parcel, and have their manual in VitePress.
+  const isUsed = (name: string): boolean =>
+    name === 'vitepress'
+      ? /vitepress build/.test(scripts[script ?? ''] ?? '')
+      : hasPage || !['vite', 'parcel'].includes(name);
+  const tool = tools.find(([name]) => dependsOn(packages, name) && isUsed(name));
   if (script === undefined || (tool === undefined && !hasPage)) return null;
   const [, title = 'Static site', usual = 'dist'] = tool ?? [];
-  const output = posix.join('/app', configuredOutput(files, title, packages.json.scripts?.[script] ?? '') ?? usual);
-  const isSinglePage = dependsOn(packages, ...browserRouters);
-  const fallback = isSinglePage ? '/index.html' : '=404';
-  const lacks = (key: RegExp): boolean => files.has(manifestFile) && !key.test(files.text(manifestFile));
-  // The router does not add .html to a path. It also needs the keys `static` and `fallback`.
-  const needsServer =
-    ['Next.js', 'SvelteKit'].includes(title) || lacks(/:\s*["']?\/site\b/) || (isSinglePage && lacks(/^fallback:/m));
+  const { home, workspace } = packages;
+  const output = posix.join(home, configuredOutput(files, title, scripts[script] ?? '') ?? usual).replace(/\/$/, '');
+  if (`${home}/`.startsWith(`${output}/`))
+    return {
+      gap: `The script ${script} writes the site among its sources, which would be public with it. Let it write to dist.`,
+    };
+  const inContext = (path: string): string => posix.relative('/app', posix.resolve(home, path));
   return {
     title: `${title} with ${packages.manager}`,
+    context: workspace?.context,
     dockerfile: [
       `FROM ${packages.image} AS build`,
       ...packages.setup,
       'WORKDIR /app',
       ...packages.install,
       `RUN ${packages.manager} run ${script}`,
-      '',
-      ...(needsServer
-        ? nginx(fallback)
-        : ['# The router serves these files, so the image needs no program.', 'FROM scratch']),
-      `COPY --from=build ${output} /site`,
     ],
-    ignore: [...packages.ignore, output !== '/app' && posix.relative('/app', output), title === 'Next.js' && '.next'],
+    ignore: [...packages.ignore, inContext(output), title === 'Next.js' && inContext('.next')],
     notes: [
       ...packages.notes,
       tool === undefined &&
         `The script ${script} must write the site to ${posix.basename(output)}. ` +
-          'For another folder, change the last line of the Dockerfile.',
+          'For another folder, run "stellwerk init", and change the last line of the Dockerfile.',
     ],
-    site: { program: needsServer ? 'nginx' : 'none', ...(isSinglePage && { fallback }) },
-    ...(!needsServer && { static: { '/': '/site' } }),
+    site: {
+      output,
+      // The router does not add .html to a path.
+      program: ['Next.js', 'SvelteKit'].includes(title) ? 'nginx' : 'none',
+      ...(dependsOn(packages, ...browserRouters) && { fallback: '/index.html' }),
+    },
+  };
+}
+
+/** Adds the last stage to the recipe of a site. */
+export function withServer(recipe: Recipe, needsProgram: boolean): Recipe {
+  if (recipe.site === undefined) return recipe;
+  const { output, fallback } = recipe.site;
+  const program = needsProgram ? 'nginx' : recipe.site.program;
+  const base =
+    program === 'nginx'
+      ? nginx(fallback)
+      : ['# The router serves these files, so the image needs no program.', 'FROM scratch'];
+  return {
+    ...recipe,
+    dockerfile: [...recipe.dockerfile, '', ...base, `COPY --from=build ${output} /site`],
+    site: { ...recipe.site, program },
   };
 }
 
@@ -78,16 +101,33 @@ interface AngularBuild {
 }
 
 function configuredOutput(files: Files, title: string, script: string): string | undefined {
-  if (title !== 'Angular')
-    return (script.match(/--(?:outDir|outdir|dist-dir)[= ]([\w./-]+)/) ??
-      (configOf(files, 'vite') + configOf(files, 'astro')).match(/\boutDir:\s*["']([\w./-]+)["']/))?.[1];
+  const option = script.match(
+    `--(?:outDir|outdir|dist-dir${title === 'Eleventy' ? '|output' : ''})[= ]([\\w./-]+)`,
+  )?.[1];
+  if (title === 'VitePress')
+    return option ?? `${/vitepress build (\w[\w./-]*)/.exec(script)?.[1] ?? '.'}/.vitepress/dist`;
+  if (title === 'Eleventy') {
+    const config = configOf(files, 'eleventy') + files.text('.eleventy.js');
+    return (
+      option ?? /(?:\bdir\s*:\s*\{[^}]*\boutput\s*:|\bsetOutputDirectory\()\s*["']([\w./-]+)["']/.exec(config)?.[1]
+    );
+  }
+  if (title !== 'Angular') {
+    const config = configOf(files, 'vite') + configOf(files, 'astro');
+    const setting = (key: string): string | undefined =>
+      new RegExp(`\\b${key}:\\s*["']([\\w./-]+)["']`).exec(config)?.[1];
+    const named = option ?? setting('outDir');
+    // Vite takes the output relative to its root.
+    return title === 'Vite' ? posix.join(setting('root') ?? '.', named ?? 'dist') : named;
+  }
   const [name, project] = Object.entries(jsonOf<AngularJson>(files, 'angular.json').projects ?? {})[0] ?? [];
   const { builder = '', options } = project?.architect?.build ?? {};
   const base = typeof options?.outputPath === 'string' ? options.outputPath : options?.outputPath?.base;
   return `${base ?? `dist/${name}`}${builder.endsWith(':application') ? '/browser' : ''}`;
 }
 
-function nginx(fallback: string): Lines {
+/** Like the router, it has no fallback for a missing file with an extension. */
+function nginx(fallback: string | undefined): Lines {
   return [
     'FROM nginx:stable-alpine',
     'ENV PORT=80',
@@ -97,7 +137,9 @@ function nginx(fallback: string): Lines {
     '  root /site;',
     '  absolute_redirect off;',
     '  add_header Cache-Control no-cache;',
-    `  try_files $uri $uri.html $uri/ ${fallback};`,
+    '  error_page 404 /404.html;',
+    `  try_files $uri $uri.html $uri/ ${fallback ?? '=404'};`,
+    fallback !== undefined && '  location ~ \\.[A-Za-z0-9]+$ { try_files $uri =404; }',
     '}',
     'EOF',
   ];

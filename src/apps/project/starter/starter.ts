@@ -1,20 +1,31 @@
 // Derives a Dockerfile, its .dockerignore and a stellwerk.yaml from the source code of a project.
+import { posix } from 'node:path';
 import { manifestFile } from '../manifest/manifest.ts';
 import type { ManifestValues } from '../manifest/read.ts';
-import { existing, type Files, filesIn } from './files.ts';
-import { go } from './go.ts';
+import { withBuildVariables } from './build-variables.ts';
+import { existing, type Files } from './files.ts';
+import { chooseRecipe } from './languages.ts';
 import { manifestText } from './manifest-text.ts';
-import { node } from './node.ts';
-import { php } from './php.ts';
-import { mainCommand, type Procfile, procfileOf } from './procfile.ts';
-import { python } from './python.ts';
-import { type Language, type Lines, present, type Recipe } from './recipe.ts';
-import { ruby } from './ruby.ts';
+import { type Procfile, procfileOf } from './procfile.ts';
+import { commandIn, type Lines, postgresNote, present, type Recipe } from './recipe.ts';
+import { withServer } from './site.ts';
+import type { Wishes } from './wishes.ts';
 
 export interface Starter {
   /** Such as "Django with uv". */
   readonly title: string;
+  /** The file that shows the language. */
+  readonly file: string;
+  /** The folder that is built, relative to the project. */
+  readonly context: string;
+  /** What the image starts. Null for a site. */
+  readonly command: string | null;
+  readonly isSite: boolean;
+  /** Its programs need an init. */
+  readonly init: boolean;
   readonly dockerfile: string;
+  /** The project's own .dockerignore, which also applies. */
+  readonly ownIgnore: string;
   /** The text of .dockerignore. */
   readonly ignore: string;
   /** The text of stellwerk.yaml. It may be empty. */
@@ -47,36 +58,33 @@ export function databaseFormFor({ hasEntry, secretNames, isSupported }: Database
 }
 
 /** Null if the language is unknown, or if nothing shows how to start the app. Throws a ManifestError. */
-export function starterOf(folder: string, form?: DatabaseForm): Starter | null {
-  return starterFor(filesIn(folder), form);
-}
-
-export function starterFor(files: Files, form: DatabaseForm = 'key'): Starter | null {
+export function starterFor(files: Files, form: DatabaseForm = 'key', wishes: Wishes = {}): Starter | null {
   const procfile = procfileOf(files);
-  for (const language of languagesFor(procfile)) {
-    const recipe = language(files, procfile);
-    if (recipe === null) continue;
-    const database = recipe.postgres ? form : null;
-    return {
-      title: recipe.title,
-      dockerfile: textOf(recipe.dockerfile),
-      ignore: textOf([...neverCopied, ...(recipe.site ? ['**/.env*.local'] : envFiles), ...recipe.ignore]),
-      manifest: manifestText(manifestValues(recipe, procfile, database)),
-      notes: present([
-        ...(recipe.notes ?? []),
-        database !== null && databaseNotes[database],
-        ...generalNotes(files, recipe),
-      ]),
-      needsPostgres: database !== null,
-    };
-  }
-  return null;
-}
-
-/** Projects in all languages have a package.json for their assets, so Node.js is last unless the Procfile starts it. */
-function languagesFor(procfile: Procfile): readonly Language[] {
-  const startsNode = /^(?:node|npm|npx|pnpm|yarn|next) /.test(mainCommand(procfile) ?? '');
-  return startsNode ? [node] : [ruby, php, python, go, node];
+  const chosen = chooseRecipe(files, procfile, wishes.run);
+  if (chosen === null) return null;
+  const { file } = chosen;
+  const recipe = withServer(chosen.recipe, wishes.needsServer === true);
+  const database = recipe.postgres ? form : null;
+  const context = recipe.context ?? '.';
+  const ownRules = files.text(posix.join(context, '.dockerignore'));
+  return {
+    title: recipe.title,
+    file,
+    context,
+    command: recipe.site ? null : commandIn(present(recipe.dockerfile)),
+    isSite: recipe.site !== undefined,
+    init: recipe.init === true,
+    dockerfile: textOf(withBuildVariables(present(recipe.dockerfile), wishes.args ?? [], wishes.secrets ?? [])),
+    ignore: textOf([...neverCopied, ...(recipe.site ? ['**/.env*.local'] : envFiles), ...recipe.ignore]),
+    ownIgnore: ownRules,
+    manifest: manifestText(manifestValues(recipe, procfile, database, wishes)),
+    notes: present([
+      ...(recipe.notes ?? []).filter((note) => note !== postgresNote || !wishes.hasDatabase),
+      database !== null && databaseNotes[database],
+      ...generalNotes(files, recipe),
+    ]),
+    needsPostgres: database !== null,
+  };
 }
 
 const neverCopied = ['.git', '.vagga', '.dockerignore', 'Dockerfile', manifestFile];
@@ -103,14 +111,28 @@ const databaseNotes: Readonly<Record<DatabaseForm, string | false>> = {
   own: false,
 };
 
-function manifestValues(recipe: Recipe, procfile: Procfile, database: DatabaseForm | null): ManifestValues {
+function manifestValues(
+  recipe: Recipe,
+  procfile: Procfile,
+  database: DatabaseForm | null,
+  { paths = ['/'] }: Wishes,
+): ManifestValues {
   const { check, volumes = {} } = recipe;
   const postgres = database === 'process';
-  const { program, ...page } = recipe.site ?? {};
-  if (program === 'none') return { static: { ...recipe.static }, ...page, processes: {} };
+  const { program, fallback } = recipe.site ?? {};
+  if (program === 'none')
+    return {
+      static: Object.fromEntries(paths.map((path) => [path, '/site'])),
+      ...(fallback !== undefined && { fallback: posix.join(paths[0] ?? '/', fallback) }),
+      processes: {},
+    };
   const prepare = procfile.release ?? recipe.prepare;
   const secrets = [...(recipe.secrets ?? []), ...(database ? databaseSecrets[database] : [])];
-  const shared = { ...(Object.keys(volumes).length > 0 && { volumes }), ...(postgres && { after: ['db'] }) };
+  const shared = {
+    ...(recipe.init && { init: true }),
+    ...(Object.keys(volumes).length > 0 && { volumes }),
+    ...(postgres && { after: ['db'] }),
+  };
   // The command of `web` is the CMD of the Dockerfile.
   const web = { ...(check !== undefined && { check }), ...shared };
   const others = [...procfile.processes].filter(([name]) => name !== 'web');
@@ -130,13 +152,10 @@ function manifestValues(recipe: Recipe, procfile: Procfile, database: DatabaseFo
 
 function generalNotes(files: Files, recipe: Recipe): Lines {
   const found = recipe.site ? [] : existing(files, ['.env.production', '.env', '.env.local']);
-  const copiesEnv = files.has('.dockerignore') && !files.text('.dockerignore').includes('.env');
-  const envFile = found.find((path) => copiesEnv || !isOnlyForBuild(files.text(path)));
+  const envFile = found.find((path) => !isOnlyForBuild(files.text(path)));
   return [
     envFile !== undefined &&
-      (copiesEnv
-        ? `Your .dockerignore does not exclude ${envFile}. Add it there to keep its values out of the image.`
-        : `${envFile} is not copied into the image. Set the values for the cluster with "stellwerk secrets set".`),
+      `${envFile} is not copied into the image. Set the values for the cluster with "stellwerk secrets set".`,
   ];
 }
 

@@ -11,6 +11,8 @@ import { movedTags } from '../../../apps/project/sources/tags.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { filesIn } from '../../../apps/project/starter/files.ts';
 import { judgeUnbuiltSite } from '../../../apps/project/unbuilt-site.ts';
+import { variableWarnings } from '../../../apps/project/unused-variables.ts';
+import { toBytes } from '../../../base/byte-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
@@ -176,7 +178,9 @@ async function checkProject(
   await requireSameDatabases(session, view, old, release);
   const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
-  const site = judgeUnbuiltSite(project, release, old);
+  const isSent = (path: string): boolean => built.files.some(([each]) => each === toBytes(`/${path}`));
+  const site = await judgeUnbuiltSite({ ...project, isSent }, release, old);
+  for (const text of variableWarnings(project, release)) warn(text);
   if (site.warning !== undefined) warn(site.warning);
   const standby = await standbyWish(session, project.manifest.keys.standby, view);
   const doubts = [

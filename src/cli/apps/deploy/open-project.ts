@@ -3,13 +3,13 @@
 import { isEntry } from '../../../apps/databases/engines.ts';
 import { type ComposeCandidate, composeCandidate } from '../../../apps/project/candidates.ts';
 import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
+import { decisionOf, decisionText } from '../../../apps/project/decision.ts';
 import { withProjectDefaults } from '../../../apps/project/defaults.ts';
 import { type Project, projectAt, projectIn } from '../../../apps/project/locate.ts';
 import { nothingToDeploy } from '../../../apps/project/sources/sources.ts';
 import { adviceInStage, inStage } from '../../../apps/project/stages/names.ts';
 import { clusterOf } from '../../../apps/project/stages/select.ts';
 import { type DatabaseForm, databaseFormFor } from '../../../apps/project/starter/starter.ts';
-import { servesFolder } from '../../../apps/project/unbuilt-site.ts';
 import { appsView } from '../requests.ts';
 import type { ComposeDeployment } from './compose.ts';
 import { withImage } from './image-option.ts';
@@ -33,22 +33,24 @@ export async function openProject(
 ): Promise<OpenedProject> {
   const candidate = read === undefined ? await composeCandidate(process.cwd(), options) : read;
   const opened = candidate && (await openCompose(connect, named, candidate, options, stage));
-  if (opened) return opened;
+  if (opened) return announced(opened, stage);
   const found = projectIn(process.cwd());
   const given = options.image === undefined ? found : await withImage(found ?? projectAt(process.cwd()), options.image);
-  if (given === null) throw nothingToDeploy(process.cwd());
+  if (given === null) throw await nothingToDeploy(process.cwd());
   const session = await connect(named ?? given.name);
-  const isServed = async (): Promise<boolean> => {
-    const serving = await servingRelease(session);
-    return serving !== null && servesFolder(serving);
-  };
-  const project = await withProjectDefaults(given, isServed, () =>
-    databaseFormOf({ ...session, app: inStage(session.app, stage) }),
-  );
-  const { starter } = project;
-  if (starter !== undefined)
-    session.report.starter({ ...starter, notes: starter.notes.map((note) => adviceInStage(note, stage)) });
-  return { session, project };
+  const project = await withProjectDefaults(given, {
+    serving: () => servingRelease(session),
+    databaseForm: () => databaseFormOf({ ...session, app: inStage(session.app, stage) }),
+  });
+  return announced({ session, project }, stage);
+}
+
+function announced(opened: OpenedProject, stage: string | undefined): OpenedProject {
+  const { session, project } = opened;
+  const decision = decisionOf(project, process.cwd());
+  if (decision !== null) session.report.decision(decision, decisionText(decision));
+  for (const note of project.starter?.notes ?? []) session.report.note(adviceInStage(note, stage));
+  return opened;
 }
 
 async function databaseFormOf(session: Session): Promise<DatabaseForm> {

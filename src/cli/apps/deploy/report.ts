@@ -74,11 +74,9 @@ export class Report {
     this.#aside({ kind: 'output', text }, stripVTControlCharacters(text));
   }
 
-  /** Says that the project is built without a Dockerfile of its own. */
-  starter({ title, notes }: { readonly title: string; readonly notes: readonly string[] }): void {
-    const text = `No Dockerfile: building this folder as ${title}. To see and change how, run "stellwerk init".`;
-    this.#aside({ kind: 'note', text }, text);
-    for (const note of notes) this.note(note);
+  /** Says as which kind the project is deployed. In JSON, the note also has the fields of the decision. */
+  decision(fields: object, text: string): void {
+    this.#aside({ kind: 'note', text, ...fields }, text);
   }
 
   note(text: string): void {

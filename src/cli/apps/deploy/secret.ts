@@ -8,6 +8,7 @@ import { type AppIdentity, appIn, appInUnlessBroken } from '../../../apps/projec
 import { packRelease } from '../../../apps/project/image/pack-release.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
+import { secretWarning } from '../../../apps/project/unused-variables.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
@@ -225,6 +226,8 @@ async function change(session: Session, changes: Changes, known: SecretsView): P
   const view = await appView(cluster, app);
   if (view !== null) requireIdle(view);
   const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
+  const warning = old === null || isRemoval ? null : secretWarning(names, old);
+  if (warning !== null) report.warn(warning);
   if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
     await storeSecrets(session, changes, known);
     const [verb, pronoun] = names.length > 1 ? ['are', 'them'] : ['is', 'it'];

@@ -193,13 +193,8 @@ describe('a project in any language', () => {
 
   it('has no web process if its Procfile has none', () => {
     expect(starter({ ...mixed, Procfile: 'bot: node a.js' }).keys).toEqual({
-      processes: { bot: { run: 'node a.js' } },
+      processes: { bot: { run: 'node a.js', init: true } },
     });
-  });
-
-  it('is told if its own .dockerignore lets .env into the image', () => {
-    const { said } = starter({ ...mixed, Procfile: 'web: node a.js', '.dockerignore': '.git', '.env': '' });
-    expect(said).toContain('does not exclude .env');
   });
 });
 

@@ -48,16 +48,81 @@ describe('a Node.js server', () => {
   it.each([
     [{ start: 'nodemon app.js' }, 'node app.js'],
     [{ start: 'nest start', 'start:prod': 'node dist/main' }, 'node dist/main'],
-    [{ prestart: 'node check.js', start: 'node app.js' }, 'npm run start'],
+    [{ prestart: 'node check.js', start: 'node app.js' }, 'sh -c npm run prestart && exec node app.js'],
+    [{ start: 'node app.js $npm_package_version' }, 'npm run start'],
+    [{ start: 'npm run dev', dev: 'nodemon --watch src -e js,hbs src/app.js' }, 'node src/app.js'],
+    [{ start: 'node --watch --env-file=x app.js' }, 'node --env-file=x app.js'],
+    [{ start: 'tsx watch src/app.ts' }, 'tsx src/app.ts'],
+    [{ start: 'bun --hot src/app.ts' }, 'bun src/app.ts'],
+    [{ start: 'ts-node-dev --respawn src/app.ts' }, 'ts-node --transpile-only src/app.ts'],
+    [{ start: 'node migrate.js && node app.js' }, 'sh -c node migrate.js && exec node app.js'],
+    [{ start: 'node a.js & node b.js' }, 'sh -c node a.js & node b.js'],
     [{ start: 'node app.js --port $PORT' }, 'sh -c exec node app.js --port $PORT'],
-    [{ start: 'A=1 node app.js' }, 'sh -c A=1 node app.js'],
+    [{ start: 'A=1 node app.js' }, 'sh -c A=1 exec node app.js'],
   ])('starts %j as "%s"', (scripts, command) => {
     expect(starter({ 'package.json': { scripts } }).command).toBe(command);
   });
 
-  it('copies the sources first if the installation reads them', () => {
-    const { dockerfile } = starter({ 'package.json': { scripts: { ...server.scripts, postinstall: 'node x.js' } } });
+  it('runs below an init, because Node.js as process 1 does not end at SIGTERM', () => {
+    expect(starter({ 'package.json': server }).keys).toEqual({ init: true });
+  });
+
+  it('runs the scripts of its installation after the sources, and the installation before them', () => {
+    const scripts = { ...server.scripts, postinstall: 'node x.js', prepare: 'husky' };
+    const { dockerfile } = starter({ 'package.json': { scripts } });
+    expect(dockerfile).toMatch(
+      /scripts: \{\}.* package.json\nRUN .*npm install\nCOPY \. \.\nRUN npm run postinstall\n\n/,
+    );
+  });
+
+  it('copies a package of its own before the installation', () => {
+    const json = { ...server, dependencies: { own: 'file:./vendor/own.tgz' } };
+    const { dockerfile } = starter({ 'package.json': json, 'vendor/own.tgz': '' });
+    expect(dockerfile).toMatch(/COPY vendor\/own.tgz vendor\/own.tgz\nRUN .*npm install\nCOPY \. \./);
+  });
+
+  it('copies the sources first if a script prepares the installation', () => {
+    const { dockerfile } = starter({ 'package.json': { scripts: { ...server.scripts, preinstall: 'node x.js' } } });
     expect(dockerfile).toMatch(/COPY \. \.\nRUN .*npm install/);
+  });
+
+  it('takes its command from run if no file shows one', () => {
+    const run = { process: 'web', line: 'node src/main.js' };
+    expect(starter({ 'package.json': {} }, 'key', { run }).command).toBe('node src/main.js');
+  });
+
+  it('gives arguments and secrets to the steps of its build, and not to the image', () => {
+    const { lines } = starter({ 'package.json': server }, 'key', { args: ['API'], secrets: ['TOKEN', 'npmrc'] });
+    expect(lines.filter((line) => /API|TOKEN|^FROM/.test(line))).toEqual([
+      'FROM node:24-slim AS build',
+      'ARG API',
+      expect.stringMatching(
+        /^RUN --mount=type=secret,id=TOKEN,env=TOKEN .*id=npmrc,target=\/root\/.npmrc .*npm install$/,
+      ),
+      'FROM node:24-slim',
+    ]);
+  });
+
+  it('does not advise a database that the manifest has', () => {
+    const project = { 'package.json': { ...server, dependencies: { pg: '8' } } };
+    expect(starter(project).said).toContain('databases:');
+    expect(starter(project, 'key', { hasDatabase: true }).said).not.toContain('databases:');
+  });
+
+  it.each([
+    [{ 'bun.lock': '', 'index.ts': '' }, {}, 'bun@1', 'bun install --frozen-lockfile', 'bun index.ts'],
+    [
+      { 'bun.lockb': '', '.bun-version': '1.2.3', 'a.ts': '' },
+      { module: 'a.ts' },
+      'bun@1.2.3',
+      'bun install',
+      'bun a.ts',
+    ],
+    [{ 'pnpm-lock.yaml': '' }, { scripts: { start: 'bun a.ts' } }, 'bun@1', 'pnpm install', 'bun a.ts'],
+  ])('runs with Bun for %j and %j', (files, json, tool, install, expected) => {
+    const { dockerfile, command } = starter({ 'package.json': json, ...files });
+    expect(dockerfile).toMatch(new RegExp(`${tool}\n.*${install}.*COPY --from=build /usr/local/bin/bun `, 's'));
+    expect(command).toBe(expected);
   });
 
   it('removes packages for development unless a program needs one', () => {
@@ -70,7 +135,7 @@ describe('a Node.js server', () => {
 
   it('advises no secrets for variables that only the build reads', () => {
     const app = { 'package.json': server, '.env.production': '# A=1\nNEXT_PUBLIC_API=https://api.test\n' };
-    expect(starter(app).said).toContain('with ENV in the Dockerfile');
+    expect(starter(app).said).toContain('build: {args: {NEXT_PUBLIC_API: VALUE}}');
     expect(starter(app).said).not.toContain('stellwerk secrets');
     expect(starter({ ...app, '.env': 'NEXT_PUBLIC_A=1\nB=2' }).said).toMatch(
       /\.env is not copied.*stellwerk secrets set/,
@@ -187,14 +252,30 @@ describe('a site with a build script', () => {
     const written = starter(project);
     expect(written.keys).toEqual({ static: { '/': '/site' }, fallback: '/index.html', processes: {} });
     expect(starter({ ...project, 'stellwerk.yaml': written.manifest })).toEqual(written);
-    expect(starter({ ...project, 'stellwerk.yaml': 'static: {/: /site}' }).dockerfile).toContain('$uri/ /index.html;');
+    expect(starter(project, 'key', { needsServer: true }).dockerfile).toMatch(/\$uri\/ \/index.html;\n.*\$uri =404/);
   });
 
-  it('gets a server if its own manifest does not name the folder', () => {
+  it('gets a server with its own page for 404 only if the manifest has keys for a process', () => {
     const project = { 'package.json': vite, 'index.html': '' };
-    expect(starter({ ...project, 'stellwerk.yaml': 'name: shop' }).dockerfile).toContain('FROM nginx');
-    const written = starter(project);
-    expect(starter({ ...project, 'stellwerk.yaml': written.manifest })).toEqual(written);
+    expect(starter({ ...project, 'stellwerk.yaml': 'name: shop' })).toEqual(starter(project));
+    expect(starter(project, 'key', { needsServer: true }).dockerfile).toMatch(/FROM nginx.*error_page 404 \/404.html/s);
+  });
+
+  it.each([
+    [{ build: 'npx @11ty/eleventy', start: 'npx @11ty/eleventy --serve' }, '@11ty/eleventy'],
+    [{ build: 'vite build', dev: 'vite', start: 'npm run dev' }, 'vite'],
+    [{ build: 'vite build', start: 'npm run build && npx serve@14 -s dist' }, 'vite'],
+  ])('starts no server for %j', (scripts, tool) => {
+    const { isSite, lines } = starter({
+      'package.json': { scripts, devDependencies: { [tool]: '3' } },
+      'index.html': '',
+    });
+    expect([isSite, lines.at(-2)]).toEqual([true, 'FROM scratch']);
+  });
+
+  it('is not built if its output would contain its sources', () => {
+    const project = { 'package.json': vite, 'index.html': '', 'vite.config.js': "outDir: './'" };
+    expect(starterFor(filesOf(project))).toBeNull();
   });
 
   it.each([

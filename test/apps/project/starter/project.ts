@@ -2,32 +2,37 @@ import { posix } from 'node:path';
 import { expect } from 'vitest';
 import { parse } from 'yaml';
 import { readManifest } from '../../../../src/apps/project/manifest/read.ts';
-import type { Files } from '../../../../src/apps/project/starter/files.ts';
+import { below, type Files } from '../../../../src/apps/project/starter/files.ts';
 import { type DatabaseForm, starterFor } from '../../../../src/apps/project/starter/starter.ts';
+import type { Wishes } from '../../../../src/apps/project/starter/wishes.ts';
 
 /** Contents by path. An object stands for its JSON. */
 export type Project = Readonly<Record<string, string | object>>;
 
-export function filesOf(project: Project): Files {
+/** `at` is the folder from which the files are seen. */
+export function filesOf(project: Project, at = '.'): Files {
   const paths = Object.keys(project);
-  const list = (folder: string): readonly string[] => {
+  const list = (given: string): readonly string[] => {
+    const folder = posix.normalize(given).replace(/\/$/, '');
     const prefix = folder === '.' ? '' : `${folder}/`;
-    const below = paths.filter((path) => path.startsWith(prefix));
-    return [...new Set(below.map((path) => path.slice(prefix.length).replace(/\/.*/, '')))].sort();
+    const inside = paths.filter((path) => path.startsWith(prefix));
+    return [...new Set(inside.map((path) => path.slice(prefix.length).replace(/\/.*/, '')))].sort();
   };
-  return {
-    has: (path) => path in project || list(path).length > 0,
+  const all: Files = {
+    has: (path) => posix.normalize(path) in project || list(path).length > 0,
     text: (path) => {
       const content = project[posix.normalize(path)] ?? '';
       return typeof content === 'string' ? content : JSON.stringify(content, null, 2);
     },
     list,
+    place: [],
   };
+  return below(all, at);
 }
 
 /** Also checks that the manifest is valid. */
-export function starter(project: Project, form?: DatabaseForm) {
-  const result = starterFor(filesOf(project), form);
+export function starter(project: Project, form?: DatabaseForm, { at, ...wishes }: Wishes & { at?: string } = {}) {
+  const result = starterFor(filesOf(project, at), form, wishes);
   if (result === null) return expect.fail('the project is not recognised');
   readManifest(Buffer.from(result.manifest));
   const lines = result.dockerfile.trimEnd().split('\n');

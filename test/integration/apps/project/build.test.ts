@@ -277,7 +277,11 @@ describe('a front end with a build script', () => {
     write({ 'stellwerk.yaml': manifest });
     // As if no Dockerfile could be generated for it.
     const { content } = await build(manifest, [], [], { project: { ...projectAt(folder), kind: 'static' } });
-    return judgeUnbuiltSite(projectAt(folder), content, served === undefined ? served : { static: { '/': served } });
+    return judgeUnbuiltSite(
+      { ...projectAt(folder), isSent: () => true },
+      content,
+      served === undefined ? served : { static: { '/': served } },
+    );
   }
 
   it('is refused unless its folder is public already', async () => {
@@ -289,8 +293,8 @@ describe('a front end with a build script', () => {
     expect(await judged('', '/work')).toEqual({ warning: expect.stringContaining('is public, with its sources') });
   });
 
-  it('gets a warning if static leaves the folder at its address', async () => {
-    expect(await judged('static: {/assets: dist}')).toEqual({ warning: expect.stringContaining('static: {/: dist}') });
+  it('is refused if static leaves the folder at its address', async () => {
+    expect(await judged('static: {/assets: dist}')).toEqual({ refusal: expect.stringContaining('static: {/: dist}') });
   });
 
   it('is accepted if static names what is served, or if the script is another one', async () => {

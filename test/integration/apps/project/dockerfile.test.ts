@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { withProjectDefaults } from '../../../../src/apps/project/defaults.ts';
+import { newApp, withProjectDefaults } from '../../../../src/apps/project/defaults.ts';
 import { projectAt, projectIn } from '../../../../src/apps/project/locate.ts';
 import { withImage } from '../../../../src/cli/apps/deploy/image-option.ts';
 import { build, folder, lithosImage, useProjectFolder, write } from '../../../apps/project/project-folder.ts';
@@ -14,6 +14,8 @@ const vite = {
   'package.json': '{"scripts": {"build": "vite build"}, "devDependencies": {"vite": "6"}}',
 };
 
+const publishing = { ...newApp, serving: async () => ({ static: { '/': '/work' }, secrets: {} }) };
+
 describe('the source of a project', () => {
   it.each([
     ['dockerfile', { Containerfile: '' }],
@@ -24,7 +26,7 @@ describe('the source of a project', () => {
     ['starter', { 'go.mod': '' }],
     ['vagga', { Dockerfile, 'vagga.yaml': '' }],
     ['lithos', { Dockerfile, ...lithosImage }],
-    ['static', { Dockerfile, 'index.html': '' }],
+    ['dockerfile', { Dockerfile, 'index.html': '' }],
     ['static', { Dockerfile, ...vite, 'stellwerk.yaml': 'static: {/: dist}' }],
     ['static', { 'index.html': '', 'package.json': '{}' }],
   ])('is %s with %j', (kind, files) => {
@@ -34,8 +36,8 @@ describe('the source of a project', () => {
 
   it('stays the folder for a site that is published without its build', async () => {
     write(vite);
-    expect((await withProjectDefaults(projectAt(folder), async () => true)).kind).toBe('static');
-    expect((await withProjectDefaults(projectAt(folder), async () => false)).starter?.title).toMatch(/Vite/);
+    expect((await withProjectDefaults(projectAt(folder), publishing)).kind).toBe('static');
+    expect((await withProjectDefaults(projectAt(folder))).starter?.title).toMatch(/Vite/);
   });
 
   it.each(['processes: {}\njobs: {clean: {image: db, at: "@daily"}}', 'processes: {worker: {}, db: {image: db}}'])(
@@ -43,7 +45,7 @@ describe('the source of a project', () => {
     async (manifest) => {
       write({ ...vite, 'stellwerk.yaml': manifest });
       const project = { ...projectAt(folder), kind: 'starter' } as const;
-      expect(await withProjectDefaults(project, async () => false)).toBe(project);
+      expect(await withProjectDefaults(project)).toBe(project);
     },
   );
 
@@ -54,7 +56,7 @@ describe('the source of a project', () => {
       Procfile,
       'stellwerk.yaml': 'memory: 1Gi\nprocesses: {worker: {run: other}, db: {image: db}}',
     });
-    const { manifest } = await withProjectDefaults(projectAt(folder), async () => false);
+    const { manifest } = await withProjectDefaults(projectAt(folder));
     const [web, worker] = manifest.processes;
     expect(manifest.processes.map(({ name }) => name)).toEqual(['web', 'worker', 'db']);
     expect([web?.keys.memory, worker?.keys.run, manifest.keys.prepare]).toMatchObject([

@@ -1,0 +1,124 @@
+// The ordered rules that tell the kind of a project from its files. `deploy` and `init` share them.
+import { composeFileNames } from './compose/load/find.ts';
+import type { Files } from './starter/files.ts';
+
+/** The languages for which `starter/` writes a Dockerfile. Most commands need only the kind, and do not load that code. */
+export type LanguageName = 'ruby' | 'php' | 'python' | 'go' | 'node';
+
+export type KindRule = {
+  readonly title: string;
+  /** Paths in the project, or a function that finds one. `*` stands for any name in the project folder. */
+  readonly marks: readonly string[] | ((files: Files) => string | undefined);
+} & (
+  | { readonly kind: 'vagga' | 'lithos' | 'compose' | 'dockerfile' | 'static' }
+  /** `needs` says what the folder must have for a Dockerfile to be generated. */
+  | { readonly kind: 'starter'; readonly language: LanguageName; readonly needs: string }
+  /** A language without a recipe. `image` is the usual base of its Dockerfiles. */
+  | { readonly kind: 'foreign'; readonly image: string }
+  /** A program that makes a site, and writes it to `output`. */
+  | { readonly kind: 'generator'; readonly command: string; readonly output: string }
+);
+
+export interface KindMatch {
+  readonly rule: KindRule;
+  /** The file that the rule has found. */
+  readonly file: string;
+}
+
+const starter = (title: string, language: LanguageName, marks: readonly string[], needs: string): KindRule => ({
+  kind: 'starter',
+  title,
+  language,
+  marks,
+  needs,
+});
+const foreign = (title: string, image: string, ...marks: readonly string[]): KindRule => ({
+  kind: 'foreign',
+  title,
+  image,
+  marks,
+});
+const generator = (title: string, command: string, output: string, marks: KindRule['marks']): KindRule => ({
+  kind: 'generator',
+  title,
+  command,
+  output,
+  marks,
+});
+
+/**
+ * The kinds of version 0.2.0 come first, so that a project keeps its source. Projects in all languages have a package.json
+ * for their assets, so Node.js follows the languages that preceded it in version 0.4.0. A folder is published last, because
+ * a wrong guess would make its source code public.
+ */
+export const kindRules: readonly KindRule[] = [
+  { kind: 'vagga', title: 'vagga project', marks: ['vagga.yaml', '.vagga/vagga.yaml'] },
+  { kind: 'lithos', title: 'lithos image', marks: (files) => lithosConfigFiles(files)[0] },
+  { kind: 'compose', title: 'Compose project', marks: composeFileNames },
+  { kind: 'dockerfile', title: 'Dockerfile project', marks: ['Dockerfile', 'Containerfile', 'dockerfile'] },
+  starter('Ruby', 'ruby', ['Gemfile'], 'Gemfile, and config.ru or a Procfile'),
+  starter(
+    'PHP',
+    'php',
+    ['index.php', 'public/index.php', 'web/index.php', 'public_html/index.php', 'composer.json'],
+    'index.php in this folder, in public or in web',
+  ),
+  starter(
+    'Python',
+    'python',
+    ['manage.py', 'pyproject.toml', 'requirements.txt', 'uv.lock', 'Pipfile'],
+    'requirements.txt, pyproject.toml or Pipfile.lock, and manage.py, app.py, main.py or a Procfile',
+  ),
+  starter('Go', 'go', ['go.mod'], 'go.mod, and a main package in this folder or below cmd'),
+  starter(
+    'Node.js or Bun',
+    'node',
+    ['package.json', 'pnpm-workspace.yaml', 'package.json5', 'package.yaml'],
+    'package.json with a start script, or with a build script for a static site',
+  ),
+  foreign('Deno', 'denoland/deno', 'deno.json', 'deno.jsonc'),
+  foreign('Elixir', 'elixir', 'mix.exs'),
+  foreign('Gleam', 'ghcr.io/gleam-lang/gleam', 'gleam.toml'),
+  foreign('Erlang', 'erlang', 'rebar.config'),
+  foreign('.NET', 'mcr.microsoft.com/dotnet/sdk', '*.csproj', '*.fsproj', '*.sln', '*.slnx'),
+  foreign('Scala', 'sbtscala/scala-sbt', 'build.sbt'),
+  foreign('Clojure', 'clojure', 'project.clj', 'deps.edn'),
+  foreign('Haskell', 'haskell', 'stack.yaml', '*.cabal'),
+  foreign('OCaml', 'ocaml/opam', 'dune-project'),
+  foreign('Swift', 'swift', 'Package.swift'),
+  foreign('Dart', 'dart', 'pubspec.yaml'),
+  foreign('Crystal', 'crystallang/crystal', 'shard.yml'),
+  foreign('Nim', 'nimlang/nim', '*.nimble'),
+  foreign('Zig', 'debian', 'build.zig'),
+  foreign('Perl', 'perl', 'cpanfile', '*.psgi'),
+  foreign('R', 'rocker/r-ver', 'app.R', 'server.R', 'plumber.R'),
+  foreign('C or C++', 'gcc', 'CMakeLists.txt', 'meson.build'),
+  generator('Hugo', 'hugo', 'public', ['hugo.toml', 'hugo.yaml', 'config/_default']),
+  generator('MkDocs', 'mkdocs build', 'site', ['mkdocs.yml', 'mkdocs.yaml']),
+  generator('Jekyll', 'jekyll build', '_site', (files) =>
+    // GitHub Pages also has this file beside pages that need no build.
+    files.has('_config.yml') && (!files.has('index.html') || files.text('index.html').startsWith('---'))
+      ? '_config.yml'
+      : undefined,
+  ),
+  { kind: 'static', title: 'static site', marks: ['index.html'] },
+];
+
+/** All rules that fit, in their order. */
+export function matchesIn(files: Files): readonly KindMatch[] {
+  const names = files.list('.');
+  const found = (mark: string): string | undefined =>
+    mark.startsWith('*') ? names.find((name) => name.endsWith(mark.slice(1))) : files.has(mark) ? mark : undefined;
+  return kindRules.flatMap((rule) => {
+    const file = typeof rule.marks === 'function' ? rule.marks(files) : rule.marks.map(found).find(Boolean);
+    return file === undefined ? [] : [{ rule, file }];
+  });
+}
+
+/** The container configs in config/. Other projects have YAML files there too, so the content counts. */
+export function lithosConfigFiles(files: Files): readonly string[] {
+  return files
+    .list('config')
+    .map((name) => `config/${name}`)
+    .filter((path) => path.endsWith('.yaml') && files.text(path).includes('executable'));
+}

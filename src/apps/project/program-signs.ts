@@ -1,0 +1,131 @@
+// Finds the files which show that a folder is not a plain site, although it has index.html.
+import { posix } from 'node:path';
+import { kindRules, matchesIn } from './kind-rules.ts';
+import { programsOf } from './shell-commands.ts';
+import { below, type Files, sourcesIn } from './starter/files.ts';
+
+/** Larger scripts are bundles for the browser, which contain the names of many libraries. */
+const maxSourceLength = 200_000;
+const nodeServerPackages = 'express|fastify|koa|hono|elysia|restify|polka|h3|socket\\.io|ws|@hapi/hapi|@nestjs/core';
+const nodeServerImport = new RegExp(
+  `(?:\\brequire\\(|\\bfrom |\\bimport\\()\\s*["'](?:(?:node:)?(?:https?|http2|net)|${nodeServerPackages})["']`,
+);
+
+/** Whether the text of a source file runs on a server, by the extension of the file. */
+const serverSources: readonly (readonly [extension: RegExp, isServer: (text: string) => boolean])[] = [
+  [/\.(?:php|phtml|jsp|aspx?|cshtml|cgi|psgi|wsgi)$/, () => true],
+  [
+    /\.[cm]?[jt]s$/,
+    (text) =>
+      /\b(?:Bun|Deno)\.serve\(/.test(text) ||
+      (nodeServerImport.test(text) &&
+        /\.listen\(|\bcreateServer\(|\bnew (?:Hono|\w*\.?\w*Server)\b|\bexpress\(\)/.test(text)),
+  ],
+  [
+    /\.py$/,
+    (text) =>
+      /^\s*(?:from|import) (?:flask|django|fastapi|starlette|aiohttp|tornado|bottle|sanic|quart|cherrypy|falcon|streamlit|gradio|websockets|http\.server)\b/m.test(
+        text,
+      ),
+  ],
+  [/\.(?:rb|ru)$/, (text) => /^\s*require\s+["'](?:sinatra|rack|roda|webrick|rails)\b|^run\s+\w/m.test(text)],
+  [/\.go$/, (text) => /^package main\b/m.test(text)],
+];
+
+/** These start a server only on the developer's machine. */
+const toolSources = /(?:^|\/)(?:gulpfile|gruntfile|[^/]*\.(?:config|conf|min|bundle))\.[cm]?[jt]s$/i;
+
+export function isServerSource(files: Files, path: string): boolean {
+  const isServer = serverSources.find(([extension]) => extension.test(path))?.[1];
+  if (isServer === undefined || toolSources.test(path)) return false;
+  const text = files.text(path);
+  return (text.length <= maxSourceLength || !/\.[cm]?js$/.test(path)) && isServer(text);
+}
+
+/** Whether a command line only serves the files of a folder, as the router does. */
+export function servesOnlyFiles(line: string, scripts: Readonly<Record<string, unknown>> = {}): boolean {
+  const servers = /^(?:serve|http-server|live-server|lite-server|browser-sync|sirv|http\.server|SimpleHTTPServer)$/;
+  const programs = programsOf(line, scripts).map(({ program }) => program);
+  return programs.some((each) => servers.test(each)) && !programs.some((each) => /^(?:node|nodemon|tsx)$/.test(each));
+}
+
+export function hasBuildScript(files: Files): boolean {
+  const scripts = packageOf(files)?.scripts;
+  // A syntax error must not publish the sources.
+  if (scripts === undefined) return /"build[":-]/.test(files.text('package.json'));
+  return Object.keys(scripts).some((name) => /^build(?:$|[:-])/.test(name));
+}
+
+interface PackageFacts {
+  readonly scripts: Readonly<Record<string, unknown>>;
+  readonly dependencies: Readonly<Record<string, unknown>>;
+  readonly hasWorkspaces: boolean;
+}
+
+/** Undefined if the file is missing or invalid. */
+function packageOf(files: Files): PackageFacts | undefined {
+  try {
+    const { scripts, dependencies, workspaces } = JSON.parse(files.text('package.json'));
+    return { scripts: { ...scripts }, dependencies: { ...dependencies }, hasWorkspaces: workspaces !== undefined };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Libraries that are copied into a site have a package.json with scripts, so in a subfolder only a server counts. */
+function isProgramPackage(files: Files, isTop: boolean): boolean {
+  const json = packageOf(files);
+  if (json === undefined) return isTop && /"(?:start|build)[":-]/.test(files.text('package.json'));
+  const { scripts, dependencies, hasWorkspaces } = json;
+  const isServer = new RegExp(`^(?:${nodeServerPackages}|next|nuxt)$`);
+  if (Object.keys(dependencies).some((name) => isServer.test(name))) return true;
+  const starts = typeof scripts.start === 'string' && !servesOnlyFiles(scripts.start, scripts);
+  return isTop && (starts || hasWorkspaces || hasBuildScript(files));
+}
+
+/** Plain sites have these files for their tools, so the content decides. */
+const toolLists: Readonly<Record<string, (files: Files, file: string, isTop: boolean) => boolean>> = {
+  node: (files, file, isTop) => file !== 'package.json' || isProgramPackage(files, isTop),
+  ruby: (files) =>
+    files.has('config.ru') || /["'](?:rails|sinatra|rack|puma|roda|hanami)["']/.test(files.text('Gemfile')),
+  python: (files, file) =>
+    ['manage.py', 'app.py', 'main.py', 'server.py'].some((path) => files.has(path)) ||
+    /\b(?:flask|django|fastapi|starlette|aiohttp|gunicorn|uvicorn|streamlit)\b/i.test(files.text(file)),
+  // The PHP files are signs of their own.
+  php: (_, file) => file !== 'composer.json',
+};
+
+function marksIn(files: Files, isTop: boolean): readonly string[] {
+  const marks = matchesIn(files).filter(({ rule, file }) => {
+    if (rule.kind === 'starter') return toolLists[rule.language]?.(files, file, isTop) ?? true;
+    return rule.kind === 'generator' ? isTop : rule.kind !== 'static';
+  });
+  return [...marks.map(({ file }) => file), ...(files.has('Procfile') ? ['Procfile'] : [])];
+}
+
+/** The files at the top of the folder come first. The search below it begins only when those are taken. */
+export function* programSignsIn(files: Files): Generator<string> {
+  yield* marksIn(files, true);
+  const folders = new Set<string>(['.']);
+  const names = new Set(['Procfile', ...kindRules.flatMap(({ marks }) => (typeof marks === 'function' ? [] : marks))]);
+  for (const path of sourcesIn(
+    files,
+    '.',
+    /(?<!\.(?:html?|css|md|txt|xml|svg|png|jpe?g|gif|webp|avif|ico|pdf|woff2?))$|requirements\.txt$|pom\.xml$/i,
+  )) {
+    const folder = posix.dirname(path);
+    if (isServerSource(files, path)) yield path;
+    if (folders.has(folder) || !(names.has(posix.basename(path)) || path.endsWith('proj'))) continue;
+    folders.add(folder);
+    yield* marksIn(below(files, folder), false).map((file) => `${folder}/${file}`);
+  }
+}
+
+/** Empty for a plain site. */
+export function programSigns(files: Files): readonly string[] {
+  return [...new Set(programSignsIn(files))];
+}
+
+export function hasProgramSign(files: Files): boolean {
+  return !programSignsIn(files).next().done;
+}

@@ -1,0 +1,91 @@
+// Tries the languages of a project in the order of the rules, and explains why none has a recipe.
+import { kindRules, type LanguageName, matchesIn } from '../kind-rules.ts';
+import { manifestFile } from '../manifest/manifest.ts';
+import { existing, type Files } from './files.ts';
+import { go } from './go.ts';
+import { node } from './node.ts';
+import { php } from './php.ts';
+import { mainCommand, type Procfile, procfileOf } from './procfile.ts';
+import { python } from './python.ts';
+import { type Gap, type Language, type Recipe, writeRun } from './recipe.ts';
+import { ruby } from './ruby.ts';
+import type { Wishes } from './wishes.ts';
+
+const languages: Readonly<Record<LanguageName, Language>> = { ruby, php, python, go, node };
+
+export interface ChosenRecipe {
+  readonly recipe: Recipe;
+  /** The file that shows the language. */
+  readonly file: string;
+}
+
+/** The recipe does not depend on `run` unless it must, so that a change of that key builds nothing. */
+export function chooseRecipe(files: Files, procfile: Procfile, run: Wishes['run']): ChosenRecipe | null {
+  const usual = firstRecipe(files, procfile);
+  if (run === undefined || (usual !== null && !usual.recipe.site)) return usual;
+  return firstRecipe(files, withRun(procfile, run)) ?? usual;
+}
+
+function withRun(procfile: Procfile, run: Wishes['run']): Procfile {
+  if (run === undefined) return procfile;
+  return { ...procfile, processes: new Map([...procfile.processes, [run.process, run.line]]) };
+}
+
+/** A site is often only the front end of a program in another language, so any program wins. */
+function firstRecipe(files: Files, procfile: Procfile): ChosenRecipe | null {
+  let site: ChosenRecipe | null = null;
+  for (const { language, file } of languagesIn(files, procfile)) {
+    const recipe = languages[language](files, procfile);
+    if (recipe === null || 'gap' in recipe) continue;
+    if (!recipe.site) return { recipe, file };
+    site ??= { recipe, file };
+  }
+  return site;
+}
+
+function languagesIn(files: Files, procfile: Procfile) {
+  const startsNode = /^(?:node|npm|npx|pnpm|yarn|next|bunx?) /.test(mainCommand(procfile) ?? '');
+  return matchesIn(files).flatMap(({ rule, file }) =>
+    rule.kind === 'starter' && (!startsNode || rule.language === 'node') ? [{ ...rule, file }] : [],
+  );
+}
+
+/** For a project without a recipe: what it is, and the way forward. Null: nothing in it is recognised. */
+export function gapOf(files: Files, run?: Wishes['run']): string | null {
+  const procfile = withRun(procfileOf(files), run);
+  const known = languagesIn(files, procfile);
+  const gaps = known
+    .map(({ language }) => languages[language](files, procfile))
+    .filter((each): each is Gap => each !== null && 'gap' in each);
+  // Such projects often have a package.json or a Gemfile for their tools.
+  for (const { rule, file } of matchesIn(files)) {
+    if (rule.kind === 'foreign')
+      return (
+        `${file} shows a project in ${rule.title}, for which Stellwerk generates no Dockerfile. ` +
+        `Write one, beginning with "FROM ${rule.image}", or name a built image in ${manifestFile}:  image: NAME`
+      );
+    if (rule.kind === 'generator')
+      return (
+        `${file} shows a site for ${rule.title}. Run "${rule.command}", and name its output in ${manifestFile}:  ` +
+        `static: {/: ${rule.output}}`
+      );
+  }
+  const [first] = known;
+  if (gaps[0] !== undefined) return gaps[0].gap;
+  if (first !== undefined)
+    return `${first.file} shows a project in ${first.title}, but nothing shows how to start it. It needs ${first.needs}.${run ? '' : ` ${writeRun('COMMAND')}`}`;
+  const [page] = existing(
+    files,
+    ['public', 'dist', 'docs', 'site', 'www', 'html', 'src'].map((folder) => `${folder}/index.html`),
+  );
+  return page === undefined || files.has('index.html')
+    ? null
+    : `To publish the folder of ${page} as a static site, write into ${manifestFile}:  static: {/: ${page.split('/')[0]}}`;
+}
+
+/** One line for each language, with what it needs. */
+export function needsText(): string {
+  const rules = kindRules.flatMap((rule) => (rule.kind === 'starter' ? [rule] : []));
+  const width = Math.max(...rules.map(({ title }) => title.length));
+  return rules.map(({ title, needs }) => `  ${title.padEnd(width)}  ${needs}`).join('\n');
+}

@@ -1,0 +1,51 @@
+// Derives the command for production from the start script of a package.json.
+import { developmentServerOf } from '../development-servers.ts';
+import { servesOnlyFiles } from '../program-signs.ts';
+import type { NodePackages } from './node-packages.ts';
+
+/** Watchers with their usual arguments, and the command that starts the same server once. */
+const unwatched: readonly (readonly [watching: RegExp, once: string])[] = [
+  [
+    /\b(?:npx )?(?:nodemon|node-dev)(?: (?:(?:-[ewi]|--(?:ext|watch|ignore|delay|config)) \S+|-[Lq]|--(?:legacy-watch|quiet|inspect\S*)))*(?= (?:(?:-r|--require) \S+ |--env-file\S+ )*[^\s-]\S*(?<!\.ts)(?: |$))/,
+    'node',
+  ],
+  [
+    /\b(?:npx )?(?:nodemon|ts-node-dev|tsnd)(?: --(?:respawn|transpile-only|poll))*(?= [^\s-]\S*\.ts$)/,
+    'ts-node --transpile-only',
+  ],
+  [/\btsx watch\b/, 'tsx'],
+  [/(?<=\b(?:node|bun|tsx)\b[^;&|]*) --(?:hot|watch(?:-path[= ]\S+|-preserve-output)?)(?= )/g, ''],
+];
+
+/**
+ * Undefined if the script is missing, or if it starts a server for development or for static files. Package managers do
+ * not forward the stop signal reliably, so the script runs without them where it can.
+ */
+export function startScript({ json: { scripts = {}, main = 'index.js' }, manager }: NodePackages): string | undefined {
+  const first = ['start:prod', 'start'].find((each) => typeof scripts[each] === 'string');
+  if (first === undefined) return undefined;
+  const names = calledBy(first, scripts);
+  const written = scripts[names.at(-1) ?? first]?.trim() ?? '';
+  const script = unwatched.reduce(
+    (line, [watching, once]) => line.replace(watching, once),
+    written === 'nodemon' ? `node ${main}` : written,
+  );
+  if (developmentServerOf(script, scripts) !== undefined || servesOnlyFiles(script, scripts)) return undefined;
+  const before = names.filter((name) => scripts[`pre${name}`] !== undefined).map((name) => `${manager} run pre${name}`);
+  // The manager sets these variables.
+  if (script.includes('npm_') && script === written) return `${manager} run ${first}`;
+  return [...before, script].join(' && ');
+}
+
+/** A script, and those that it calls in turn as its whole command. */
+function calledBy(
+  name: string,
+  scripts: Readonly<Record<string, string>>,
+  earlier: readonly string[] = [],
+): readonly string[] {
+  const next = /^(?:npm|pnpm|yarn|bun)(?: run)? ([\w:.-]+)$/.exec(scripts[name]?.trim() ?? '')?.[1];
+  const names = [...earlier, name];
+  return next === undefined || typeof scripts[next] !== 'string' || names.includes(next)
+    ? names
+    : calledBy(next, scripts, names);
+}

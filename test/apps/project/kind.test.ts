@@ -1,0 +1,143 @@
+import { describe, expect, it } from 'vitest';
+import { composeCandidate } from '../../../src/apps/project/candidates.ts';
+import { decisionOf, decisionText } from '../../../src/apps/project/decision.ts';
+import { type AppFacts, newApp, withProjectDefaults } from '../../../src/apps/project/defaults.ts';
+import { projectAt } from '../../../src/apps/project/locate.ts';
+import { programSigns } from '../../../src/apps/project/program-signs.ts';
+import { nothingToDeploy } from '../../../src/apps/project/sources/sources.ts';
+import { judgeUnbuiltSite } from '../../../src/apps/project/unbuilt-site.ts';
+import { secretWarning, variableWarnings } from '../../../src/apps/project/unused-variables.ts';
+import { folder, useProjectFolder, write } from './project-folder.ts';
+import { filesOf } from './starter/project.ts';
+
+useProjectFolder();
+
+const page = { 'index.html': '<h1>Hello</h1>' };
+const nodeServer = "require('http').createServer(() => {}).listen(8080)";
+const greeter = { ...page, 'package.json': '{"scripts": {"start": "node server.js"}}', 'server.js': nodeServer };
+const vite = { ...page, 'package.json': '{"scripts": {"build": "vite build"}, "devDependencies": {"vite": "8"}}' };
+const whole = { static: { '/': '/work' }, secrets: {} };
+const publishing: AppFacts = { ...newApp, serving: async () => whole };
+
+function opened(files: Record<string, string>, facts = newApp) {
+  write(files);
+  return withProjectDefaults(projectAt(folder), facts);
+}
+
+const judged = (serving?: typeof whole) =>
+  judgeUnbuiltSite({ ...projectAt(folder), isSent: (path) => path === 'index.html' }, whole, serving);
+
+describe('a folder with index.html', () => {
+  it.each([
+    ['Node.js with npm', greeter],
+    ['Node.js with npm', { 'package.json': '{}', 'app.js': '', 'server.js': nodeServer }],
+    ['Python', { 'requirements.txt': '', 'app.py': '', Procfile: 'web: python app.py' }],
+    ['Go', { 'go.mod': 'module shop', 'main.go': 'package main' }],
+    ['PHP', { 'index.php': '' }],
+    ['Dockerfile project', { Dockerfile: 'FROM scratch' }],
+  ])('is built as %s (%#)', async (title, files) => {
+    expect(decisionOf(await opened({ ...page, ...files }), folder)?.project).toContain(title);
+  });
+
+  it('is a Compose project beside a Compose file', async () => {
+    write({ ...page, 'compose.yaml': 'services: {web: {image: nginx, ports: ["80:80"]}}' });
+    expect((await composeCandidate(folder))?.isPreferred).toBe(true);
+  });
+
+  it.each([
+    ['server.js', nodeServer],
+    ['app.py', 'from flask import Flask'],
+    ['forms/contact.php', '<?php $password = "a";'],
+    ['backend/package.json', '{"dependencies": {"express": "5"}}'],
+    ['api/go.mod', 'module api'],
+    ['server/main.ts', 'Deno.serve(() => new Response())'],
+    ['mix.exs', ''],
+    ['Shop.csproj', ''],
+    ['Procfile', 'web: ./shop'],
+  ])('is refused if %s shows a program that cannot be built', async (name, text) => {
+    expect((await opened({ ...page, [name]: text })).kind).toBe('static');
+    expect((await judged()).refusal).toMatch(new RegExp(`^${name} shows a program.*static: \\{/: \\.\\}`, 's'));
+  });
+
+  it('is published if files leaves out the program', async () => {
+    write({ ...page, 'contact.php': '', 'stellwerk.yaml': 'files: ["!contact.php"]' });
+    expect(await judged()).toEqual({});
+  });
+
+  it.each([
+    { 'app.js': 'document.title = "a"; socket.listen()', 'README.md': '' },
+    { 'package.json': '{"scripts": {"lint": "prettier ."}, "main": "app.js"}', 'app.js': '' },
+    { 'package.json': '{"scripts": {"start": "npx http-server -p 80"}}' },
+    { 'gulpfile.js': nodeServer, 'js/socket.min.js': nodeServer },
+    { 'lib/slider/package.json': '{"scripts": {"start": "gulp", "build": "gulp build"}}', 'lib/a/composer.json': '{}' },
+    { Gemfile: 'gem "html-proofer"', '_config.yml': '', 'requirements.txt': 'pillow', 'resize.py': 'import PIL' },
+  ])('stays a plain site with %j', async (files) => {
+    expect(programSigns(filesOf({ ...page, ...files }))).toEqual([]);
+    expect((await opened({ ...page, ...files })).kind).toBe('static');
+  });
+
+  it.each([greeter, { ...page, Dockerfile: 'FROM scratch' }])(
+    'stays public if it is so already, until the line that its warning names is written (%#)',
+    async (files) => {
+      expect((await opened(files, publishing)).kind).toBe('static');
+      const line = /run it, write into stellwerk.yaml: {2}(.*)/.exec((await judged(whole)).warning ?? '')?.[1];
+      expect((await opened({ 'stellwerk.yaml': line ?? '' }, publishing)).kind).toMatch(/starter|dockerfile/);
+    },
+  );
+});
+
+describe('the decision', () => {
+  it.each([
+    [page, 'Deploying a static site, because of index.html.'],
+    [{ Containerfile: '' }, 'Deploying a Dockerfile project, because of Containerfile.'],
+    [greeter, 'as Node.js with npm, because of package.json.\nIt starts with:  node server.js\n'],
+    [{ 'package.json': '{}', 'stellwerk.yaml': 'run: [node, a b.js]' }, "It starts with:  node 'a b.js'\n"],
+    [vite, 'as Vite with npm, because of package.json.\nThe result is a static site.'],
+  ])('names the kind, the file and the command (%#)', async (files, text) => {
+    expect(decisionText(decisionOf(await opened(files), folder)!)).toContain(text);
+  });
+
+  it.each([
+    [{ 'mix.exs': '', 'package.json': '{}' }, /mix.exs shows a project in Elixir.*FROM elixir/],
+    [{ 'hugo.toml': '' }, /Run "hugo".*static: \{\/: public\}/],
+    [{ 'public/index.html': '' }, /static: \{\/: public\}/],
+    [{ 'package.json': '{"scripts": {"start": "vite"}}' }, /runs vite, which is only for development.*run: /],
+  ])('names the way forward for %j', async (files, text) => {
+    write(files);
+    expect((await nothingToDeploy(folder)).message).toMatch(text);
+  });
+});
+
+describe('a generated site', () => {
+  it.each(['name: shop', 'environ: {A: b}', 'http: shop.example.com', 'build: {args: {VITE_API: a}}'])(
+    'is served by the router with %j',
+    async (manifest) => {
+      const { starter, manifest: completed } = await opened({ ...vite, 'stellwerk.yaml': manifest });
+      expect(starter?.dockerfile).toContain('FROM scratch');
+      expect(completed.keys.static).toEqual(new Map([['/', '/site']]));
+    },
+  );
+
+  it('keeps the nginx that serves it', async () => {
+    const origins = [{ kind: 'base', name: 'nginx:stable-alpine', programs: ['web'] }] as const;
+    const { starter } = await opened(vite, { ...newApp, serving: async () => ({ static: {}, secrets: {}, origins }) });
+    expect(starter?.dockerfile).toContain('FROM nginx');
+  });
+
+  it('gets build.args, and says that other variables and secrets have no effect', async () => {
+    const project = await opened({ ...vite, 'stellwerk.yaml': 'environ: {A: b}\nbuild: {args: {VITE_API: a}}' });
+    expect([project.starter?.build.args.get('VITE_API'), project.starter?.dockerfile]).toEqual([
+      'a',
+      expect.stringContaining('ARG VITE_API\n'),
+    ]);
+    const release = { processes: {}, jobs: {}, secrets: { KEY: '' } };
+    expect(variableWarnings(project, release).join()).toMatch(/^A, KEY have no effect.*build: \{args: \{A: VALUE\}\}/);
+    expect(secretWarning(['KEY'], release)).toMatch(/^KEY has no effect/);
+  });
+});
+
+it('says that the build of a server does not get the variables for the browser', async () => {
+  const project = await opened({ ...greeter, 'stellwerk.yaml': 'environ: {NEXT_PUBLIC_API: a, LEVEL: debug}' });
+  const release = { processes: { web: {} as never }, jobs: {}, secrets: {} };
+  expect(variableWarnings(project, release).join()).toMatch(/^The code for the browser does not get NEXT_PUBLIC_API,/);
+});
