@@ -47,10 +47,12 @@ function chooseFiles() {
     if (!options.lists) process.stdout.write(passed);
     return { fixed: [...pending.keys()], selected: [] };
   }
-  const isCore = (/** @type {string} */ file) => tierOf(file).name === 'core';
-  const selected = [...pending.keys()].filter((file) => !isCore(file));
+  // Otherwise, a second run of the same commit could pass by leaving out the file that has failed.
+  const isFixed = (/** @type {string} */ file) =>
+    tierOf(file).name === 'core' || history().resultOf(file)?.failed === true;
+  const selected = [...pending.keys()].filter((file) => !isFixed(file));
   selected.sort((a, b) => pending.get(b) - pending.get(a) || timeOf(a).seconds - timeOf(b).seconds);
-  return { fixed: files.filter(isCore), selected };
+  return { fixed: files.filter(isFixed), selected };
 }
 
 /** @returns {import('./tests/pending.mjs').History} */
@@ -102,8 +104,9 @@ async function runFiles(fixed, selected) {
 
 /** @returns {(outcome: import('./tests/job.mjs').Outcome) => void} */
 function recorder() {
-  const hasOtherBuild = Boolean(process.env.STELLWERK_PACKAGES || process.env.STELLWERK_OTHER_BUILD);
-  if (checkout === null || options.isPartial || hasOtherBuild) return () => {};
+  // Each of these replaces a part of what is tested.
+  const replacing = ['STELLWERK_PACKAGES', 'STELLWERK_OTHER_BUILD', 'STELLWERK_SUITE', 'STELLWERK_NGINX'];
+  if (checkout === null || options.isPartial || replacing.some((name) => process.env[name])) return () => {};
   const tested = { variant, source: results.addSource(checkout.source), commit: checkout.commit };
   return (outcome) => results.add({ ...outcome, ...tested, at: new Date().toISOString() });
 }
@@ -119,8 +122,7 @@ async function runWithinBudget(run, selected) {
   process.stdout.write(`The changes select ${selected.length} further files. ${taken.length} fit into ${left}.\n`);
   await run.add(taken, (file) => timeOf(file).seconds <= secondsLeft());
   const leftOut = selected.filter((file) => !run.outcomes.some((each) => each.file === file));
-  const { resultOf } = history();
-  process.stdout.write(leftOutSummary(leftOut, (file) => Boolean(resultOf(file)?.failed)));
+  process.stdout.write(leftOutSummary(leftOut));
 }
 
 function saveTimes() {

@@ -67,5 +67,8 @@ function foldersOf(path) {
  * @returns {string}
  */
 export function belowTier(test) {
-  return test.split('/').slice(2).join('/');
+  return test
+    .split('/')
+    .slice(tierOf(test).name === 'unit' ? 1 : 2)
+    .join('/');
 }

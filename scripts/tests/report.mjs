@@ -28,13 +28,12 @@ export function progressLine({ file, failed, ms }, number, total) {
 
 /**
  * @param {readonly string[]} files The most relevant first.
- * @param {(file: string) => boolean} hasFailed In an earlier run.
  * @returns {string}
  */
-export function leftOutSummary(files, hasFailed) {
+export function leftOutSummary(files) {
   if (files.length === 0) return '';
   const lines = [' '];
-  for (const name of files.map((file) => `${shortName(file)}${hasFailed(file) ? ' (FAILED earlier)' : ''}`))
+  for (const name of files.map((file) => shortName(file)))
     if (lines.at(-1).length + name.length < 120) lines.push(`${lines.pop()} ${name}`);
     else lines.push(`  ${name}`);
   const title = `Selected, but left out for lack of time (${files.length}, the most relevant first)`;

@@ -43,6 +43,7 @@ export class Run {
     for (const tier of tiers) {
       const own = files.filter((file) => tierOf(file) === tier);
       if (own.length === 0) continue;
+      if (tier.alone) await this.#packages;
       process.stdout.write(`${tier.name}: ${own.length} ${own.length === 1 ? 'file' : 'files'}\n`);
       await (tier.name === 'unit' ? this.#runUnits(own) : this.#runEach(own, isInTime));
     }

@@ -17,6 +17,11 @@ describe('a change', () => {
     expect(selectedBy('test/system/network/tunnel.test.ts')).toEqual(['test/system/network/tunnel.test.ts']);
   });
 
+  it('of C++ selects the unit tests of its subject', () => {
+    const unit = 'test/scanner/export.test.ts';
+    expect(relevanceOf(['native/scanner/addon.cc'], new Map([[unit, usedBy(unit)]])).has(unit)).toBe(true);
+  });
+
   it('of a helper selects the tests that import it, also through other helpers', () => {
     expect(selectedBy('test/support/cluster/app-host.ts')).toContain('test/system/deploy/routing.test.ts');
     expect(selectedBy('test/support/cluster/app-host.ts')).not.toContain('test/system/vagga/run.test.ts');

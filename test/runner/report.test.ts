@@ -31,11 +31,8 @@ describe('the report', () => {
 
   it('names each file that the gate has left out', () => {
     const files = Array.from({ length: 40 }, (_, index) => `test/system/file${index}.test.ts`);
-    expect(leftOutSummary(files, () => false).match(/system\/file\d+/g)).toEqual(
-      files.map((_, index) => `system/file${index}`),
-    );
-    expect(leftOutSummary(files, (file) => file === files[1])).toContain('file1 (FAILED earlier) system/file2');
-    expect(leftOutSummary([], () => false)).toBe('');
+    expect(leftOutSummary(files).match(/system\/file\d+/g)).toEqual(files.map((_, index) => `system/file${index}`));
+    expect(leftOutSummary([])).toBe('');
   });
 });
 
