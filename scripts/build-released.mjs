@@ -1,4 +1,4 @@
-// node scripts/build-released.mjs [--deb] COMMIT FOLDER: builds an earlier commit with that commit's own scripts, for the
+// node scripts/build-released.mjs [--deb [--arch ARCH]] COMMIT FOLDER: builds an earlier commit with that commit's own scripts, for the
 // tests of upgrades. The folder gets a checkout with the daemons and commands, or with --deb only `stellwerk.deb`.
 // Does nothing if the folder already has that build.
 import { execFileSync } from 'node:child_process';
@@ -12,9 +12,12 @@ import { fail, root, runQuietly, succeeds } from './run.mjs';
 import { makeIfStale } from './stale.mjs';
 import { uwsFile } from './uws.mjs';
 
-const { values, positionals } = parseArgs({ options: { deb: { type: 'boolean' } }, allowPositionals: true });
+const { values, positionals } = parseArgs({
+  options: { deb: { type: 'boolean' }, arch: { type: 'string', default: ownArchitecture() } },
+  allowPositionals: true,
+});
 const [commit, given] = positionals;
-if (given === undefined) fail('usage: node scripts/build-released.mjs [--deb] COMMIT FOLDER');
+if (given === undefined) fail('usage: node scripts/build-released.mjs [--deb [--arch ARCH]] COMMIT FOLDER');
 /** The sources of a package are outside the given folder, so that a cache of it stays small after a failed build too. */
 const folder = values.deb ? join(root, 'build/package', `released-${commit}`) : resolve(given);
 const prebuilds = `prebuilds/linux-${process.arch}`;
@@ -60,7 +63,7 @@ async function buildPackage(file) {
   const out = join(folder, 'dist-packages');
   // The folder is no repository, so git would answer with the last commit of this checkout.
   const seconds = execFileSync('git', ['log', '-1', '--format=%ct', commit], { cwd: root, encoding: 'utf8' }).trim();
-  const words = ['scripts/package/main.mjs', '--only', 'deb', '--arch', ownArchitecture(), '--fast', '--out', out];
+  const words = ['scripts/package/main.mjs', '--only', 'deb', '--arch', values.arch, '--fast', '--out', out];
   await runQuietly(process.execPath, words, { cwd: folder, env: { ...process.env, SOURCE_DATE_EPOCH: seconds } });
   mkdirSync(dirname(file), { recursive: true });
   copyFileSync(

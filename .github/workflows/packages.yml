@@ -11,12 +11,19 @@ jobs:
   packages:
     runs-on: ubuntu-24.04
     container: node:20-bookworm
-    timeout-minutes: 40
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with: { persist-credentials: false }
+        with: { persist-credentials: false, fetch-depth: 0 }
       - run: scripts/release/install-tools.sh
       - run: npm run package -- --fast --arch amd64 --arch arm64
+      # The story of the core installs the last release, and upgrades from it.
+      - env: { RELEASED: d39eb701e289cc27ca66fc6e08e282f2b833e306 }
+        run: |
+          git config --global --add safe.directory "$PWD"
+          for arch in amd64 arm64; do
+            node scripts/build-released.mjs --deb --arch "$arch" "$RELEASED" "dist-packages/released/$RELEASED-$arch"
+          done
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: packages

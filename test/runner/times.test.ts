@@ -8,6 +8,7 @@ import { filesOf } from '../../scripts/tests/suites.mjs';
 import { testFiles } from '../../scripts/tests/tiers.mjs';
 import { lookUp, readTimes, shardsOf, slowdownOf, withinBudget } from '../../scripts/tests/times.mjs';
 import { packageRoot } from '../../src/native/load.ts';
+import { commits, lastRelease } from '../system/upgrade/released.ts';
 
 /** The name of a file states its times: test/TIER/SECONDS-CPU-ANYTHING. */
 const timeOf = (file: string) => {
@@ -70,8 +71,9 @@ it('the recorded times name only files that exist', () => {
   expect([...readTimes().keys()].filter((file) => !files.includes(file))).toEqual([]);
 });
 
+const jobsOf = (name: string) => parse(readFileSync(join(packageRoot(), '.github/workflows', name), 'utf8')).jobs;
+
 it('a release needs shards that together run each system test once', () => {
-  const jobsOf = (name: string) => parse(readFileSync(join(packageRoot(), '.github/workflows', name), 'utf8')).jobs;
   const release = jobsOf('release.yml');
   expect([release.publish.needs, release.test.uses]).toEqual([['test', 'build'], './.github/workflows/test.yml']);
   const { steps, strategy } = jobsOf('test.yml').system;
@@ -79,4 +81,8 @@ it('a release needs shards that together run each system test once', () => {
   const shards = shardsOf(filesOf('system', []), count, lookUp(readTimes()));
   const ran = strategy.matrix.shard.flatMap((number: number) => shards[number - 1]);
   expect(ran.sort()).toEqual(filesOf('system', []));
+});
+
+it('builds the package of the last release where the workflow builds the others', () => {
+  expect(JSON.stringify(jobsOf('packages.yml'))).toContain(commits[lastRelease]);
 });

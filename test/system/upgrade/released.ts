@@ -5,7 +5,7 @@ import { packageRoot } from '../../../src/native/load.ts';
 import { downloadEnv } from '../../support/node.ts';
 import { follow, succeed } from '../../support/running.ts';
 
-const commits = {
+export const commits = {
   '0.2.0': '0227f94c5ca497cd66ba5120f80c797bdc9da7fd',
   '0.3.0': '9cd83f86e3532e75d221f973dae6c3ff889ec878',
   '0.4.0': 'd39eb701e289cc27ca66fc6e08e282f2b833e306',
@@ -46,9 +46,12 @@ export async function buildReleased(version: Released): Promise<string> {
   return build(commit, [commit]);
 }
 
-/** Returns the Debian package of the release. */
+/** Returns the Debian package of the release. Where the compilers do not fit Debian 12, it comes with the other packages. */
 export async function buildReleasedPackage(version: Released): Promise<string> {
   const commit = commits[version];
+  const name = `released/${commit}-${process.arch === 'x64' ? 'amd64' : process.arch}/stellwerk.deb`;
+  const { STELLWERK_PACKAGES: given } = process.env;
+  if (given !== undefined && existsSync(join(given, name))) return resolve(given, name);
   return join(await build(`${commit}-deb`, ['--deb', commit]), 'stellwerk.deb');
 }
 
