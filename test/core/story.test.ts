@@ -210,11 +210,13 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
 
   step('move the address of a host that loses power, keep serving, and report what is missing', async () => {
     // The worst case: the host has both the address and the database.
-    lost = await untilOneHolder();
-    if (!hostsOf(shopIn(await status()), 'db').includes(lost)) await anna(`volumes move ${volume} ${lost}`);
-    await untilHealthy();
-    await shop.order();
-    await untilCopied();
+    do {
+      lost = await untilOneHolder();
+      if (!hostsOf(shopIn(await status()), 'db').includes(lost)) await anna(`volumes move ${volume} ${lost}`);
+      await untilHealthy();
+      await shop.order();
+      await untilCopied();
+    } while ((await untilOneHolder()) !== lost);
     const survivors = hostsOf(shopIn(await status()), 'web').filter((host) => host !== lost);
     await hosts.cutPower(lost);
 

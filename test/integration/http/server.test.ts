@@ -368,6 +368,25 @@ describe('starting and stopping', () => {
     await short.stop();
   });
 
+  test('a read counts towards the limit of requests', async () => {
+    let finish = () => {};
+    const released = new Promise<void>((resolve) => {
+      finish = resolve;
+    });
+    const slow: Route = { ...echo('GET', '/v1/slow', 'read'), handle: () => released.then(() => json('done')) };
+    const short = await startHttp({
+      host: '127.0.0.1',
+      port: 0,
+      routes: [slow],
+      limits: { requests: 1, streams: 1, connections: 10 },
+    });
+    const replies = [1, 2].map(() => ask({ port: short.port, path: '/v1/slow' }));
+    expect((await Promise.race(replies)).status).toBe(503);
+    finish();
+    expect((await Promise.all(replies)).map(({ status }) => status).sort()).toEqual([200, 503]);
+    await short.stop();
+  });
+
   test('a thousand connections are accepted, including streams, and the next one is closed', async () => {
     const stream: Stream = {
       path: '/v1/live',
