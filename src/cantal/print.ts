@@ -71,11 +71,12 @@ export async function watchValues(words: readonly string[], asJson: boolean, per
  * Overwrites the screen from the top, clearing the rest of each line and of the screen, to avoid flicker (ECMA-48: CUP,
  * EL, ED).
  */
-function screen(lines: readonly string[], rows: number): string {
+function screen(lines: readonly string[], rows: number): Buffer {
   // A terminal of unknown size reports 0.
   const room = rows > 1 ? rows - 1 : lines.length;
   const kept = lines.length > room ? [...lines.slice(0, room - 1), `… ${lines.length - room + 1} more`] : lines;
-  return `\x1b[H${kept.map((line) => `${line}\x1b[K\n`).join('')}\x1b[J`;
+  // The guard of standard output would remove the sequences from a string.
+  return Buffer.from(`\x1b[H${kept.map((line) => `${line}\x1b[K\n`).join('')}\x1b[J`);
 }
 
 function look(
@@ -104,7 +105,7 @@ function look(
  * Waits until the pipe has accepted everything, because the program may end afterwards. If the reader has closed the
  * pipe, that is not an error.
  */
-function write(text: string): Promise<void> {
+function write(text: string | Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void => (error.code === 'EPIPE' ? process.exit(0) : reject(error));
     process.stdout.once('error', failed);

@@ -98,10 +98,15 @@ function bodyOf(text: string, { headers }: IncomingMessage): unknown {
   }
 }
 
+/** The agent explains a refusal in full. Any other status helps to find a fault, such as that of a proxy. */
+export function withStatus(error: string, status: number | undefined): string {
+  return status === 403 || status === 404 || status === 409 ? error : `${error} (HTTP ${status})`;
+}
+
 /** Formats an agent's error response for display. */
 export function errorOf({ status, value }: ClientReply): string {
   const { error } = (typeof value === 'object' && value !== null ? value : {}) as { readonly error?: unknown };
-  const text = typeof error === 'string' ? `${error} (HTTP ${status})` : `HTTP ${status}`;
+  const text = typeof error === 'string' ? withStatus(error, status) : `HTTP ${status}`;
   return status === 401 ? `${text}; name a token with --token-file, or use --to ssh://USER@HOST` : text;
 }
 

@@ -3,8 +3,18 @@ import { Writable } from 'node:stream';
 
 /** Reads a line from the terminal, hidden unless `echo` is set. Rejects on Ctrl-C and Ctrl-D. */
 export function askLine(question: string, echo: boolean): Promise<string> {
-  const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const lines = createInterface({ input: process.stdin, output: echo ? process.stderr : silent, terminal: true });
+  // The cursor movements of readline arrive here as bytes, which the guard of standard error lets pass.
+  const output = new Writable({
+    write(bytes, _encoding, done) {
+      if (echo) process.stderr.write(bytes);
+      done();
+    },
+  });
+  const lines = createInterface({
+    input: process.stdin,
+    output: Object.assign(output, { columns: process.stderr.columns }),
+    terminal: true,
+  });
   // Prompt only after the terminal's echo is disabled.
   process.stderr.write(question);
   return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** A terminal would obey control characters. */
+/** Keeps a text on one line. It also replaces the line ends and tabs that guard.ts leaves. */
 export function plain(line: string): string {
   return line.replace(/\p{Cc}/gu, ' ');
 }

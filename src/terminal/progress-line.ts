@@ -1,3 +1,4 @@
+import { type Output, writeRaw } from './guard.ts';
 import { plain } from './plain.ts';
 
 /** A line of a terminal that is redrawn in place. */
@@ -10,12 +11,6 @@ export interface ProgressLine {
   clear(): void;
 }
 
-export interface Output {
-  readonly isTTY?: boolean;
-  readonly columns?: number;
-  write(text: string): unknown;
-}
-
 const eraseLine = '\r\x1b[K';
 
 export function progressLine(stream: Output, isWanted = true): ProgressLine {
@@ -26,11 +21,11 @@ export function progressLine(stream: Output, isWanted = true): ProgressLine {
     show(text) {
       if (!isLive) return;
       // A line that wraps cannot be erased.
-      stream.write(eraseLine + plain(text).slice(0, (stream.columns || 80) - 1));
+      writeRaw(stream, eraseLine + plain(text).slice(0, (stream.columns || 80) - 1));
       isShown = true;
     },
     clear() {
-      if (isShown) stream.write(eraseLine);
+      if (isShown) writeRaw(stream, eraseLine);
       isShown = false;
     },
   };

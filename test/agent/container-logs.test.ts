@@ -7,7 +7,7 @@ import { lastLines, nextLines } from '../../src/agent/logs/log-file.ts';
 import { isMeant, nearestNames, parseLogName } from '../../src/agent/logs/name.ts';
 import { ownLogs } from '../../src/agent/logs/own-logs.ts';
 import { printedLines } from '../../src/cli/cluster/containers/follow-logs.ts';
-import { harmless } from '../../src/cli/cluster/containers/logs.ts';
+import { harmless } from '../../src/terminal/log-lines.ts';
 
 let dir: string;
 let path: string;

@@ -167,7 +167,7 @@ describe('verwalter action', () => {
     expect(await run('action', '{}', ...url(), ...shared, '--as', 'ops')).toMatchObject({ code: 0 });
     expect(await run('action', '{}', ...url(), ...shared, '--as', 'viewer')).toMatchObject({
       code: 1,
-      err: expect.stringMatching(/needs the right to act.*\(HTTP 403\)/),
+      err: expect.stringMatching(/needs the right to act/),
     });
     expect(await run('action', '"bad"', '--wait', ...url(), ...token())).toMatchObject({
       code: 1,

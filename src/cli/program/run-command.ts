@@ -1,4 +1,5 @@
 import { openLibraries } from '../../native/libraries.ts';
+import { guard } from '../../terminal/guard.ts';
 import type { ReleaseOptions } from '../apps/deploy/session.ts';
 import { allOf, commandLine } from './command-lines.ts';
 import { type CommandName, isProgramName } from './names.ts';
@@ -8,6 +9,9 @@ import { cantalTypoText, optionHint, taskHint, unknownVerbText, withoutFutileHel
 
 /** Commands that continue without a reader of their output, because they run a cluster or a daemon. */
 const runsOn: ReadonlySet<CommandName> = new Set(['agent', 'cantal-agent', 'quickstart']);
+
+/** These print no text of a cluster, but coloured logs, screens and decrypted values. */
+const unguarded: ReadonlySet<CommandName> = new Set([...runsOn, 'lithos']);
 
 /** What a caller in the same process can replace, to run commands against a simulated cluster. No option sets these. */
 export type Surroundings = Pick<ReleaseOptions, 'clock' | 'upload'>;
@@ -26,6 +30,7 @@ export async function parseAndRun(
   exit: (code: number) => never,
   surroundings: Surroundings = {},
 ): Promise<void> {
+  if (!unguarded.has(name)) for (const stream of [process.stdout, process.stderr]) guard(stream);
   const command = await commandLine(name);
   // Usage errors exit with 2; commander's default is 1.
   for (const each of allOf(command)) {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WaitClock } from '../../client/clock.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
+import { writeRaw } from '../../terminal/guard.ts';
 
 const watchMs = 2_000;
 const pollMs = 250;
@@ -8,14 +9,17 @@ const clearScreen = '\x1b[H\x1b[2J';
 
 /** Prints the text again and again until the user presses Ctrl-C. */
 export async function watch(text: () => Promise<string>, json: boolean): Promise<never> {
-  const before = json || !process.stdout.isTTY ? '' : clearScreen;
+  const show = (page: string): void => {
+    if (!json && process.stdout.isTTY) writeRaw(process.stdout, clearScreen);
+    process.stdout.write(page);
+  };
   for (;;) {
     try {
-      process.stdout.write(before + (await text()));
+      show(await text());
     } catch (error) {
       // It may be restarting.
       if (!(error instanceof AgentUnreachable)) throw error;
-      process.stdout.write(`${json ? JSON.stringify({ error: error.message }) : before + error.message}\n`);
+      show(`${json ? JSON.stringify({ error: error.message }) : error.message}\n`);
     }
     await sleep(watchMs);
   }

@@ -1,12 +1,13 @@
 // Prints the output of one run.
+
 import { type LogAnswer, type LogLine, maxLines } from '../../../agent/logs/api.ts';
 import type { JobRunView } from '../../../apps/model/api.ts';
 import { runName } from '../../../apps/model/job-view.ts';
 import { sandboxOf } from '../../../apps/model/names.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { writeLogLines } from '../../../terminal/log-lines.ts';
 import { printedLines } from '../../cluster/containers/follow-logs.ts';
-import { harmless } from '../../cluster/containers/logs.ts';
 
 export type LoggedRun = Pick<JobRunView, 'job' | 'run' | 'host'> & Partial<Pick<JobRunView, 'start'>>;
 
@@ -32,8 +33,8 @@ export function runLog(cluster: Cluster, app: string, run: LoggedRun, json: bool
       const answer = accepted(await cluster.get(`/v1/logs/${sandboxOf(app)}/${runName(run)}?${query}`)) as LogAnswer;
       printed.again();
       const fresh = answer.lines.filter((line) => printed.isNew(line));
-      const shown = fresh.filter((line) => !isMark(line)).map((line) => `${lineText(line, json)}\n`);
-      process.stdout.write(shown.join(''));
+      const shown = fresh.filter((line) => !isMark(line)).map((line) => (json ? JSON.stringify(line) : line.text));
+      writeLogLines(process.stdout, shown, json);
       return { notes: answer.notes, isCut: fresh.length >= limit };
     },
   };
@@ -42,9 +43,4 @@ export function runLog(cluster: Cluster, app: string, run: LoggedRun, json: bool
 /** lithos puts these around each run. */
 function isMark({ text, instance }: LogLine): boolean {
   return text.startsWith('----- ') && instance !== null && text.includes(instance);
-}
-
-function lineText(line: LogLine, json: boolean): string {
-  if (json) return JSON.stringify(line);
-  return process.stdout.isTTY ? harmless(line.text) : line.text;
 }

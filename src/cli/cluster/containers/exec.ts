@@ -1,6 +1,7 @@
 import { WebSocket } from 'ws';
 import { type FromClient, type TerminalSize, type ToClient, windowBytes } from '../../../agent/exec/messages.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { withStatus } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 
 export interface Execution {
@@ -87,7 +88,7 @@ function converse(socket: WebSocket, { host, argv, terminal, complain }: Executi
       const chunks: Buffer[] = [];
       reply.on('data', (chunk: Buffer) => chunks.push(chunk));
       reply.on('end', () => {
-        complain(`${errorIn(Buffer.concat(chunks).toString())} (HTTP ${reply.statusCode})`);
+        complain(withStatus(errorIn(Buffer.concat(chunks).toString()), reply.statusCode));
         finish(notStarted);
       });
     });

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
 import type { LogAnswer, LogLine } from '../../../agent/logs/api.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { withStatus } from '../../../client/agent.ts';
 import { lackIn } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
@@ -89,7 +90,7 @@ function refusalOf(text: string, { statusCode: status = 0, headers }: IncomingMe
   const lack = lackIn({ status, headers, value: null }, 'logs');
   if (lack !== null) return lack;
   try {
-    return `${(JSON.parse(text) as { readonly error: string }).error} (HTTP ${status})`;
+    return withStatus((JSON.parse(text) as { readonly error: string }).error, status);
   } catch {
     return `HTTP ${status}`;
   }

@@ -7,8 +7,10 @@ import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
+import { closest } from '../../../config/suggest.ts';
+import { writeLogLines } from '../../../terminal/log-lines.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
-import { appNames } from '../../apps/requests.ts';
+import { appNames, appView } from '../../apps/requests.ts';
 import { withStage } from '../../apps/stage-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { checkPeriod, type PeriodOptions, sinceTime, untilTime } from '../../remote/period-options.ts';
@@ -51,7 +53,9 @@ export function logsCommand(): Command {
       onCluster('logs', options, async ({ cluster, appOr }) => {
         checkSelection(options);
         const name = await appOr(named);
-        const isApp = (await appNames(cluster)).includes(name.split('/')[0] ?? '');
+        const [apps, [first = '']] = [await appNames(cluster), name.split('/')];
+        const isApp = apps.includes(first);
+        if (!isApp) await refuseMisspeltApp(cluster, first, apps);
         return (options.follow ? follow : last)(cluster, isApp ? sandboxOf(name) : name, options);
       }),
     );
@@ -97,6 +101,21 @@ function warn(text: string): void {
   process.stderr.write(`stellwerk logs: ${text}\n`);
 }
 
+/** A sandbox that belongs to no app may have a similar name, so the hosts are asked first. */
+async function refuseMisspeltApp(cluster: Cluster, name: string, apps: readonly string[]): Promise<void> {
+  const meant = appOfSandbox(name) === null ? closest(name, apps) : null;
+  if (meant !== null && (await cluster.get(`/v1/logs/${encodeURIComponent(name)}?lines=1`)).status === 404)
+    throw new Error(`there is no app "${name}"; did you mean ${meant}?`);
+}
+
+/** Null: the name is no static site, or its requests were asked for. */
+async function staticSiteText(cluster: Cluster, name: string, { requests }: LogsOptions): Promise<string | null> {
+  const app = requests ? undefined : appOfSandbox(name)?.split('/')[0];
+  const view = app === undefined ? null : await appView(cluster, app, '');
+  if (view === null || view.release === null || view.processes.length + view.jobs.length > 0) return null;
+  return `${app} is a static site, and runs no program. For its requests:  stellwerk logs ${app} --requests`;
+}
+
 async function last(cluster: Cluster, name: string, options: LogsOptions): Promise<number> {
   const answer = await lastLines(cluster, name, options);
   print(answer, options);
@@ -104,7 +123,8 @@ async function last(cluster: Cluster, name: string, options: LogsOptions): Promi
   if (count > 0 && (answer.more ?? (options.since !== undefined && count === options.lines)))
     warn(`these are only the last ${count} lines that match; for older ones, use --lines or --until`);
   // The agent accepts any process and release of an app, because it may have ended or be about to start.
-  if (count === 0 && (appOfSandbox(name) !== null || answer.more === false)) warn('no line matches');
+  if (count === 0 && (appOfSandbox(name) !== null || answer.more === false))
+    warn((await staticSiteText(cluster, name, options)) ?? 'no line matches');
   return exits.fine;
 }
 
@@ -157,6 +177,8 @@ function queryOf({ lines, since, release, requests }: LogsOptions, resumeAt: num
 
 async function follow(cluster: Cluster, name: string, options: LogsOptions): Promise<number> {
   const { followLogs } = await import('./follow-logs.ts');
+  const remark = await staticSiteText(cluster, name, options);
+  if (remark !== null) warn(remark);
   // The hosts search the past. New lines are matched here.
   const until = options.grep === undefined ? null : Date.now();
   if (until !== null) print(await lastLines(cluster, name, { ...options, until }), options);
@@ -172,10 +194,9 @@ async function follow(cluster: Cluster, name: string, options: LogsOptions): Pro
 
 function print({ lines, notes }: LogAnswer, { json, timestamps }: LogsOptions): void {
   for (const { host, text } of notes) warn(`${host}: ${text}`);
-  const isTerminal = process.stdout.isTTY === true;
   const format = (line: LogLine): string =>
-    json ? JSON.stringify(line) : `${timestamps ? `${timestampOf(line.time)} ` : ''}${lineOf(line, isTerminal)}`;
-  if (lines.length > 0) process.stdout.write(lines.map((line) => `${format(line)}\n`).join(''));
+    json ? JSON.stringify(line) : `${timestamps ? `${timestampOf(line.time)} ` : ''}${lineOf(line)}`;
+  writeLogLines(process.stdout, lines.map(format), json);
 }
 
 /** In the time zone of this machine, and in a form that --since and --until accept. */
@@ -185,8 +206,8 @@ function timestampOf(time: number | null): string {
   return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, -1).replace('T', ' ');
 }
 
-function lineOf({ host, instance, text }: LogLine, isTerminal: boolean): string {
-  return `${host}${instance === null ? '' : ` ${shortName(instance)}`}: ${isTerminal ? harmless(text) : text}`;
+function lineOf({ host, instance, text }: LogLine): string {
+  return `${host}${instance === null ? '' : ` ${shortName(instance)}`}: ${text}`;
 }
 
 /** `web.2` for an instance of an app, and `web` for its requests. */
@@ -194,11 +215,4 @@ function shortName(instance: string): string {
   const name = appInstanceOf(instance);
   if (name !== null) return `${name.process}.${name.instance}`;
   return appOfSandbox(instance)?.split('/')[1] ?? instance;
-}
-
-/** Removes terminal control sequences, except colours. */
-export function harmless(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is removed
-  const clean = text.replace(/(\x1b\[[\d;]*m)|\x1b\[[\d;?]*[@-~]|[\x00-\x08\x0a-\x1f\x7f-\x9f]/g, '$1');
-  return clean.includes('\x1b') ? `${clean}\x1b[0m` : clean;
 }

@@ -3,6 +3,7 @@ import { type LinkView, linksPath } from '../../../agent/access/sessions/api.ts'
 import { utcText } from '../../../base/time-text.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { exits } from '../../../client/exits.ts';
+import { writeRaw } from '../../../terminal/guard.ts';
 import type { Session } from '../session.ts';
 
 /** The characters draw the light modules. On a light terminal, the code would be inverted without these colours. */
@@ -16,7 +17,7 @@ export async function printLink(
 ): Promise<number> {
   const link = offered(await cluster.post(linksPath, { name, validMs }), 'sessions') as LinkView;
   for (const line of isJson ? [] : renderUnicodeCompact(link.url, { border: 4 }).split('\n'))
-    process.stdout.write(process.stdout.isTTY ? `${whiteOnBlack}${line}${reset}\n` : `${line}\n`);
+    writeRaw(process.stdout, process.stdout.isTTY ? `${whiteOnBlack}${line}${reset}\n` : `${line}\n`);
   print(link, `This link logs one browser in as ${link.name}, until ${utcText(link.expiresMs)}:`, link.url);
   return exits.fine;
 }
