@@ -70,4 +70,13 @@ describe('the door network', () => {
       'nameserver 10.82.0.1\nsearch lan\n',
     );
   });
+
+  it.each(['', 'search .\n', 'domain .'])(
+    'keeps resolvers from searching the name of the sandbox, after %j',
+    (list) => {
+      const text = `nameserver 10.0.0.1\n${list}`;
+      expect(withGatewayResolvers(text)).toBe('nameserver 10.82.0.1\nsearch .\noptions ndots:0\n');
+      expect(withGatewayResolvers(text, true)).toBe(`nameserver 10.82.0.1\n${list}`);
+    },
+  );
 });

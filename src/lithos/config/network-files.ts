@@ -17,7 +17,7 @@ const fileMode = 0o644;
 /** Stands for a container that has its own network but no configured address. */
 export const noAddress = '127.0.1.1';
 
-type FileContent = Pick<Preparation & { kind: 'file' }, 'copyFrom' | 'append' | 'own' | 'extra'>;
+type FileContent = Pick<Preparation & { kind: 'file' }, 'copyFrom' | 'append' | 'own' | 'extra' | 'hasDomain'>;
 
 interface NetworkFiles {
   readonly mounts: readonly Mount[];
@@ -80,7 +80,11 @@ export function planNetworkFiles(
   if (chosen !== null && !imageMode) add('hostname', 'hostname', null, { copyFrom: null, append: `${chosen}\n` });
   if (resolvConf.mount === true || resolvConf.copyFromHost) {
     const copy = resolvConf.copyFromHost ? sandbox.resolvConf : null;
-    add('resolv.conf', 'resolv-conf', resolvConf.mount, { copyFrom: copy, append: '' });
+    add('resolv.conf', 'resolv-conf', resolvConf.mount, {
+      copyFrom: copy,
+      append: '',
+      ...(chosen?.includes('.') && { hasDomain: true }),
+    });
   }
   return { mounts, preparations, problems };
 }

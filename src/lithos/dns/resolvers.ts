@@ -18,9 +18,19 @@ export function resolversOf(file: string, read: (file: string) => string): reado
   return [behind, own].find((list) => list.length > 0) ?? ['127.0.0.1'];
 }
 
-/** Turns the host's resolv.conf into that of a container. */
-export function withGatewayResolvers(text: string): string {
+/** Turns the host's resolv.conf into that of a container. `hasDomain`: the user has given its host name a domain. */
+export function withGatewayResolvers(text: string, hasDomain = false): string {
   const own = nameservers(text);
   const used = own.includes(stub.address) ? gatewayAddresses : gatewayAddresses.slice(0, Math.max(1, own.length));
-  return used.map((address) => `nameserver ${address}\n`).join('') + text.replace(/^nameserver\b.*\n?/gm, '');
+  const rest = text.replace(/^nameserver\b.*\n?/gm, '');
+  return used.map((address) => `nameserver ${address}\n`).join('') + (hasDomain ? rest : withSearchList(rest));
+}
+
+/**
+ * Without a search list, resolvers take the part of the host name after its first dot, which is the name of the sandbox.
+ * Older versions of musl fail on the search list `.`, and `ndots:0` makes it skip the list.
+ */
+function withSearchList(text: string): string {
+  if (/^(?:search|domain)[ \t]+\.?[^\s.]/m.test(text)) return text;
+  return `${text.replace(/^(?:search|domain)\b.*\n?/gm, '').replace(/[^\n]$/, '$&\n')}search .\noptions ndots:0\n`;
 }

@@ -67,6 +67,8 @@ export type Preparation =
       readonly append: string;
       /** The copy is a resolv.conf for the door network. */
       readonly viaGateway?: true;
+      /** With `viaGateway`: resolvers may search the domain of the host name. */
+      readonly hasDomain?: true;
       /** The first and the last lines of a hosts file. No other line has their names. */
       readonly own?: HostsEntry;
       readonly extra?: readonly HostsEntry[];

@@ -25,9 +25,9 @@ export function contentOf(file: FilePreparation, names: readonly HostsEntry[] = 
   return [...lines.splice(-1), ...lines].join('');
 }
 
-function copyWithLines({ copyFrom, append, viaGateway }: FilePreparation): string {
+function copyWithLines({ copyFrom, append, viaGateway, hasDomain }: FilePreparation): string {
   const copied = copyFrom === null ? '' : readHostFile(copyFrom);
-  if (viaGateway) return withGatewayResolvers(copied);
+  if (viaGateway) return withGatewayResolvers(copied, hasDomain);
   return copied + (copied === '' || copied.endsWith('\n') ? '' : '\n') + append;
 }
 

@@ -176,7 +176,7 @@ dns:
       api: {<<: *probe, environment: {WHO: api}}
   read: |
     for server in 127.0.0.11 ""; do
-      on "$(nslookup -type=a api. $server | sed -n 's/^Address: \([0-9.]*\)$/\1/p')" 'echo $WHO'
+      on "$(nslookup -type=a api $server | sed -n 's/^Address: \([0-9.]*\)$/\1/p')" 'echo $WHO'
     done
 
 extra-hosts:
