@@ -10,6 +10,7 @@ import { storedKey } from '../../ssh/signing-key.ts';
 import { type Grant, grantText, readGrant } from '../../sync/trust/grant.ts';
 import { keyTypeProblem, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
 import type { Changes, RecordStore } from '../records/store.ts';
+import { type Lockout, lossOf } from './lockout.ts';
 import { type ChangeAnswer, maxKeys, type Rights, uploadPaths } from './people-api.ts';
 import {
   formerKeysKind,
@@ -43,7 +44,7 @@ const expected =
 export function changePerson(
   body: unknown,
   given: Circumstances,
-): { readonly changes: Changes; readonly answer: Omit<ChangeAnswer, 'untold'> } {
+): { readonly changes: Changes; readonly answer: Omit<ChangeAnswer, 'untold'>; readonly loss: Lockout | null } {
   if (!isObject(body)) throw new RequestFailure(400, expected);
   const { name } = body;
   if (typeof name !== 'string' || !isValidName(name))
@@ -91,6 +92,7 @@ export function changePerson(
       ...formerKeys(records, name, hadKeys, kept),
       [`people/${name}`]: person as Json,
     },
+    loss: lossOf(former ? { ...former, keys: hadKeys } : undefined, person && { ...person, keys: kept }),
     answer: {
       ...(hadKeys.length > 0 && kept.length === 0 && body.keys === undefined && { endsUploads: true }),
       ...(sign !== null && { isSigned: true }),

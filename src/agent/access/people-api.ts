@@ -27,6 +27,8 @@ export interface PeopleView {
 export interface PersonChange extends Partial<Rights> {
   readonly name: string;
   readonly remove?: true;
+  /** The only administrator may end her own access. */
+  readonly allowLockout?: true;
   /** SHA-256 of a new token, in hex. Absent: the person keeps the token. */
   readonly digest?: string;
   /** Absent: the key of `uploadGrant`, or else those that the person has. */

@@ -7,6 +7,7 @@ import { readTickets, ticketText } from '../../sync/trust/ticket.ts';
 import type { RecordStore } from '../records/store.ts';
 import { type Circumstances, changePerson, formerKeysOf } from './change-person.ts';
 import { appShares, deployAuthority, type KeyFolders } from './deploy-key.ts';
+import { isLastAdmin, lockoutText } from './lockout.ts';
 import { type PeopleView, peoplePath, type SignedView } from './people-api.ts';
 import { grantsKind, keysOf, readPerson, stolenRecord } from './person.ts';
 import { signedBy } from './signed-releases.ts';
@@ -37,11 +38,17 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
     return { people, signs: deployAuthority(options).isEnough };
   }
 
-  async function change({ body }: HttpRequest): Promise<object> {
+  async function change({ body, principal }: HttpRequest): Promise<object> {
     if (!options.hasKey)
       throw new RequestFailure(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
     const given = { records, cluster, members: options.members(), sign: deployAuthority(options).sign, nowMs: nowMs() };
-    const { changes, answer } = changePerson(body, given);
+    const { changes, answer, loss } = changePerson(body, given);
+    const isUnconfirmed = isObject(body) && body.name === principal && body.allowLockout !== true;
+    if (loss !== null && isUnconfirmed && isLastAdmin(list().people, principal, given.nowMs))
+      throw new RequestFailure(
+        409,
+        `${lockoutText(loss)}. Add another administrator first, or send "allowLockout": true`,
+      );
     return { ...answer, untold: await records.set(changes) };
   }
 
@@ -94,7 +101,7 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
     },
     post(
       peoplePath,
-      '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest", "keys"?, "logs"?, "sees"?, "expires"?} or {"name", "remove": true}',
+      '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest", "keys"?, "logs"?, "sees"?, "expires"?} or {"name", "remove": true}; both take "allowLockout"',
       change,
     ),
     post(

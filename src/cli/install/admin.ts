@@ -52,6 +52,8 @@ function ownName(): string {
 export interface Allowed {
   readonly mayDeploy: boolean;
   readonly text: string;
+  /** The lines that say how the key gets its right. The cluster is remembered for that time. */
+  readonly steps?: readonly string[];
 }
 
 /** Each `allow` replaces the token and the key of a person, so it runs only for a new key. `named` is that of --admin. */
@@ -70,8 +72,14 @@ export async function allowAdmin({ shell }: Host, key: SigningKey | null, named?
   // Version 0.2.0 has no --json.
   const people = (await shell.must('stellwerk allow')).split('\n').map((each) => /^(\S+) +since /.exec(each)?.[1]);
   if (named === undefined && people.includes(name)) {
-    const text = `warning: your key is not allowed, because the cluster has a person ${name} without it. Add --admin NAME. With the name ${name}, this replaces the key and the token of that person.`;
-    return { mayDeploy: false, text };
+    const text = `warning: your key is not allowed, because the cluster has a person ${name} without it.`;
+    const steps = [
+      `If you are ${name}, add the key of this computer. Run this on your other computer, or as root on a host:`,
+      `  echo '${line}' > new-key.pub`,
+      `  stellwerk users change ${name} --add-key new-key.pub`,
+      `To replace the keys and the token of ${name} instead, repeat the setup with --admin ${name}. Another person adds --admin NAME.`,
+    ];
+    return { mayDeploy: false, text, steps };
   }
   const file = await shell.upload('admin.pub', Buffer.from(`${line}\n`));
   // The token stays on the host. With the key, no command needs it.

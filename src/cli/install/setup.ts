@@ -202,6 +202,7 @@ async function conclude(
     allowed.text,
     ...problems.map(({ host, message }) => `warning: ${host === null ? '' : `${host}: `}${message}`),
     ...remoteNextSteps({ hosts: hosts.sort(), leader }, domain),
-    ...(allowed.mayDeploy ? await rememberCluster(formed) : []),
+    ...(allowed.steps ?? []),
+    ...(allowed.mayDeploy || allowed.steps ? await rememberCluster(formed) : []),
   );
 }

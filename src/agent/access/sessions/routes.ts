@@ -27,7 +27,7 @@ export function subjectOf({ principal, grant }: HttpRequest, named: unknown, tok
   if (grant === undefined) throw new RequestFailure(401, 'this needs the token');
   const name = named ?? principal;
   if (name !== principal && grant.role !== 'admin')
-    throw new RequestFailure(403, 'the sessions of another person need an administrator’s token');
+    throw new RequestFailure(403, 'only an administrator may see or end the sessions of another person');
   const token = tokens.find((each) => each.name === name);
   if (token === undefined) throw new RequestFailure(404, `nobody has the name ${name}; see: stellwerk users`);
   // A token in the file of a host may have the name of a person, who comes first in the list.

@@ -1,6 +1,8 @@
 // Lists, adds, changes and removes people.
 
 import { randomBytes } from 'node:crypto';
+import { hostname } from 'node:os';
+import { lossOf, wayBack } from '../../../agent/access/lockout.ts';
 import {
   type ChangeAnswer,
   type PeopleView,
@@ -10,11 +12,12 @@ import {
   type Rights,
 } from '../../../agent/access/people-api.ts';
 import { hostIdentity } from '../../../apps/setup/keys.ts';
+import { isLoopback } from '../../../base/address.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
-import { isSshTarget, localAgent } from '../../../client/target.ts';
+import { agentUrl, isSshTarget, localAgent } from '../../../client/target.ts';
 import { digestOf } from '../../../http/access/token.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
@@ -23,6 +26,7 @@ import { aligned } from '../../../terminal/table.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { signGrants } from './grant.ts';
+import { confirmOwnChange, isCaller } from './last-admin.ts';
 import { distrust, distrustLines, leftoverLines, remainingLines, signedBy, stoppingApps } from './signed.ts';
 import {
   changesRights,
@@ -73,7 +77,7 @@ export function newToken(): { readonly token: string; readonly digest: string } 
 }
 
 export async function change(
-  { cluster, print }: Session,
+  { cluster, knownAs, print }: Session,
   name: string,
   keyFile: string | undefined,
   options: AllowOptions,
@@ -107,11 +111,14 @@ export async function change(
   // Without keys, the agent takes those that were lost last, so the same command continues after an interruption.
   const isNamed = suspects.length > 0 || (remove && former !== undefined);
   const question = { ...(isNamed && { keys: suspects }), since: options.since };
-  const isSelf = name === cluster.user;
+  const isSelf = await isCaller(cluster, name);
   if (stolen && isSelf && (remove || !isSshTarget(cluster.targets()[0] ?? '')))
     throw new Error(
       'this would end your own access before the distrust; ask another administrator, or run it as root on a host',
     );
+  const loss = isSelf ? lossOf(former, remove ? null : { ...rights, keys }) : null;
+  const replacesKeys = lost.length > 0 && lost.length === former?.keys?.length;
+  if (isSelf) await confirmOwnChange(view.people, { name, loss, replacesKeys, yes: options.yes === true });
   // Asked first, because the change may end the access of the person who makes it.
   const found = stolen || lost.length > 0 ? await signedBy(cluster, name, question) : null;
   if (stolen && found !== null) {
@@ -134,9 +141,10 @@ export async function change(
   const keepsToken = staysUnlessNamed && !stolen && !options.newToken;
   const fresh = remove || keepsToken || isGone ? null : newToken();
   const changesKeys = (keyFile ?? addKey ?? removeKey) !== undefined;
+  const subject = { name, ...(loss !== null && { allowLockout: true as const }) };
   const body = remove
-    ? { name, remove }
-    : { name, ...rights, ...(changesKeys && { keys }), ...(fresh && { digest: fresh.digest }) };
+    ? { ...subject, remove }
+    : { ...subject, ...rights, ...(changesKeys && { keys }), ...(fresh && { digest: fresh.digest }) };
   // Another key than the administrator's may have signed the present grants, so only these cases sign again.
   const signing = (keyFile ?? addKey ?? options.identity) !== undefined && keys.length > 0;
   const untold = isGone ? [] : await store(cluster, view, body, { keys, rights: signing ? rights : null }, options);
@@ -147,11 +155,13 @@ export async function change(
   else if (lost.length > 0) tell(`These keys of ${name} are no longer valid: ${lost.join(', ')}`);
   if (keepsToken && changesRights(options)) tell(`${name} now has these rights: ${rightsOf(rights)}`);
   if (fresh !== null) {
-    print({ name, ...rights, token: fresh.token, untold }, fresh.token);
+    // Scripts read the token as the whole output.
+    const label = process.stdout.isTTY && !options.json ? 'Token: ' : '';
+    print({ name, ...rights, token: fresh.token, untold }, label + fresh.token);
     tell(
       `This is the token of ${name} (${rightsOf(rights)}). It cannot be shown again.${former ? ' The former token is no longer valid.' : ''}`,
       keys.length > 0
-        ? `The command line needs only the key. ${name} begins with:  stellwerk clusters add NAME ssh://deploy@HOST`
+        ? `The command line needs only the key. ${name} begins with:  stellwerk clusters add ${knownAs ?? 'main'} ${loginUrl(cluster.targets()[0] ?? localAgent, knownAs !== undefined)}`
         : `For the command line, ${name} writes this line to ~/.config/stellwerk/tokens: ${name} ${fileRole(rights)} TOKEN`,
     );
   }
@@ -165,11 +175,21 @@ export async function change(
     if (untold.length > 0)
       tell(`Until they return, ${untold.join(', ')} may still run these releases and accept the key.`);
   }
-  if (isSelf && former?.role === 'admin' && (remove || rights.role !== 'admin'))
-    tell('You are no longer an administrator. Root on a host can change that with "stellwerk users change".');
+  if (loss === 'removal' || loss === 'role') tell('You are no longer an administrator.');
+  if (loss !== null) tell(`Another administrator, or root on a host, can take this back:  ${wayBack(loss, name)}`);
   if (fresh === null && options.json)
     print({ name, ...(remove ? { removed: true } : { keys }), untold, releases: signed?.releases ?? [] });
   return exits.fine;
+}
+
+/** The address for another person. A remembered cluster has the account that all people share, unless that is root. */
+export function loginUrl(target: string, isRemembered: boolean): string {
+  if (!isSshTarget(target)) {
+    const host = new URL(agentUrl(target)).hostname;
+    return `ssh://deploy@${host === 'localhost' || isLoopback(host.replace(/^\[|]$/g, '')) ? hostname() : host}`;
+  }
+  const [, user, host] = /^ssh:\/\/(?:(.*)@)?(.*)$/.exec(target) ?? [];
+  return `ssh://${isRemembered && user && user !== 'root' ? user : 'deploy'}@${host}`;
 }
 
 /** Sends the change, and returns the hosts that do not know it yet. With `rights`, the client signs them if necessary. */

@@ -144,7 +144,7 @@ function withTheft(command: Command): Command {
 function withDistrust(command: Command): Command {
   return command
     .option('--since <time>', `distrust only what stolen keys have signed since then (${timeForms})`, sinceTime)
-    .option('-y, --yes', 'do not ask before the distrust stops apps', false);
+    .option('-y, --yes', 'do not ask before apps stop, or before the only administrator loses access', false);
 }
 
 function withIdentity(command: Command): Command {

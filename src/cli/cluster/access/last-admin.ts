@@ -1,0 +1,40 @@
+// Asks before the only administrator ends her own access.
+import { isLastAdmin, type Lockout, lockoutText } from '../../../agent/access/lockout.ts';
+import type { PersonView } from '../../../agent/access/people-api.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+
+export interface OwnChange {
+  readonly name: string;
+  readonly loss: Lockout | null;
+  /** None of the present keys stays. */
+  readonly replacesKeys: boolean;
+  readonly yes: boolean;
+}
+
+/** Whether the person with this name sends the requests. With the token of a host, `user` is only the local account. */
+export async function isCaller(cluster: Cluster, name: string): Promise<boolean> {
+  if (name !== cluster.user) return false;
+  const { value } = await cluster.get('/v1/session');
+  return (value as { readonly name?: unknown } | null)?.name === name;
+}
+
+/** Throws unless the change is harmless or confirmed. */
+export async function confirmOwnChange(
+  people: readonly PersonView[],
+  { name, loss, replacesKeys, yes }: OwnChange,
+): Promise<void> {
+  if (yes || !isLastAdmin(people, name, Date.now())) return;
+  if (loss === null) {
+    // Scripts rotate keys in this way, so only a terminal is asked.
+    if (replacesKeys && canAsk())
+      await confirm(
+        'You are the only administrator, and only the new key will log you in. Do you have its private key?',
+      );
+    return;
+  }
+  const first = 'Add another administrator first:  stellwerk users add NAME KEY.pub --role admin';
+  if (!canAsk()) throw new Error(`${lockoutText(loss)}.\n${first}\nTo continue anyway, add --yes.`);
+  process.stderr.write(`warning: ${lockoutText(loss)}.\n${first}\n`);
+  await confirm('Continue anyway?');
+}
