@@ -3,10 +3,12 @@ import { type Invalid, invalid, type Reading, refuseKind, type Schema } from './
 import { suggestion } from './suggest.ts';
 
 /** One key of a record: whether it is required, and its default. */
-export type Field<T> = { readonly schema: Schema<T>; readonly description?: string } & (
-  | { readonly presence: 'required' }
-  | { readonly presence: 'optional'; readonly fallback: T }
-);
+export type Field<T> = {
+  readonly schema: Schema<T>;
+  readonly description?: string;
+  /** A valid value in YAML, for messages. */
+  readonly example?: string | undefined;
+} & ({ readonly presence: 'required' } | { readonly presence: 'optional'; readonly fallback: T });
 
 export interface RefusedField {
   readonly presence: 'refused';
@@ -102,9 +104,13 @@ function entries(reading: Reading, given: Node | null, key: string, expected: st
 
 /**
  * A mapping with fixed keys. `-` and `_` are equivalent, and keys that begin with `_` are ignored. The result has
- * camelCase names.
+ * camelCase names. `meantBy` gives the keys that an unknown one may stand for.
  */
-export function record<const F extends Fields>(what: string, fields: F): Schema<RecordOf<F>> & { readonly fields: F } {
+export function record<const F extends Fields>(
+  what: string,
+  fields: F,
+  meantBy: (name: string) => readonly string[] = () => [],
+): Schema<RecordOf<F>> & { readonly fields: F } {
   const names = Object.keys(fields);
   return {
     expected: what,
@@ -120,7 +126,11 @@ export function record<const F extends Fields>(what: string, fields: F): Schema<
         const name = entry.name.replaceAll('_', '-');
         const place = keyBelow(key, name);
         if (!Object.hasOwn(fields, name)) {
-          reading.refuse(entry.keyNode, keyBelow(key, entry.name), `unknown key in ${what}${suggestion(name, names)}`);
+          const meant = meantBy(name).find((each) => names.includes(each));
+          const hint = meant
+            ? `; did you mean ${meant}?${exampleText(meant, fields[meant], ' ')}`
+            : suggestion(name, names);
+          reading.refuse(entry.keyNode, keyBelow(key, entry.name), `unknown key in ${what}${hint}`);
           sound = false;
         } else if (found.has(name)) {
           reading.refuse(entry.keyNode, place, 'the key is there twice');
@@ -141,6 +151,11 @@ export function record<const F extends Fields>(what: string, fields: F): Schema<
   };
 }
 
+function exampleText(name: string, field: Fields[string] | undefined, separator: string): string {
+  const example = field?.presence === 'refused' ? undefined : field?.example;
+  return example === undefined ? '' : `${separator}Example:  ${name}: ${example}`;
+}
+
 function readField(
   reading: Reading,
   field: Field<unknown> | RefusedField,
@@ -153,6 +168,9 @@ function readField(
     if (entry === undefined || isHarmless(reading, entry.value, field.harmless)) return null;
     return reading.refuse(entry.keyNode, key, `not supported yet: ${field.reason}`);
   }
+  // Other formats have a list in many places where these files have a mapping.
+  if (field.example !== undefined && field.schema.shape?.kind === 'mapping' && isSeq(entry?.value))
+    return refuseKind(reading, entry.value, key, field.schema.expected + exampleText(entry.name, field, '. '));
   if (entry !== undefined && isValue(reading, field, entry.value)) return field.schema.read(reading, entry.value, key);
   if (field.presence === 'optional') return field.fallback;
   return reading.refuse(entry?.keyNode ?? parent, key, `missing; ${what} needs ${field.schema.expected}`);

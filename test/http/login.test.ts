@@ -130,7 +130,7 @@ describe('a session', () => {
   it('allows what its token allows', async () => {
     const cookie = cookieOf(await logIn('anns-secret'));
     const reply = await change({ cookie, origin: origin() });
-    expect([reply.status, JSON.parse(reply.text).error]).toEqual([403, 'this needs an administrator’s token']);
+    expect([reply.status, JSON.parse(reply.text).error]).toEqual([403, 'this needs an administrator']);
   });
 
   it('does not take the place of a token that is sent too', async () => {

@@ -243,7 +243,7 @@ describe('the audit log', () => {
     expect(records).toMatchObject([
       { ...known, principal: 'ops', path: '/v1/wait_action', status: 200, error: null, action: id },
       { ...known, principal: null, path: '/v1/action', status: 401, error: 'this needs the token' },
-      { ...known, principal: 'grafana', path: '/v1/guard', status: 403, error: 'this needs an administrator’s token' },
+      { ...known, principal: 'grafana', path: '/v1/guard', status: 403, error: 'this needs an administrator' },
       { ...known, principal: null, path: '/v1/action', status: 403, error: expect.stringContaining('evil.example') },
       {
         ...known,

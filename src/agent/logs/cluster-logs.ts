@@ -217,9 +217,9 @@ export function whyNoLog({ text, host }: LogQuestion, answers: readonly HostAnsw
     const reasons = answers.flatMap(({ notes }) => notes.map((note) => `${note.host}: ${note.text}`));
     return { error: reasons.join('; '), isUnanswered: true };
   }
-  const nearest = nearestNames(text, others);
+  const nearest = nearestNames(text, others).map((name) => appOfSandbox(name) ?? name);
   const parts = [
-    `no container "${text}" on ${host ?? 'any host'}`,
+    `no ${others.some((name) => appOfSandbox(name) !== null) ? 'app or ' : ''}container "${appOfSandbox(text) ?? text}" on ${host ?? 'any host'}`,
     ...(nearest.length === 0 ? [] : [`the nearest names: ${nearest.join(', ')}`]),
     ...(missing.length === 0 ? [] : [`without an answer: ${missing.join(', ')}`]),
   ];

@@ -14,7 +14,7 @@ export function describeKill({ sandbox, process, timeoutMs }: Kill): Record<'sub
 }
 
 export function killAdvice(sandbox: string): string {
-  const keys =
-    appOfSandbox(sandbox) === null ? 'kill-timeout in the container config' : 'stop-within in stellwerk.yaml';
-  return `It may have lost unsaved work. Set stop-signal or ${keys}.`;
+  if (appOfSandbox(sandbox) === null)
+    return 'It may have lost unsaved work. Set stop-signal or kill-timeout in the container config.';
+  return 'It may have lost unsaved work. If it has no handler for the signal, like plain Node.js, set "init: true" in stellwerk.yaml. Otherwise set stop-signal or stop-within there.';
 }

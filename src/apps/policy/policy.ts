@@ -34,7 +34,7 @@ const namedActions: ReadonlySet<string> = new Set([
 function adminProblem({ grant, body }: HttpRequest, schedule: unknown): string | null {
   const role = isObject(body) && isObject(body.button) ? body.button.role : null;
   if ((role !== 'hosts' && role !== 'router') || grant === undefined || grant.role === 'admin') return null;
-  return mayRunApps(schedule) ? `actions on ${role} need an administrator’s token` : null;
+  return mayRunApps(schedule) ? `only an administrator may send actions on ${role}` : null;
 }
 
 function mayRunApps(schedule: unknown): boolean {

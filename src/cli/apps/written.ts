@@ -15,11 +15,12 @@ export async function writtenOf(
 
 /** A new volume starts with the files of the image, so the written ones must be copied. One over code would hide later releases. */
 function keepingText(app: string, { name, folders }: WrittenData): string {
-  const [first] = folders;
-  const path = folders.length === 1 && first?.isForData && /^[\w./@+-]+$/.test(first.path) ? first.path : null;
+  const [first, ...others] = folders;
+  const path = first && /^[\w./@+-]+$/.test(first.path) ? first.path : null;
   const save = `stellwerk exec ${app}/${name} -- tar -cC ${path ?? 'FOLDER'} . > ${name}.tar`;
-  const place = path === null ? 'make the program use a volume' : 'give the folder a volume';
-  return `To keep it, save it with "${save}", ${place}, and see "stellwerk volumes import --help".`;
+  const isOneVolume = path !== null && first?.isForData && others.length === 0;
+  const place = isOneVolume ? 'give the folder a volume' : 'make the program use a volume';
+  return `To keep it, save ${others.length === 0 ? 'it with' : 'each folder as in'} "${save}", ${place}, and see "stellwerk volumes import --help".`;
 }
 
 export function writtenNotes(

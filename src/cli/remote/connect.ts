@@ -1,11 +1,19 @@
 // Connects to the cluster of a command, and tells the user which one it is.
 import { type Cluster, type ClusterOptions, connectCluster, type Judge } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
+import { hasLocalAgent } from '../../client/local-agent.ts';
 import { localAgent } from '../../client/target.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { changeKnown } from './clusters/file.ts';
 import { afterContact, type KnownCluster, standingOf, type View } from './clusters/known.ts';
 import type { Destination } from './targets.ts';
+
+const noClusterText = [
+  'this computer knows no cluster yet, and runs no agent.',
+  'To use a cluster, ask its administrator for a host:  stellwerk clusters add NAME ssh://deploy@HOST',
+  'To create one:  stellwerk setup root@HOST',
+  'You can also name one with --to, or with "cluster" in stellwerk.yaml.',
+].join('\n');
 
 /** With `announces`, standard error names the cluster. The caller closes the connection. */
 export async function connectTo(
@@ -19,7 +27,10 @@ export async function connectTo(
     targets.length > 0 ? others : options,
     targets,
     known && judgeOf(known, destination),
-  );
+  ).catch(async (error: unknown) => {
+    const isUnnamed = error instanceof AgentUnreachable && options.to === undefined && targets.length === 0;
+    throw isUnnamed && !(await hasLocalAgent()) ? new AgentUnreachable(noClusterText) : error;
+  });
   const [target = ''] = cluster.targets();
   const text = clusterText(destination, target);
   // An advised command could otherwise act on an app of the same name in another cluster.

@@ -125,7 +125,7 @@ export function accessControl(options: AccessOptions): AccessControl {
 
   /** Returns null if the grant is sufficient, otherwise what is missing. */
   const missing = (grant: Grant, asked: Asked): string | null => {
-    if (asked.access === 'admin' && grant.role !== 'admin') return 'this needs an administrator’s token';
+    if (asked.access === 'admin' && grant.role !== 'admin') return 'this needs an administrator';
     if (asked.spansCluster === true && grant.sees !== undefined) return sightRefusal(grant);
     if (asked.access !== 'act') return null;
     if (asked.isOutput === true) return asked.byRole === true ? null : outputRefusal(grant, asked.schedulerRole);

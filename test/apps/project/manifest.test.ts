@@ -40,6 +40,12 @@ processes:
 
   it.each([
     ['name: a\ninstanses: 3', /^stellwerk.yaml:2:1: instanses: unknown key.*did you mean instances\?$/],
+    ['env: {A: b}', /env: unknown key.*did you mean environ\? Example: {2}environ: \{/],
+    ['domain: a.test', /did you mean http\? Example: {2}http: /],
+    ['processes: {web: {replicas: 2}}', /did you mean instances\? Example/],
+    ['healthcheckPath: /up', /did you mean check\? Example/],
+    ['jobs: {j: {run: x, schedule: "@daily"}}', /did you mean at\? Example/],
+    ['volumes: [data:/data]', /a list; expected a mapping.*Example: {2}volumes: \{\//],
     ['name: router', /reserved/],
     ['memory: 512', /at least 4Mi/],
     ['http: https://a.test', /without scheme/],

@@ -131,9 +131,11 @@ describe('the list of next steps', () => {
   const fine = { hasJoined: false, router: { http: 80, https: 443 }, problems: [] };
   const alone = { self: 'web1', hosts: ['web1'], leader: 'web1' };
 
-  it('names ports and commands', () => {
+  it('names commands, and ports only from the second host on', () => {
     const text = nextSteps(alone, place, fine);
-    expect(text).toContain('TCP 8379, UDP 8379 and TCP 8381');
+    expect(text).not.toContain('TCP');
+    const second = nextSteps({ ...alone, hosts: ['web1', 'web2'] }, place, { ...fine, hasJoined: true });
+    expect(second).toContain('TCP 8379, UDP 8379 and TCP 8381');
     expect(text).toMatch(
       /^web1 runs apps, and answers on ports 80 and 443.\n.* --join 10.0.0.1 .*\n.* stellwerk users add /,
     );

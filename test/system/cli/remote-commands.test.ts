@@ -255,7 +255,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
 
   it('explain that this host has no agent', async () => {
     const { code, output } = await run(['alerts']);
-    expect([code, output]).toEqual([3, expect.stringContaining('No agent runs on this host')]);
+    expect([code, output]).toEqual([3, expect.stringContaining('this computer knows no cluster yet')]);
   });
 
   it('explain that the login works but the agent is stopped', async () => {

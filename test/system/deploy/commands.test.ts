@@ -228,7 +228,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
         'exec wiki true',
       ];
       for (const text of await Promise.all(lines.map((line) => run(line.startsWith('exec') ? 124 : 1, line, anna))))
-        expect(text).toContain('HTTP 403');
+        expect(text).toMatch(/you may (act on|read the logs of) .* only|needs an administrator/);
       const { entries } = await cluster.host(1).get<{ readonly entries: readonly AuditEntry[] }>('/v1/audit');
       const own = entries.filter(({ principal }) => principal === 'anna');
       expect(

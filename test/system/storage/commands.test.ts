@@ -143,7 +143,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     const clear = await cluster.exec([...stellwerk, 'volume', 'export', 'shop/data', '--to', home.addr]);
     expect(clear).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('unencrypted connection') });
     const foreign = await refusal('volume', 'import', 'wiki/data', at('data.tar.gz'), '--host', home.name);
-    expect(foreign).toContain('HTTP 403');
+    expect(foreign).toMatch(/you may act on .* only/);
   });
 
   step('starts a stage with the data of its app, for somebody who may act on that app only', async () => {

@@ -1,6 +1,7 @@
 // The form in which keys.ts declares a key, and the schemas and types that follow from a set of keys.
 import { type Camel, type Field, record } from '../../../config/record.ts';
 import type { Schema, ValueOf } from '../../../config/schema.ts';
+import { ownKeysFor } from './foreign-keys.ts';
 
 /**
  * The programs that take the value of the main program, unless they have their own `image` or `command`. `jobs` includes
@@ -74,14 +75,15 @@ export function schemaOf<K extends Keys>(what: string, keys: K): Schema<Values<K
   const fields = Object.entries(keys).map(([name, declaration]): [string, Field<unknown>] => {
     const { type: schema, required } = declaration;
     const description = editorText(declaration as Key | Group);
+    const { example } = declaration as Partial<Key>;
     return [
       name,
       required
-        ? { presence: 'required', schema, description }
-        : { presence: 'optional', schema, description, fallback: null },
+        ? { presence: 'required', schema, description, example }
+        : { presence: 'optional', schema, description, example, fallback: null },
     ];
   });
-  return record(what, Object.fromEntries(fields)) as Schema<unknown> as Schema<Values<K>>;
+  return record(what, Object.fromEntries(fields), ownKeysFor) as Schema<unknown> as Schema<Values<K>>;
 }
 
 export function namesOf<K extends Keys>(keys: K): readonly (keyof K & string)[] {

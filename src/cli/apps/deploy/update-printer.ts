@@ -85,7 +85,7 @@ export class UpdatePrinter {
   /** Returns the exit code. */
   async result(
     view: AppView,
-    { release, outcome, failure, successor }: UpdateView,
+    { release, outcome, failure, successor, isRollback }: UpdateView,
     warningsFor?: WarningsFor,
   ): Promise<number> {
     const app = this.#app;
@@ -96,7 +96,8 @@ export class UpdatePrinter {
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
       for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
       for (const text of view.unprotected ?? []) this.#report.note(text);
-      end(`Serves after ${seconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
+      const serves = isRollback ? `r${release} serves again` : 'Serves';
+      end(`${serves} after ${seconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }
     const verdict = `r${release} was not deployed`;

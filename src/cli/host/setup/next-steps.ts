@@ -43,8 +43,9 @@ export function nextSteps({ self, hosts, leader }: ClusterState, place: Place, o
   return [
     ...(hosts.length > 1 ? [cluster] : []),
     `${self} ${abilities(outcome)}.`,
-    ...(hosts.length === 1 ? firstSteps(place, outcome) : []),
+    ...(hosts.length === 1 ? firstSteps(place) : []),
     ...(hosts.length === 2 ? [twoHosts] : []),
+    ...(outcome.hasJoined && hosts.length === 2 ? [portsLine(place, outcome)] : []),
     ...outcome.problems.map(({ detail, fix }) => `warning: ${detail}\n  fix: ${fix}`),
     '',
   ].join('\n');
@@ -57,13 +58,16 @@ function abilities({ router, problems }: Outcome): string {
     : `runs apps, and answers on ports ${router.http} and ${router.https}`;
 }
 
-function firstSteps({ address, port }: Place, { hasTunnel }: Outcome): readonly string[] {
+function portsLine({ port }: Place, { hasTunnel }: Outcome): string {
   const ofDoors = hasTunnel ? `UDP ${tunnelPort}` : 'TCP and UDP 20000-24999';
+  return `Between the hosts, a firewall must allow ${portsText(port)}; for apps also TCP ${port + 3}, and ${ofDoors}.`;
+}
+
+function firstSteps({ address, port }: Place): readonly string[] {
   const target = port === usualPort ? address : joinAddr(address, port);
   return [
     `  next host         stellwerk setup --join ${target}      it asks for the text that "stellwerk hosts invite" prints here`,
     '  who may deploy    stellwerk users add anna anna.pub',
-    `  between hosts     open ${portsText(port)}; for apps also TCP ${port + 3}, and ${ofDoors}`,
   ];
 }
 
