@@ -1,7 +1,7 @@
 // What a host can do. Hosts one version apart form one cluster, and a command may be newer than the agent that it asks.
 
 /** The first version of each level, which is its index. Only a version that adds a capability adds a level. */
-const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const;
+const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const;
 
 export const ownLevel = releases.length - 1;
 
@@ -61,6 +61,7 @@ export const capabilities = {
   sightings: { level: 3, what: 'the tests of hosts whose agent is silent' },
   standby: { level: 3, what: 'a standby in another site' },
   'volume-orders': { level: 3, what: 'renames and removals of volumes that the scheduler completes' },
+  purges: { level: 4, what: 'the purge of static files' },
 } as const satisfies Record<string, { readonly level: number; readonly what: string }>;
 
 export type Capability = keyof typeof capabilities;
@@ -90,6 +91,7 @@ export function levelOfHost(host: { readonly level?: number | undefined } | unde
 /**
  * What a host reports about itself: the level of its tree, which may be older than the agent. A tree that does not answer
  * (null) starts again with the installed version.
+ * A tree of version 0.4.0 counts as the own level, because no capability of level 4 concerns the tree.
  * A leader of version 0.3.0 also needs `sleeps`, and takes any level as 2.
  */
 export function reportedLevel(tree: { readonly knowsSleep?: true; readonly boot?: object } | null): {

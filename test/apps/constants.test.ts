@@ -35,6 +35,7 @@ const actions = members<AppAction['action']>({
   delegate: 1,
   lock: 1,
   unlock: 1,
+  purge: 1,
   distrust: 1,
   connection: 1,
   remove: 1,

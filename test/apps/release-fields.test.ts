@@ -96,6 +96,7 @@ const release: Complete<Release> = {
   routes: [{ domain: 'shop.test', path: '/', process: 'api' }],
   redirects: ['www.shop.test'],
   static: { '/assets': '/work/public' },
+  publicFolders: ['/assets'],
   limits: { bodyBytes: 2 ** 20, timeMs: 60_000 },
   tls: 'auto',
   router: {
@@ -190,6 +191,7 @@ const releaseEffects: Readonly<Record<Exclude<keyof Release, 'processes'>, Effec
   routes: 'keeps',
   redirects: 'keeps',
   static: 'keeps',
+  publicFolders: 'keeps',
   limits: 'keeps',
   tls: 'keeps',
   router: 'keeps',

@@ -171,6 +171,7 @@ const release = record<LoadedRelease>({
   routes: list(record<ReleaseRoute>({ domain: optional(text), path: text, process: optional(text) })),
   redirects: list(text),
   static: table(text),
+  publicFolders: optional(list(text)),
   limits: record({ bodyBytes: number, timeMs: number }),
   tls: oneOf('auto', 'own', 'off'),
   router: optional(
@@ -452,6 +453,7 @@ const app = record<AppState>({
   removed: flag,
   releases: list(keptRelease),
   specs: table(release),
+  purged: optional(number),
   old_files: optional(record<At<AppState, 'old_files'>>({ image: text, static: table(text), expires: number })),
   updates: list(update),
   actions: optional(

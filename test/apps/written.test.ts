@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { judgePorts } from '../../src/apps/host/http-port.ts';
 import { dataFolders } from '../../src/apps/storage/model/written.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
+import { capabilities, ownLevel } from '../../src/base/host-capabilities.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 
@@ -114,7 +114,7 @@ describe('a restart of instances that keep their files', () => {
   });
 
   it('replaces them while a host has an older version, whose leader would drop the key', async () => {
-    const { shop, instances } = await shopOf([ownLevel, ownLevel - 1]);
+    const { shop, instances } = await shopOf([ownLevel, capabilities['kept-files'].level - 1]);
     const before = Object.keys(instances());
     await shop.press('restart');
     await shop.settle();

@@ -16,14 +16,14 @@ it('derives the capabilities from the version of a host', () => {
 });
 
 it('gives a version that adds no capability the level of the release before it', () => {
-  expect(['0.3.9', '0.4.0', '0.5.0', '0.5.1-rc.1'].map(levelOfVersion)).toEqual([2, 3, 3, 3]);
+  expect(['0.3.9', '0.4.0', '0.5.1-rc.1', '0.6.0'].map(levelOfVersion)).toEqual([2, 3, 4, 4]);
   expect([undefined, 'unknown', '0.0.1'].map(levelOfVersion)).toEqual([ownLevel, ownLevel, ownLevel]);
 });
 
 it('reports the level and the flag that a released leader reads', () => {
-  expect(reportedLevel({ knowsSleep: true, boot: {} })).toEqual({ level: 3, sleeps: true });
+  expect(reportedLevel({ knowsSleep: true, boot: {} })).toEqual({ level: 4, sleeps: true });
   expect(reportedLevel({ knowsSleep: true })).toEqual({ level: 2, sleeps: true });
-  expect(reportedLevel(null)).toEqual({ level: 3 });
+  expect(reportedLevel(null)).toEqual({ level: 4 });
   expect(reportedLevel({})).toEqual({});
 });
 

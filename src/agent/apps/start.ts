@@ -338,6 +338,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       host: [...host.problems, ...storage.problems()],
       router: router.problems(),
       overload: router.overload(),
+      exposures: router.exposures(),
       paths: { hostname: peers.self.hostname, peers: paths.blocked() },
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),

@@ -7,6 +7,7 @@ import { damageFindings } from './damage.ts';
 import { datacenterFindings } from './datacenters.ts';
 import { diskFindings } from './disks.ts';
 import { divergedFindings } from './diverged.ts';
+import { exposureFindings } from './exposure.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import { freezeFindings } from './freezes.ts';
 import { hostFaultFindings } from './host-faults.ts';
@@ -46,6 +47,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   alertFindings,
   syncFindings,
   appFindings,
+  exposureFindings,
   damageFindings,
   divergedFindings,
   tunnelFindings,

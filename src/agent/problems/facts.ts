@@ -4,6 +4,7 @@ import type { IngressFacts } from '../../apps/ingress/start.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { StandbysView } from '../../apps/model/standby-view.ts';
 import type { AppsState } from '../../apps/model/state.ts';
+import type { Exposure } from '../../apps/router/exposure.ts';
 import type { Overload } from '../../apps/router/overload.ts';
 import type { BackupsView } from '../../apps/storage/backup/api.ts';
 import type { KeeperList } from '../../apps/storage/pool/api.ts';
@@ -140,6 +141,7 @@ export interface AppsFacts {
   readonly host: readonly string[];
   readonly router: readonly string[];
   readonly overload?: Overload | null;
+  readonly exposures?: readonly Exposure[];
   /** The name of this host, and the hosts to which its paths are blocked. */
   readonly paths?: { readonly hostname: string; readonly peers: readonly BlockedPeer[] };
   /** Null unless this node leads. */

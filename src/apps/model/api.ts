@@ -77,6 +77,8 @@ export type AppAction = { readonly by?: string } & (
   /** Holds deployments, but no rollback. */
   | { readonly action: 'lock'; readonly reason: string }
   | { readonly action: 'unlock' }
+  /** Ends the serving of the static files of the previous release. */
+  | { readonly action: 'purge' }
   /** These releases never run again. If one serves, the app stops. */
   | { readonly action: 'distrust'; readonly releases: readonly number[] }
   | ConnectionAction

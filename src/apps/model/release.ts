@@ -50,6 +50,8 @@ export interface Release {
   readonly redirects: readonly string[];
   /** URL path → absolute folder in `image`. Applies to all domains of the app. */
   readonly static: Readonly<Record<string, string>>;
+  /** The keys of `static` whose folders have source or private files, and that the manifest names. */
+  readonly publicFolders?: readonly string[];
   readonly limits: { readonly bodyBytes: number; readonly timeMs: number };
   readonly tls: 'auto' | 'own' | 'off';
   readonly router?: RouterOptions;

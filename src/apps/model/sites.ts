@@ -12,7 +12,12 @@ export interface RouterRole {
   /** The word of the page, for the apps of `paused` that do not run. Those that run `elsewhere` are forwarded. */
   readonly states?: Readonly<Record<string, (typeof routerStates)[number]>>;
   /** For each app with static files: those of the newest release, then those of the one before for an hour. */
-  readonly files: Readonly<Record<string, readonly Pick<Release, 'image' | 'static'>[]>>;
+  readonly files: Readonly<Record<string, readonly ServedFiles[]>>;
+}
+
+export interface ServedFiles extends Pick<Release, 'image' | 'static'> {
+  /** A router that lacks this image must not continue with the files of a former release. */
+  readonly purged?: true;
 }
 
 export interface Site {

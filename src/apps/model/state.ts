@@ -180,6 +180,8 @@ export interface AppState {
   readonly specs: Table<LoadedRelease>;
   /** The static files of the previous release, for pages that are still open in a browser. */
   readonly old_files?: Pick<Release, 'image' | 'static'> & { readonly expires: number };
+  /** The release that served at the last `purge`. */
+  readonly purged?: number;
   readonly updates: readonly UpdateState[];
   /** The last ones, newest first, for the timeline. A leader of version 0.2.0 adds none. */
   readonly actions?: readonly KeptAction[];

@@ -16,6 +16,7 @@ import entries from './apps/entries.lua';
 import failover from './apps/failover.lua';
 import fallback from './apps/fallback.lua';
 import feedback from './apps/feedback.lua';
+import former from './apps/former.lua';
 import guards from './apps/guards.lua';
 import halt from './apps/halt.lua';
 import handover from './apps/handover.lua';
@@ -93,6 +94,7 @@ const steps = {
   failover,
   fallback,
   feedback,
+  former,
   guards,
   halt,
   handover,

@@ -1,10 +1,11 @@
 // Turns the router's keys of a manifest into the options of a release.
 import { posix } from 'node:path';
+import { toBytes } from '../../base/byte-text.ts';
 import { isBelow } from '../../config/paths.ts';
 import { camel } from '../../config/record.ts';
 import type { Release } from '../model/release.ts';
 import type { RouterOptions } from '../model/router-options.ts';
-import { maxHeaderPaths } from '../router/option-values.ts';
+import { isPagePath, maxHeaderPaths } from '../router/option-values.ts';
 import { chooser } from './choose.ts';
 import type { Tree } from './image/tree.ts';
 import { namesOf } from './manifest/declaration.ts';
@@ -27,7 +28,11 @@ export function routerOptionsOf(
   const choose = chooser(routerKeys, manifest.keys, manifest.originOf, settings);
   const page = (key: string, path: string): string => checkedPage(manifest, tree, addresses, key, path);
   const [users, allow, rateLimit] = [choose('basic-auth'), choose('allow'), choose('rate-limit')];
-  const [headers, fallback, pages] = [choose('headers'), choose('fallback'), [...(choose('error-pages') ?? [])]];
+  const [headers, fallback] = [choose('headers'), choose('fallback')];
+  // A host of version 0.2.0 would make the deployment fail for a key that the user has not written.
+  const own = fallback || context.outdatedHosts.length > 0 ? undefined : notFoundPageOf(tree, addresses);
+  const found = own === undefined ? null : new Map([['404', own] as const]);
+  const pages = [...new Map([...(found ?? []), ...(choose('error-pages', [[found, '404.html']]) ?? [])])];
   const http2 = manifest.processes.filter(({ name, keys, pathOf }) => {
     if (!keys.protocol && !addresses.routes.some(({ process }) => process === name)) return false;
     const originOf = (key: string): string => manifest.originOf(pathOf(key));
@@ -54,6 +59,16 @@ export function routerOptionsOf(
   if (used === undefined) return {};
   if (context.outdatedHosts.length > 0) throw manifest.errorAt(used, upgradeText('this key', context.outdatedHosts));
   return { router };
+}
+
+/** The URL path of the 404.html at the top of a site. Only requests for static files can get that page. */
+function notFoundPageOf(tree: Tree, addresses: Addresses): string | undefined {
+  const tops = addresses.routes.flatMap(({ path, process }) => (process === undefined ? path : []));
+  return Object.entries(addresses.static)
+    .filter(([path, folder]) => tops.includes(path) && tree.items.get(toBytes(`${folder}/404.html`))?.kind === 'file')
+    .map(([path]) => posix.join(path, '404.html'))
+    .filter(isPagePath)
+    .sort((a, b) => a.length - b.length)[0];
 }
 
 function headersByPath(

@@ -9,11 +9,12 @@ import { appKeys } from './manifest/keys.ts';
 import { type Declared, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';
 import { usualRoutes } from './program/exposed.ts';
+import { publicFoldersOf } from './public-folders.ts';
 import { routerOptionsOf } from './router-options.ts';
 import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
 
-export type Routing = Pick<Release, 'routes' | 'redirects' | 'static' | 'limits' | 'tls' | 'router'>;
+export type Routing = Pick<Release, 'routes' | 'redirects' | 'static' | 'publicFolders' | 'limits' | 'tls' | 'router'>;
 
 /** The part of a release that concerns the router. `site` is `web` if it consists of static files. */
 export function routingOf(context: BuildContext, main: Draft, site: Declared | null, settings: Settings): Routing {
@@ -47,6 +48,7 @@ export function routingOf(context: BuildContext, main: Draft, site: Declared | n
     routes,
     redirects,
     static: files,
+    ...publicFoldersOf(context, main.tree, files),
     limits: { bodyBytes: choose('limits.body'), timeMs: choose('limits.time') },
     tls: choose('tls'),
     ...routerOptionsOf(context, main.tree, { routes, static: files }, settings),

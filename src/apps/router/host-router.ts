@@ -11,6 +11,7 @@ import { isRestricted } from './blocks.ts';
 import { calmMarks } from './calm.ts';
 import { type HostResources, hostResources, type RouterLimits, routerLimits } from './capacity.ts';
 import { type ControlOptions, nginxControl } from './control.ts';
+import { type Exposure, exposureWatch } from './exposure.ts';
 import { routerFolders, routerPath } from './layout.ts';
 import { writeMarks } from './marks.ts';
 import type { NginxFeatures } from './nginx.ts';
@@ -38,6 +39,7 @@ export interface HostRouter extends Pick<RequestLogs, 'requests' | 'takeAnswers'
   features(): NginxFeatures;
   limits(): RouterLimits;
   overload(): Overload | null;
+  exposures(): readonly Exposure[];
   want(wanted: RouterTarget): void;
   /** The configuration may have been rendered. */
   wake(): void;
@@ -58,6 +60,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
   const control = nginxControl(settings, router, options);
   const { resources = hostResources() } = options;
   const overload = overloadWatch();
+  const exposures = exposureWatch(options.log);
   const logs = requestLogs(settings, overload.note);
   const loop = repeater(step, (problem) => options.log(`router: ${problem}`));
   let limits = routerLimits(resources, 0, 0);
@@ -102,7 +105,9 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
       Object.entries({ ...leaving, ...written?.paused }).filter(([app]) => !served.has(app)),
     );
     writeAllPauses(wanted);
-    missingImages = linkStaticFiles(settings, locations, wanted.files);
+    const { missing, linked } = linkStaticFiles(settings, locations, wanted.files);
+    missingImages = missing;
+    exposures.follow(linked);
     written = wanted;
   }
 
@@ -173,6 +178,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     features: control.features,
     limits: () => limits,
     overload: overload.current,
+    exposures: exposures.current,
     want(next) {
       wanted = next;
       const locations = locationsOf(next.routing);
@@ -208,6 +214,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
       // The next agent may be of version 0.3.0, which would pause an app without removing its mark.
       removeFile(routerPath(settings, 'open'));
       logs.follow([]);
+      exposures.follow([]);
     },
   };
 }

@@ -10,6 +10,7 @@ import type { SiteVersions } from '../host/route-progress.ts';
 import type { CertificateView } from '../model/api.ts';
 import { domainsOf, type RouterRole } from '../model/sites.ts';
 import { writeAuthorities } from './authorities.ts';
+import type { Exposure } from './exposure.ts';
 import { type HostRouter, type HostRouterOptions, hostRouter } from './host-router.ts';
 import type { Overload } from './overload.ts';
 import type { Requests } from './request-counts.ts';
@@ -48,6 +49,8 @@ export interface Router {
   problems(): readonly string[];
   /** Null: it has not refused a request lately. */
   overload(): Overload | null;
+  /** The served folders that have source or private files. */
+  exposures(): readonly Exposure[];
   stop(): void;
 }
 
@@ -132,6 +135,7 @@ export function startRouter(options: RouterOptions): Router {
     },
     problems: () => [routing.problems, host?.problem() ?? [], certificates.warnings()].flat(),
     overload: () => host?.overload() ?? null,
+    exposures: () => host?.exposures() ?? [],
     stop() {
       isStopped = true;
       unsubscribe();

@@ -5,11 +5,9 @@ import { join } from 'node:path';
 import { replaceLink } from '../../base/replace-file.ts';
 import { resolveInView } from '../../config/view.ts';
 import type { HostSettings } from '../model/host-settings.ts';
-import type { RouterRole } from '../model/sites.ts';
+import type { RouterRole, ServedFiles } from '../model/sites.ts';
 import { inContainer, routerPath } from './layout.ts';
 import type { Location } from './routing.ts';
-
-type Files = RouterRole['files'][string][number];
 
 const imagePattern = /^\w[\w.-]*$/;
 /** The first link is set last, because nginx begins to serve when it exists. */
@@ -22,32 +20,50 @@ export interface MissingImage {
   readonly isCurrent: boolean;
 }
 
-/** Returns the images that have not arrived. Until they do, the previous files are served. */
+export interface LinkedFolder {
+  readonly app: string;
+  readonly image: string;
+  /** The key of `static`. */
+  readonly path: string;
+  /** On the host. */
+  readonly folder: string;
+}
+
+/** `missing` has the images that have not arrived. Until they do, the previous files are served, unless they were purged. */
 export function linkStaticFiles(
   settings: HostSettings,
   locations: readonly Location[],
   files: RouterRole['files'],
-): readonly MissingImage[] {
+): { readonly missing: readonly MissingImage[]; readonly linked: readonly LinkedFolder[] } {
   const folder = routerPath(settings, 'files');
   const missing: MissingImage[] = [];
+  const linked: LinkedFolder[] = [];
   const ids = new Set<string>();
-  for (const location of locations) {
-    const { id, app, door } = location;
+  for (const { id, app, door, prefix } of locations) {
     if (door !== null || ids.has(id)) continue;
     ids.add(id);
-    const given = files[app];
-    const releases = (Array.isArray(given) ? given : []).filter(({ image }: Files) => imagePattern.test(image));
-    const targets = releases.flatMap((release: Files, index) => {
-      const root = join(settings.images, app, release.image);
-      if (existsSync(root)) return [targetOf(root, location, release)];
-      missing.push({ app, folder: root, isCurrent: index === 0 });
-      return [];
+    const [given, path] = [files[app], prefix || '/'];
+    const releases: readonly ServedFiles[] = Array.isArray(given)
+      ? given.filter(({ image }) => imagePattern.test(image))
+      : [];
+    const targets = releases.flatMap(({ image, static: folders }, index) => {
+      const root = join(settings.images, app, image);
+      if (!existsSync(root)) {
+        missing.push({ app, folder: root, isCurrent: index === 0 });
+        return [];
+      }
+      const inner = folderIn(root, folders?.[path]);
+      if (inner === null) return inContainer.empty;
+      linked.push({ app, image, path, folder: join(root, inner) });
+      return join(inContainer.images, app, image, inner);
     });
-    if (targets.length === 0) continue;
-    for (const number of linkNumbers)
-      replaceLink(join(folder, `${id}.${number}`), targets[number] ?? inContainer.empty);
+    for (const number of linkNumbers) {
+      const link = join(folder, `${id}.${number}`);
+      if (targets.length > 0) replaceLink(link, targets[number] ?? inContainer.empty);
+      else if (releases[0]?.purged) rmSync(link, { force: true });
+    }
   }
-  return missing;
+  return { missing, linked };
 }
 
 /** Call this when nginx no longer has other locations. */
@@ -60,9 +76,7 @@ export function unlinkOthers(settings: HostSettings, locations: readonly Locatio
 }
 
 /** Links on the way to the folder are resolved within the image. nginx refuses those below it. */
-function targetOf(root: string, { app, prefix }: Location, release: Files): string {
-  const folder = release.static?.[prefix || '/'];
+function folderIn(root: string, folder: unknown): string | null {
   const found = typeof folder === 'string' ? resolveInView({ root, mounts: new Map() }, folder) : null;
-  if (found?.kind !== 'found' || !found.stats.isDirectory()) return inContainer.empty;
-  return join(inContainer.images, app, release.image, found.path);
+  return found?.kind === 'found' && found.stats.isDirectory() ? found.path : null;
 }

@@ -9,6 +9,7 @@ import { exitStatus, pauseCommand, removeCommand, resumeCommand, topCommand } fr
 import { forwardCommand } from './forward/command.ts';
 import { lockCommand, unlockCommand } from './lock.ts';
 import { outdatedCommand } from './outdated/command.ts';
+import { purgeCommand } from './purge.ts';
 import { measuredApps } from './requests.ts';
 import { appTableLines } from './status-list.ts';
 import { startCommand, stopCommand } from './stop.ts';
@@ -17,7 +18,7 @@ import { variablesCommand } from './variables.ts';
 export function appsCommand(): Command {
   const verbs = [
     ...[listCommand, topCommand, variablesCommand, outdatedCommand, stopCommand, startCommand],
-    ...[pauseCommand, resumeCommand, lockCommand, unlockCommand, forwardCommand, removeCommand],
+    ...[pauseCommand, resumeCommand, lockCommand, unlockCommand, purgeCommand, forwardCommand, removeCommand],
   ].map((make) => make());
   return withNotes(noun('apps', 'List, inspect, stop and remove apps', verbs), {
     text: ['The first "stellwerk deploy" creates an app.'],

@@ -101,6 +101,7 @@ const ofOneSite: ReadonlySet<string> = new Set<AppAction['action']>([
   'start',
   'lock',
   'unlock',
+  'purge',
   'remove',
 ]);
 

@@ -1,12 +1,13 @@
 // Several people with different rights, through a real sshd.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest';
 import { parse } from 'yaml';
 import { disclosures } from '../../../src/agent/access/reading/table.ts';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
 import type { SecretsView } from '../../../src/apps/model/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
+import { agentClient } from '../../../src/client/agent.ts';
 import { openLink } from '../../../src/client/link.ts';
 import type { Grant } from '../../../src/http/access/rights.ts';
 import { secretHashOf } from '../../../src/lithos/secrets/secret.ts';
@@ -90,6 +91,37 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     await succeed(deploy('desktop', 'blog'));
     expect(await page('blog')).toContain('v2');
     expect((await cluster.app('blog')).releases.map(({ by }) => by)).toEqual(['ben', 'ben']);
+  });
+
+  step('keeps the only administrator from locking herself out, and names a way back that works', async () => {
+    for (const words of [['--remove'], ['--role', 'act'], ['--remove-key', cluster.at('key-ada.pub')]]) {
+      const { code, output } = await cluster.as('ada', 'allow', ['ada', ...words]);
+      expect([code, output]).toEqual([1, expect.stringContaining('you are the only administrator')]);
+    }
+    const api = agentClient(`http://${cluster.entry.addr}`, tokens.get('ada') ?? null);
+    expect(await api.post('/v1/people', { name: 'ada', remove: true })).toMatchObject({ status: 409 });
+    const { output } = await succeed(cluster.as('ada', 'users change', ['ada', '--role', 'act', '--yes']));
+    await succeed(cluster.run(/take this back: {2}stellwerk (.*)/.exec(output)?.[1]?.split(' ') ?? []));
+    await succeed(cluster.as('ada', 'users list', []));
+  });
+
+  step('reports a site that publishes a key, until the former release is purged', async () => {
+    const problems = async () => (await cluster.run(['status', 'leak', '--app-only'])).output;
+    const files = { 'index.html': 'site', '404.html': 'not here', id_rsa: 'key' };
+    for (const [name, text] of Object.entries(files)) ensureText(cluster.at(`leak/${name}`), text);
+    await succeed(cluster.run(['deploy'], inFolder('leak')));
+    await expect.poll(problems, { timeout: 60_000 }).toContain('leak publishes source or private files: /id_rsa');
+    rmSync(cluster.at('leak/id_rsa'));
+    expect((await succeed(cluster.run(['deploy'], inFolder('leak')))).output).toContain('for an hour');
+    expect(await page('leak', '/id_rsa')).toBe('key');
+    await expect.poll(problems, { timeout: 60_000 }).toContain('To end that now: stellwerk apps purge leak');
+    await succeed(cluster.run(['apps', 'purge', 'leak']));
+    for (const host of cluster.hosts)
+      expect(await host.http('http://leak.apps.test/id_rsa')).toMatchObject({ status: 404, body: 'not here' });
+    await expect.poll(problems, { timeout: 60_000 }).not.toContain('private files');
+    expect((await cluster.run(['logs', 'leak'])).output).toContain('stellwerk logs leak --requests');
+    expect((await cluster.run(['logs', 'leek'])).output).toContain('there is no app "leek"; did you mean leak?');
+    await succeed(cluster.run(['apps', 'remove', 'leak']));
   });
 
   step('opens a connection only with the consent of its target, and closes it again', async () => {

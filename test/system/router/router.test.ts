@@ -240,6 +240,18 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     expect(await host.lastWorker()).toBe(worker);
   });
 
+  step('keeps no former files after a purge, also without the image that serves', async () => {
+    const files = (...all: readonly { readonly image: string; readonly purged?: true }[]) => {
+      host.schedule({ files: { shop: all.map((each) => ({ ...each, static: { '/assets': '/work/dist' } })) } });
+      return host.rendered();
+    };
+    await files({ image: 'late', purged: true });
+    await until(async () => (await statusOf('http://shop.test/assets/only%20a.css')) === 503);
+    await files({ image: 'c', purged: true });
+    await until(async () => (await statusOf('http://shop.test/assets/only%20a.css')) === 404);
+    expect(await statusOf('http://shop.test/assets/app.js')).toBe(200);
+  });
+
   step('serves nothing from outside a static folder', async () => {
     host.put('apps/docs/a/site/guide/index.html', 'guide');
     host.put('apps/docs/a/site/linked/other', '');

@@ -65,6 +65,18 @@ export const appKinds = {
     advice: seeApp,
     manual: 'the errors of an app have [risen after an update](deploy-scaling.md#errors-after-an-update)',
   }),
+  'private-files-served': kind<OfApp & { readonly isFormer: boolean }>({
+    severity: 'error',
+    page: 'app',
+    advice({ app, isFormer }) {
+      const passwords = 'Change the passwords and keys in these files.';
+      const purge = stellwerk('apps', 'purge', app);
+      return isFormer
+        ? advice`${passwords} They stay for an hour after the deployment. To end that now: ${purge}`
+        : advice`${passwords} Then deploy the project with version 0.5.0 or newer, which runs a program or says what to set. From a site, remove the files; if they are meant to be public, name their folder in stellwerk.yaml, as in "static: {/: .}". After the deployment, run: ${purge}`;
+    },
+    manual: 'the [static files](deploy-routing.md#private-files) of an app include the source of a program, or keys',
+  }),
   'job-failing': kind<OfJob>({
     severity: 'warning',
     page: 'app',

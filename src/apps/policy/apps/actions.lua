@@ -3,6 +3,7 @@ local connections = require 'stellwerk/apps/connections'
 local controls = require 'stellwerk/apps/controls'
 local domains = require 'stellwerk/apps/domains'
 local entries = require 'stellwerk/apps/entries'
+local former_files = require 'stellwerk/apps/former'
 local func = require 'stellwerk/func'
 local guards = require 'stellwerk/apps/guards'
 local halt = require 'stellwerk/apps/halt'
@@ -231,7 +232,7 @@ function of_app.remove(round, app, button)
   for volume, name in pairs(button.volumes and app.volumes or {}) do app.volumes[volume] = round.hosts[name] and name end
   updates.cancel(round, app, nil)
   app.removed, app.release, app.previous, app.since, app.paused, app.old_files = nil, nil, nil, nil, nil, nil
-  app.removing, app.wipe, app.scaled, app.delegated = true, button.volumes == true or nil, {}, nil
+  app.removing, app.wipe, app.scaled, app.delegated, app.purged = true, button.volumes == true or nil, {}, nil, nil
   app.lock, app.halt, app.starting, app.parked, app.sites, app.standby, app.ended_pairs = nil, nil, nil, nil, nil, nil, nil
   connections.forget(round, app)
   return {}
@@ -239,7 +240,7 @@ end
 
 function of_app.connection(round, app, button) return connections.decide(round, app.name, button) end
 
-of_app.delegate = domains.delegate
+of_app.delegate, of_app.purge = domains.delegate, former_files.purge
 of_app.lock, of_app.unlock, of_app.distrust = guards.lock, guards.unlock, guards.distrust(updates)
 of_app.deploy, of_app.expire = stages.with_wishes(pairing.with_wish(sites.with_list(of_app.deploy))), stages.expire
 of_app.sites, of_app.standby, of_app['site-switch'], of_app.takeover = sites.set, pairing.apply, switchover.apply, takeover.apply

@@ -56,6 +56,7 @@ local capabilities = {}
 ---| 'sightings'
 ---| 'standby'
 ---| 'volume-orders'
+---| 'purges'
 
 local levels = {
   ['alerts'] = 1,
@@ -112,6 +113,7 @@ local levels = {
   ['sightings'] = 3,
   ['standby'] = 3,
   ['volume-orders'] = 3,
+  ['purges'] = 4,
 }
 
 ---@param host { level: number? }? Its facts, or its entry in the state.

@@ -78,6 +78,7 @@ function router.role(round)
     for _, spec in ipairs(specs) do
       if next(spec.static) then files[#files + 1] = { image = spec.image, static = spec.static } end
     end
+    if files[1] and app.purged and app.purged == app.release then files[1].purged = true end
     role.files[name], role.paused[name] = files[1] and files, app.paused and app.paused.message or is_stopped and '' or nil
     local state = is_standby and 'elsewhere' or pairing.holds_back(app) and 'moving' or app.halt and 'stopped'
       or app.starting and not app.starting.serves and not app.paused and 'starting'

@@ -1,6 +1,7 @@
 --- Takes an app from one release to another, or back. The phases are backing, prepare, once, first, switch, watch, rest
 -- and serve. This step only changes the phase. apps/wanted derives the instances from it.
 local domains = require 'stellwerk/apps/domains'
+local former = require 'stellwerk/apps/former'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
@@ -19,7 +20,7 @@ local verdict = require 'stellwerk/apps/verdict'
 local wanted = require 'stellwerk/apps/wanted'
 local updates = {}
 
-local usual_prepare_ms, serve_ms, back_ms, old_files_ms = 600000, 30000, 120000, 3600000
+local usual_prepare_ms, serve_ms, back_ms = 600000, 30000, 120000
 local kept_updates = 3
 
 --- Sets the text of the current step. A phase without a text has no step.
@@ -151,9 +152,7 @@ function phases.rest(round, app, update)
   local is_ready, has_failed = await_start(round, app, update)
   if not is_ready then return has_failed end
   local old = releases.spec(app, app.release)
-  if old and app.release ~= update.release and next(old.static) then
-    app.old_files = { image = old.image, static = old.static, expires = round.now + old_files_ms }
-  end
+  if old and app.release ~= update.release then former.keep(round, app, old, releases.spec(app, update.release)) end
   app.release, update.mark = update.release, round:mark()
   domains.take(round, app, update)
   return enter(round, update, 'serve')

@@ -161,6 +161,8 @@
 ---@field specs table<string, LoadedRelease>
 --- The static files of the previous release, for pages that are still open in a browser.
 ---@field old_files? AppState.old_files
+--- The release that served at the last `purge`.
+---@field purged? number
 ---@field updates UpdateState[]
 --- The last ones, newest first, for the timeline. A leader of version 0.2.0 adds none.
 ---@field actions? KeptAction[]
@@ -1034,6 +1036,8 @@
 ---@field redirects string[]
 --- URL path → absolute folder in `image`. Applies to all domains of the app.
 ---@field static table<string, string>
+--- The keys of `static` whose folders have source or private files, and that the manifest names.
+---@field publicFolders? string[]
 ---@field limits Release.limits
 ---@field tls 'auto'|'off'|'own'
 ---@field router? RouterOptions

@@ -139,6 +139,7 @@ export const routerKeys = {
   'error-pages': key({
     type: mapping(oneOf(errorStatuses), page),
     default: null,
+    defaultText: 'the `404.html` of a site without `fallback`',
     description: 'The static files that replace the [pages of the router](deploy-routing.md#own-pages), by status.',
     example: '{404: /404.html}',
   }),

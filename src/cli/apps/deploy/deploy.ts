@@ -22,7 +22,7 @@ import { type BuildWish, buildRelease } from './build-release.ts';
 import { buildText, historyText } from './changes.ts';
 import { warnOfData } from './data-changes.ts';
 import { alignPasswords, requireSameDatabases } from './databases.ts';
-import { keptChanges, plannedLines } from './differences.ts';
+import { keptComparison, plannedLines } from './differences.ts';
 import { warnOfFormerSecrets } from './former-secrets.ts';
 import { historyClaim, historyDoubts } from './history.ts';
 import { httpsWarnings } from './https-warnings.ts';
@@ -137,7 +137,7 @@ async function deployStored(session: Session, number: number, request: DeployReq
   await warnOfFormerSecrets(session, number);
   if (request.isPlan) {
     const from = view?.release;
-    const changes = from && (await keptChanges(session.cluster, app, from, number));
+    const changes = from && (await keptComparison(session.cluster, app, from, number))?.changes;
     return printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
   }
   await confirmWarnings(plan, request, dataChanges);

@@ -7,14 +7,15 @@ export function changeLines(changes: readonly string[]): readonly string[] {
 }
 
 /** Compares two releases of the cluster. Null: the agent cannot, which must not disturb a deployment. */
-export async function keptChanges(
+export async function keptComparison(
   client: Pick<AgentClient, 'get'>,
   app: string,
   from: number,
   to: number,
-): Promise<readonly string[] | null> {
+): Promise<Comparison | null> {
   const reply = await client.get(`/v1/apps/${app}/changes?from=${from}&to=${to}`).catch(() => null);
-  return (reply?.status === 200 && (reply.value as Partial<Comparison> | null)?.changes) || null;
+  const found = reply?.status === 200 ? (reply.value as Comparison | null) : null;
+  return found?.changes ? found : null;
 }
 
 export function plannedLines(from: number, changes: readonly string[]): readonly string[] {

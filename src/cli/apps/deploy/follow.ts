@@ -8,7 +8,8 @@ import { confirm } from '../../../terminal/ask.ts';
 import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import { KillWatch } from '../kill-watch.ts';
 import { type ActionResult, appView, patiently, Refusal, sendAction } from '../requests.ts';
-import { changeLines, keptChanges } from './differences.ts';
+import { changeLines, keptComparison } from './differences.ts';
+import { formerFilesNote } from './former-files.ts';
 import type { Report } from './report.ts';
 import { UpdatePrinter, type WarningsFor } from './update-printer.ts';
 
@@ -44,7 +45,8 @@ export async function rollOut(wish: RollOut): Promise<number> {
     );
     report.print({ kind: 'accepted', app, release, note: note ?? null }, note === undefined ? [] : [note]);
     if (!wish.wait) {
-      await printChanges(wish, await awaitUpdate(wish, { revision, release, update, id: null }));
+      const formerFiles = await printChanges(wish, await awaitUpdate(wish, { revision, release, update, id: null }));
+      if (formerFiles !== null) report.note(formerFiles);
       report.print({ kind: 'result', app, release, outcome: 'running' }, [
         `r${release} is being deployed. Follow it:  stellwerk status ${app} --watch`,
       ]);
@@ -91,12 +93,14 @@ async function awaitUpdate({ client, app }: RollOut, expected: Expected): Promis
   return view && updateIn(view, expected);
 }
 
-/** The cluster is already at work, so this does not delay the update. */
-async function printChanges({ client, app, report }: RollOut, update: UpdateView | null): Promise<void> {
-  if (update?.from === undefined || update.from === update.release) return;
+/** The cluster is already at work, so this does not delay the update. Returns a note for its success. */
+async function printChanges({ client, app, report }: RollOut, update: UpdateView | null): Promise<string | null> {
+  if (update?.from === undefined || update.from === update.release) return null;
   const { from, release } = update;
-  const changes = await keptChanges(client, app, from, release);
-  if (changes !== null) report.print({ kind: 'changes', app, release, from, changes }, changeLines(changes));
+  const { changes, removedStatic } = (await keptComparison(client, app, from, release)) ?? {};
+  if (changes === undefined) return null;
+  report.print({ kind: 'changes', app, release, from, changes }, changeLines(changes));
+  return formerFilesNote(client, app, [from, release], removedStatic);
 }
 
 /** Null: the leader does not know the update. */
@@ -104,6 +108,7 @@ async function follow(wish: RollOut, expected: Expected): Promise<number | null>
   const { client, app, report, stepMs = 0 } = wish;
   const clock = clockOf(client);
   let isKnown = false;
+  let formerFiles: string | null = null;
   const printer = new UpdatePrinter(client, app, report);
   const kills = new KillWatch();
   let last = { state: '', changedMs: clock.nowMs(), checkedMs: clock.nowMs(), isConfirmed: false };
@@ -116,11 +121,12 @@ async function follow(wish: RollOut, expected: Expected): Promise<number | null>
     const [state, nowMs] = [JSON.stringify(update), clock.nowMs()];
     if (state !== last.state) last = { state, changedMs: nowMs, checkedMs: nowMs, isConfirmed: false };
     if (view !== null && update !== null) {
-      if (!isKnown) await printChanges(wish, update);
+      if (!isKnown) formerFiles = await printChanges(wish, update);
       isKnown = true;
       await printer.steps(view, update);
       if (update.outcome !== 'running') {
         for (const text of await kills.warnings(client)) report.warn(text);
+        if (update.outcome === 'done' && formerFiles !== null) report.note(formerFiles);
         return printer.result(view, update, wish.warningsFor);
       }
     } else if (last.isConfirmed) return null;

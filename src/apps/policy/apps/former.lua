@@ -1,0 +1,33 @@
+--- Decides which static files of the previous release the routers still serve, for pages that are open in a browser.
+local releases = require 'stellwerk/apps/releases'
+local former = {}
+
+local grace_ms = 3600000
+
+--- Call it when `new` replaces `old`. A path that gets another folder keeps nothing, because the former folder may have
+--- been published by mistake.
+---@param round Round
+---@param app AppState
+---@param old Release
+---@param new Release
+function former.keep(round, app, old, new)
+  local static = {}
+  for path, folder in pairs(old.static) do static[path] = new.static[path] == folder and folder or nil end
+  app.old_files = next(static) and { image = old.image, static = static, expires = round.now + grace_ms } or nil
+  app.purged = nil
+end
+
+--- The action `purge`.
+---@param _ Round
+---@param app AppState
+---@return Answer
+function former.purge(_, app)
+  local update = releases.update(app)
+  if update and update.phase ~= 'serve' and update.release ~= app.release then
+    return { error = ('r%d of %s is being deployed. Repeat this command when that has ended.'):format(update.release, app.name) }
+  end
+  app.old_files, app.purged = nil, app.release
+  return { release = app.release }
+end
+
+return former

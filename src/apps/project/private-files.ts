@@ -1,0 +1,42 @@
+// Finds the files in a served folder that were probably not meant for visitors.
+import { posix } from 'node:path';
+import { programSigns } from './program-signs.ts';
+import type { Files } from './starter/files.ts';
+
+/** No site needs these. */
+const secret =
+  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519))$/;
+const keyFile = /\.(?:pem|key)$/i;
+/** A site may have these for its scripts or as downloads, so they count only beside a program. */
+const suspects = [
+  /(?:^|[/._-])(?:config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account)(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$/i,
+  /(?:^|\/)(?:config|secrets?)\/[^/]+\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js)$/i,
+  /(?:^|\/)(?:(?:docker-)?compose[^/]*\.ya?ml|\.npmrc)$/,
+  /\.(?:env|ini|conf|cfg|properties|p12|pfx|jks|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
+];
+
+/** Limits the search in a large site. */
+const maxEntries = 5_000;
+
+/** Paths within the folder. Keys and configuration come before the files that show a program. Empty for a plain site. */
+export function privateFiles(files: Files): readonly string[] {
+  const [signs, paths] = [programSigns(files), pathsIn(files)];
+  const isKey = (path: string): boolean => keyFile.test(path) && files.text(path).includes('PRIVATE KEY-----');
+  const secrets = paths.filter((path) => secret.test(path) || isKey(path));
+  const beside = signs.length === 0 ? [] : paths.filter((path) => suspects.some((pattern) => pattern.test(path)));
+  return [...new Set([...secrets, ...beside, ...signs])];
+}
+
+/** The upper folders come first. */
+function pathsIn(files: Files): readonly string[] {
+  const paths = [...files.list('.')];
+  const found: string[] = [];
+  for (let index = 0; index < Math.min(paths.length, maxEntries); index++) {
+    const path = paths[index] ?? '';
+    if (['node_modules', 'vendor'].includes(posix.basename(path))) continue;
+    const names = files.list(path);
+    if (names.length === 0) found.push(path);
+    for (const name of names.slice(0, maxEntries)) paths.push(`${path}/${name}`);
+  }
+  return found;
+}

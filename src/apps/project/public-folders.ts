@@ -1,0 +1,43 @@
+// Records that the user has chosen to serve a folder with private files, so that the hosts do not report it.
+import { posix } from 'node:path';
+import { fromBytes } from '../../base/byte-text.ts';
+import { groupBy } from '../../base/group-by.ts';
+import type { Release } from '../model/release.ts';
+import { someOf } from './image/incomplete.ts';
+import type { Tree } from './image/tree.ts';
+import { privateFiles } from './private-files.ts';
+import type { BuildContext } from './sources/source.ts';
+import type { Files } from './starter/files.ts';
+
+const maxTextBytes = 256 * 1024;
+
+/** A release without such a folder lacks the field, and so stays the same as in version 0.4.0. */
+export function publicFoldersOf(
+  { project, warn }: BuildContext,
+  tree: Tree,
+  folders: Release['static'],
+): Pick<Release, 'publicFolders'> {
+  const publicFolders = Object.entries(folders).flatMap(([path, folder]) => {
+    const found = project.manifest.keys.static?.has(path) ? privateFiles(filesOf(tree, folder)) : [];
+    if (found.length === 0) return [];
+    warn(
+      `static.${path} publishes source or private files: ${someOf(found)}. ` +
+        'If visitors must not read them, move them out of that folder.',
+    );
+    return path;
+  });
+  return publicFolders.length === 0 ? {} : { publicFolders };
+}
+
+function filesOf(tree: Tree, folder: string): Files {
+  const paths = tree
+    .part(folder)
+    .flatMap(([path, { kind }]) => (path === '' || kind === 'link' ? [] : fromBytes(path)));
+  const [all, children] = [new Set(paths), groupBy(paths, posix.dirname)];
+  const normal = (path: string): string => posix.resolve('/', path);
+  return {
+    has: (path) => all.has(normal(path)),
+    text: (path) => `${tree.readHead(posix.join(folder, path), maxTextBytes) ?? ''}`.replace(/\r\n?/g, '\n'),
+    list: (path) => (children.get(normal(path)) ?? []).map((each) => posix.basename(each)).sort(),
+  };
+}

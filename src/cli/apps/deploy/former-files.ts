@@ -1,0 +1,21 @@
+// Says that the routers continue to serve the static files that a release has removed.
+import { type Comparison, keptFolders } from '../../../apps/changes/compare.ts';
+import { counted } from '../../../base/quantities.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { keptRelease } from '../kept-release.ts';
+
+/** Null: the update removes no such file. */
+export async function formerFilesNote(
+  cluster: Pick<Cluster, 'get' | 'clock'>,
+  app: string,
+  [from, to]: readonly [number, number],
+  removedStatic: Comparison['removedStatic'],
+): Promise<string | null> {
+  if (removedStatic === 0) return null;
+  const stay = `from r${from} for an hour, for pages that are open in a browser.`;
+  if (removedStatic !== undefined)
+    return `The routers still serve ${counted(removedStatic, 'removed file')} ${stay} To end that now:  stellwerk apps purge ${app}`;
+  const [old, now] = await Promise.all([from, to].map((each) => keptRelease(cluster, app, each).catch(() => null)));
+  const isPossible = old && now && old.image !== now.image && keptFolders(old, now).length > 0;
+  return isPossible ? `If r${to} has removed static files, the routers still serve them ${stay}` : null;
+}

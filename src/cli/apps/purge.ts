@@ -1,0 +1,47 @@
+import type { Command } from 'commander';
+import { withNotes } from '../../base/command-notes.ts';
+import { lackOf } from '../../base/host-capabilities.ts';
+import { exits } from '../../client/exits.ts';
+import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
+import { onCluster, type Session } from '../remote/session.ts';
+import { exitStatus, forApp } from './commands.ts';
+import { overviewOf } from './requests.ts';
+import { lateLines, spreadAction } from './spread-action.ts';
+
+export function purgeCommand(): Command {
+  const command = withRemoteOptions(forApp('purge', 'Stop serving the static files of former releases')).action(
+    (named: string | undefined, options: RemoteOptions) =>
+      onCluster('apps purge', options, async (session) => purge(session, await session.appOr(named))),
+  );
+  return withNotes(command, {
+    text: [
+      'For an hour after a deployment, the routers take a file that the new release lacks from the previous one. This command ends that at once. It deletes no release, so a rollback serves the files again.',
+    ],
+    exitStatus: exitStatus('done', 'a host has not confirmed it'),
+    examples: [['stellwerk apps purge shop', 'Stop serving the files that the last deployment has removed.']],
+  });
+}
+
+async function purge({ cluster, print }: Session, app: string): Promise<number> {
+  const { nodes } = await overviewOf(cluster);
+  // The routers of older hosts follow the schedule, so only the leader needs the action.
+  const leader = nodes.find((node) => node.leader);
+  const lack = leader ? lackOf(leader.version ?? undefined, 'purges') : null;
+  if (lack !== null)
+    throw new Error(
+      `the leader ${leader?.hostname} ${lack}.\n` +
+        'Until then, the files stay for an hour after the deployment, or until you deploy a further change.',
+    );
+  const { late, answer } = await spreadAction(cluster, app, { action: 'purge' });
+  const silent = nodes.flatMap(({ hostname, liveness }) => (liveness === 'dead' ? hostname : []));
+  const isDone = late.length + silent.length === 0;
+  print(
+    { app, release: answer.release ?? null, late: [...late, ...silent] },
+    answer.release === undefined
+      ? `No release of ${app} serves.`
+      : `${app} serves only the files of r${answer.release}${isDone ? '' : ', except on these hosts'}.`,
+    ...lateLines(late),
+    ...silent.map((host) => `${host} does not answer. If its router runs, it keeps the files until its agent returns.`),
+  );
+  return isDone ? exits.fine : exits.partly;
+}

@@ -1,0 +1,87 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import type { RouterRole } from '../../../src/apps/model/sites.ts';
+import { modelCommands } from '../../support/model-commands.ts';
+
+async function site(files: Readonly<Record<string, string>>) {
+  const commands = await modelCommands();
+  const cwd = commands.folder('site', { 'index.html': 'one', ...files });
+  const output = await commands.exits(0, 'deploy', { cwd });
+  const role = () => (commands.model.parents[0] as unknown as { roles: { router: RouterRole } }).roles.router;
+  return {
+    ...commands,
+    cwd,
+    output,
+    role,
+    served: () => role().files.site?.map((each) => each.static) ?? [],
+    deploy(changed: Readonly<Record<string, string>>) {
+      commands.folder('site', changed);
+      return commands.exits(0, 'deploy', { cwd });
+    },
+  };
+}
+
+describe('the files of a former release', () => {
+  it('are announced if the deployment removes one, and end with a purge', async () => {
+    const { deploy, exits, cwd, served, role, clock } = await site({ 'old.html': '' });
+    expect(await deploy({ 'index.html': 'two' })).not.toContain('purge');
+    rmSync(join(cwd, 'old.html'));
+    expect(await deploy({})).toMatch(/still serve 1 removed file from r2 for an hour.*stellwerk apps purge site\n/);
+    expect(served()).toHaveLength(2);
+    expect(await exits(0, 'apps purge site')).toBe('site serves only the files of r3.\n');
+    await clock.sleep(5_000);
+    expect(role().files.site).toMatchObject([{ purged: true }]);
+    await deploy({ 'index.html': 'three' });
+    expect(role().files.site?.map(({ purged }) => purged)).toEqual([undefined, undefined]);
+  });
+
+  it('may stay on a host that does not answer', async () => {
+    const { exits, model } = await site({});
+    for (const [name, host] of model.hosts) host.isDead = name === 'h3';
+    expect(await exits(4, 'apps purge site')).toContain('h3 does not answer');
+  });
+
+  it('end at once if the path gets another folder', async () => {
+    const { deploy, served } = await site({ 'public/index.html': '' });
+    expect(await deploy({ 'stellwerk.yaml': 'static: {/: public}\n' })).not.toContain('purge');
+    expect(served()).toEqual([{ '/': '/work/public' }]);
+  });
+
+  it('do not return after the site has been a program', async () => {
+    const { deploy, served, project, cwd } = await site({});
+    project('site', {});
+    await deploy({});
+    expect(served()).toEqual([]);
+    for (const name of ['config', 'bin']) rmSync(join(cwd, name), { recursive: true });
+    await deploy({ 'index.html': 'new' });
+    expect(served()).toHaveLength(1);
+  });
+});
+
+it.each([
+  ['', { 404: '/404.html' }],
+  ['http: site.test/docs\ntls: off', { 404: '/docs/404.html' }],
+  ['static: {/: dist}', { 404: '/404.html' }],
+  ['static: {/: bare}', undefined],
+  ['error-pages: {503: /index.html}', { 404: '/404.html', 503: '/index.html' }],
+  ['error-pages: {404: /index.html}', { 404: '/index.html' }],
+  ['fallback: /index.html', undefined],
+])('a site with 404.html and "%s" gets the pages %j', async (manifest, pages) => {
+  const { model } = await site({ '404.html': '', 'dist/404.html': '', 'bare/a': '', 'stellwerk.yaml': manifest });
+  expect(model.state.apps.site?.specs.r1?.router?.errorPages).toEqual(pages);
+});
+
+it('a folder with private files is accepted with a warning if the manifest names it', async () => {
+  const { output, model, deploy } = await site({ 'a/index.php': '', 'stellwerk.yaml': 'static: {/: a}\n' });
+  expect(output).toContain('warning: static./ publishes source or private files: index.php.');
+  expect(model.state.apps.site?.specs.r1?.publicFolders).toEqual(['/']);
+  expect(await deploy({ 'b/page.html': '', 'stellwerk.yaml': 'static: {/: b}\n' })).not.toContain('warning');
+  expect(model.state.apps.site?.specs.r2).not.toHaveProperty('publicFolders');
+});
+
+it('a rollback names the release that serves', async () => {
+  const { deploy, exits } = await site({});
+  await deploy({ 'index.html': 'two' });
+  expect(await exits(0, 'rollback site')).toContain('r1 serves again after');
+});
