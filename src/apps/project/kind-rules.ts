@@ -3,7 +3,7 @@ import { composeFileNames } from './compose/load/find.ts';
 import type { Files } from './starter/files.ts';
 
 /** The languages for which `starter/` writes a Dockerfile. Most commands need only the kind, and do not load that code. */
-export type LanguageName = 'ruby' | 'php' | 'python' | 'go' | 'node';
+export type LanguageName = 'ruby' | 'php' | 'python' | 'go' | 'node' | 'java' | 'rust';
 
 export type KindRule = {
   readonly title: string;
@@ -56,7 +56,7 @@ export const kindRules: readonly KindRule[] = [
   { kind: 'lithos', title: 'lithos image', marks: (files) => lithosConfigFiles(files)[0] },
   { kind: 'compose', title: 'Compose project', marks: composeFileNames },
   { kind: 'dockerfile', title: 'Dockerfile project', marks: ['Dockerfile', 'Containerfile', 'dockerfile'] },
-  starter('Ruby', 'ruby', ['Gemfile'], 'Gemfile, and config.ru or a Procfile'),
+  starter('Ruby', 'ruby', ['Gemfile'], 'Gemfile, and config.ru, app.rb or a Procfile'),
   starter(
     'PHP',
     'php',
@@ -66,16 +66,31 @@ export const kindRules: readonly KindRule[] = [
   starter(
     'Python',
     'python',
-    ['manage.py', 'pyproject.toml', 'requirements.txt', 'uv.lock', 'Pipfile'],
-    'requirements.txt, pyproject.toml or Pipfile.lock, and manage.py, app.py, main.py or a Procfile',
+    [
+      'manage.py',
+      'pyproject.toml',
+      'requirements.txt',
+      'uv.lock',
+      'Pipfile',
+      'requirements/prod.txt',
+      'requirements/production.txt',
+    ],
+    'requirements.txt, pyproject.toml or Pipfile, and a web app, main.py or a Procfile',
   ),
-  starter('Go', 'go', ['go.mod'], 'go.mod, and a main package in this folder or below cmd'),
+  starter('Go', 'go', ['go.mod', 'go.work'], 'go.mod or go.work, and a main package'),
   starter(
     'Node.js or Bun',
     'node',
     ['package.json', 'pnpm-workspace.yaml', 'package.json5', 'package.yaml'],
     'package.json with a start script, or with a build script for a static site',
   ),
+  starter(
+    'Java or Kotlin',
+    'java',
+    ['pom.xml', 'build.gradle', 'build.gradle.kts', 'settings.gradle', 'settings.gradle.kts'],
+    'pom.xml or build.gradle, and a main class or a WAR',
+  ),
+  starter('Rust', 'rust', ['Cargo.toml'], 'Cargo.toml, and a binary'),
   foreign('Deno', 'denoland/deno', 'deno.json', 'deno.jsonc'),
   foreign('Elixir', 'elixir', 'mix.exs'),
   foreign('Gleam', 'ghcr.io/gleam-lang/gleam', 'gleam.toml'),

@@ -3,15 +3,17 @@ import { kindRules, type LanguageName, matchesIn } from '../kind-rules.ts';
 import { manifestFile } from '../manifest/manifest.ts';
 import { existing, type Files } from './files.ts';
 import { go } from './go.ts';
+import { java } from './java.ts';
 import { node } from './node.ts';
 import { php } from './php.ts';
 import { mainCommand, type Procfile, procfileOf } from './procfile.ts';
 import { python } from './python.ts';
 import { type Gap, type Language, type Recipe, writeRun } from './recipe.ts';
 import { ruby } from './ruby.ts';
+import { rust } from './rust.ts';
 import type { Wishes } from './wishes.ts';
 
-const languages: Readonly<Record<LanguageName, Language>> = { ruby, php, python, go, node };
+const languages: Readonly<Record<LanguageName, Language>> = { ruby, php, python, go, node, java, rust };
 
 export interface ChosenRecipe {
   readonly recipe: Recipe;

@@ -1,6 +1,7 @@
 // PHP under Apache, with or without Composer.
 import { posix } from 'node:path';
 import { manifestFile } from '../manifest/manifest.ts';
+import { developmentNotes } from './development-notes.ts';
 import { codeOf, existing, type Files, jsonOf, sourcesIn } from './files.ts';
 import { nodePackages } from './node-packages.ts';
 import type { Procfile } from './procfile.ts';
@@ -67,6 +68,8 @@ interface Package {
 
 interface ComposerJson extends Package {
   readonly config: { readonly platform?: { readonly php?: string } };
+  /** A list, or a map by names. */
+  readonly repositories: Readonly<Record<string, { readonly type?: string; readonly url?: string } | null>>;
 }
 
 export function php(files: Files, procfile: Procfile): Recipe | null {
@@ -95,33 +98,42 @@ export function php(files: Files, procfile: Procfile): Recipe | null {
   const buildsAssets = assets?.json.scripts?.build !== undefined;
   return {
     title: app ? 'Laravel' : isSymfony ? 'Symfony' : hasComposer ? 'PHP with Composer' : 'PHP',
-    notes: [
-      'Each restart discards the files that the app has written, such as uploads and sessions. ' +
-        'To keep a folder, name it in stellwerk.yaml: "volumes: {/app/uploads: uploads}".',
-      root === '/app' && 'All files of the project are public. To limit this, move index.php into the folder public.',
-    ],
     ...app?.recipe,
+    notes: [
+      ...developmentNotes(procfile, `heroku-php-apache2 ${folder}`),
+      ...(app?.recipe.notes ?? [
+        'Each restart discards the files that the app has written, such as uploads and sessions. ' +
+          'To keep a folder, name it in stellwerk.yaml: "volumes: {/app/uploads: uploads}".',
+        root === '/app' && 'All files of the project are public. To limit this, move index.php into the folder public.',
+      ]),
+    ],
     dockerfile: [
-      `FROM php:${version}-apache${buildsAssets ? ' AS app' : ''}`,
+      `FROM php:${version}-apache${buildsAssets ? ' AS packages' : ''}`,
       aptInstall([hasComposer && 'unzip', ...needed.map((name) => extensions[name])]),
       needed.includes('gd') && 'RUN docker-php-ext-configure gd --with-freetype --with-jpeg --with-webp',
       needed.length > 0 && `RUN docker-php-ext-install ${needed.join(' ')}`,
       ...apache(root, hasComposer && !files.has(`${folder}/.htaccess`)),
       `ENV ${present(['PORT=80', app?.environ, isSymfony && 'APP_ENV=prod']).join(' ')}`,
       'WORKDIR /app',
-      ...(hasComposer ? composer(files, isSymfony) : ['COPY --chown=www-data:www-data . .']),
+      ...(hasComposer ? composerPackages(files) : []),
+      ...(buildsAssets ? ['', 'FROM packages AS app'] : []),
+      'COPY --chown=www-data:www-data . .',
+      ...(hasComposer ? composerScripts(isSymfony) : []),
       ...(app?.dockerfile ?? []),
+      // The image stops with SIGWINCH, which only Apache obeys.
+      [...procfile.processes.values()].some((line) => !/heroku-php-|apache2-foreground/.test(line)) &&
+        'STOPSIGNAL SIGTERM',
       web !== undefined && !script && cmd(web),
       ...(assets && buildsAssets
         ? [
             '',
-            // Plugins of Vite, such as Wayfinder, run artisan.
-            'FROM app AS assets',
-            'USER root',
+            'FROM packages AS assets',
             `COPY --from=node:${assets.version}-slim /usr/local /usr/local`,
             !assets.image.endsWith('-slim') && aptInstall(['python3']),
             ...assets.setup,
             ...assets.install,
+            // Plugins of Vite, such as Wayfinder, run artisan.
+            'COPY --from=app /app .',
             `RUN ${assets.manager} run build`,
             '',
             'FROM app',
@@ -172,19 +184,37 @@ function apache(root: string, hasFrontController: boolean): Lines {
   ];
 }
 
-function composer(files: Files, isSymfony: boolean): Lines {
-  const install = (options: string): string =>
-    cachedRun(['/root/.cache/composer'], `composer install --no-dev ${options}`);
-  const needsSources = /"type":\s*"path"/.test(files.text('composer.json'));
+function composerInstall(options: string): string {
+  return cachedRun(['/root/.cache/composer'], `composer install --no-dev ${options}`);
+}
+
+function composerPackages(files: Files): Lines {
+  const { repositories = {} } = jsonOf<ComposerJson>(files, 'composer.json');
+  const local = Object.values(repositories).flatMap((each) =>
+    each?.type === 'path' || each?.type === 'artifact'
+      ? [posix.join(String(each.url).replace(/[^/]*[*?{].*/, ''), '.')]
+      : [],
+  );
+  const needsSources = local.some((path) => path.startsWith('.'));
   return [
     'COPY --from=composer:2 /usr/bin/composer /usr/local/bin/',
     'ENV COMPOSER_ALLOW_SUPERUSER=1 COMPOSER_CACHE_DIR=/root/.cache/composer',
-    !needsSources && `COPY ${existing(files, ['composer.json', 'composer.lock']).join(' ')} ./`,
-    !needsSources && install('--no-scripts --no-autoloader'),
-    'COPY --chown=www-data:www-data . .',
+    ...(needsSources
+      ? []
+      : [
+          `COPY ${existing(files, ['composer.json', 'composer.lock']).join(' ')} ./`,
+          ...existing(files, [...local, 'patches']).map((path) => `COPY ${path} ${path}`),
+          composerInstall('--no-scripts --no-autoloader'),
+        ]),
+  ];
+}
+
+/** The packages are there, so this only runs the scripts and writes the autoloader. */
+function composerScripts(isSymfony: boolean): Lines {
+  return [
     // Symfony does not start without this file.
     isSymfony && 'RUN touch .env && install -d -o www-data -g www-data var',
-    install(`--optimize-autoloader${isSymfony ? ' && chown -R www-data:www-data var' : ''}`),
+    composerInstall(`--optimize-autoloader${isSymfony ? ' && chown -R www-data:www-data var' : ''}`),
   ];
 }
 

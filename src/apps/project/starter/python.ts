@@ -1,189 +1,131 @@
-// Python with pip, uv, Poetry or Pipenv. django.ts adds what Django needs.
+// Python. python-packages.ts installs its packages, python-start.ts finds its program, and django.ts adds what Django needs.
+import { posix } from 'node:path';
+import { programsOf } from '../shell-commands.ts';
+import { developmentNotes } from './development-notes.ts';
 import { django } from './django.ts';
-import { codeOf, existing, type Files } from './files.ts';
+import { below, type Files } from './files.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
-import { addUser, aptInstall, cachedRun, cmd, type Lines, type Recipe, storageNotes } from './recipe.ts';
-import { pinnedVersion, seriesIn } from './versions.ts';
+import { installerOf, pip } from './python-packages.ts';
+import { entryFiles, programOf, usualProgramOf } from './python-start.ts';
+import { addUser, aptInstall, cmd, type Gap, present, type Recipe, storageNotes, writeRun } from './recipe.ts';
+import { hasOldDebian, pinnedVersion, seriesIn, wantsLatest } from './versions.ts';
 
 /** The default is first. It is not the newest, because pinned packages have no wheels for versions that came later. */
 const series = ['3.12', '3.13', '3.14', '3.11', '3.10'] as const;
+const newest = '3.14';
+const firstOnDebian12 = ['3.7.17', '3.8.17', '3.9.17', '3.10.12', '3.11.4'] as const;
 
-interface Installer {
-  readonly name: string;
-  /** The text that names the packages. */
-  readonly packages: string;
-  readonly usesVenv: boolean;
-  /** Before the sources are copied. */
-  readonly install: Lines;
-  /** After the sources are copied. */
-  readonly finish?: string | false;
-}
+/** Packages without wheels, and the Debian packages that compile them. The full image of Python has all of these. */
+const compiled = [
+  ['psycopg2', 'gcc libc6-dev libpq-dev'],
+  ['mysqlclient', 'gcc libc6-dev pkg-config default-libmysqlclient-dev'],
+  ['uwsgi', 'gcc libc6-dev'],
+  ['pycairo', 'gcc libc6-dev pkg-config libcairo2-dev'],
+] as const;
 
-export function python(files: Files, procfile: Procfile): Recipe | null {
+/** Packages that install without a complaint, but call a program or load a library. */
+const wrappers = [
+  ['pdf2image', 'poppler-utils'],
+  ['pydub|ffmpeg-python', 'ffmpeg'],
+  ['pytesseract', 'tesseract-ocr'],
+  ['python-magic', 'libmagic1'],
+  ['weasyprint', 'libpango-1.0-0 libpangoft2-1.0-0 libharfbuzz-subset0'],
+  ['opencv(?:-contrib)?-python', 'libgl1 libglib2.0-0'],
+] as const;
+
+export function python(files: Files, procfile: Procfile): Recipe | Gap | null {
   const installer = installerOf(files);
-  if (installer === null) return null;
-  const uses = (name: string): boolean => new RegExp(`(?:^|["'])${name}(?![\\w-])`, 'im').test(installer.packages);
-  const hasPostgres = uses('(?:psycopg2?(?:-binary)?|asyncpg)');
-  const framework = django(files, uses, hasPostgres);
-  const app = framework ?? scriptOf(files);
-  const start = mainCommand(procfile) ?? app?.start;
-  if (start === undefined) return null;
-  const server = ['gunicorn', 'uvicorn'].find((name) => start.startsWith(`${name} `) && !uses(name));
-  const range = (files.text('pyproject.toml') + files.text('Pipfile')).match(
-    /^(?:requires-python|python|python_version)\s*=\s*["'](.*)["']/m,
-  )?.[1];
-  const version =
-    pinnedVersion(files, ['.python-version', 'runtime.txt'], 'python') ??
-    seriesIn(range ?? rangeOfDjango(installer.packages), series);
+  if (installer === null)
+    return { gap: 'This Python project has no list of its packages. Write requirements.txt, which may be empty.' };
+  const names = (text: string, name: string): boolean => new RegExp(`(?:^|["'])(?:${name})(?![\\w-])`, 'im').test(text);
+  const uses = (name: string): boolean => names(installer.packages, name);
+  const all = `${installer.packages}\n${installer.indirect ?? ''}`;
+  const hasPostgres = uses('psycopg2?(?:-binary)?|asyncpg');
+  const command = mainCommand(procfile);
+  // Projects in other languages have tools in Python.
+  const isTool = files.has('go.mod') || /"start":/.test(files.text('package.json'));
+  // A command of the user is written for the project's folder.
+  const [site = '.'] = ['.', ...(command === undefined && !isTool ? files.list('.') : [])].filter(
+    (folder) =>
+      /^(?:\.|\w[\w-]*)$/.test(folder) &&
+      !/^(?:tests?|examples?|demo)/.test(folder) &&
+      files.has(posix.join(folder, 'manage.py')),
+  );
+  const framework = django(below(files, site), uses, hasPostgres);
+  const app = framework ?? (isTool ? usualProgramOf(files, uses) : programOf(files, uses, installer.scripts));
+  const start = command ?? app?.start;
+  if (start === undefined)
+    return {
+      gap: `No file shows how to start this Python project. ${writeRun(`python ${files.list('.').find((name) => /^(?!setup)\w+\.py$/.test(name)) ?? '-m PACKAGE'}`)}`,
+    };
+  const server = ['gunicorn', 'uvicorn'].find(
+    (name) => programsOf(start).some(({ program }) => program === name) && !uses(name),
+  );
+  const version = versionOf(files, installer.packages);
+  const toCompile = present([
+    ...compiled.map(([name, packages]) => names(all, name) && packages),
+    names(all, 'psycopg') && !/psycopg(?:\[[^\]]*|-)binary/.test(all) && 'libpq5',
+    /git\+|\bgit = /.test(all) && 'git',
+  ]);
+  const isFull = toCompile.length > 0 && hasOldDebian(version, firstOnDebian12);
   const path = installer.usesVenv ? ' PATH=/app/.venv/bin:$PATH' : '';
   const hasData = framework?.recipe.volumes !== undefined;
-  return {
-    notes: storageNotes({
+  const notes = framework?.recipe.notes ?? [
+    ...(command === undefined && app && 'notes' in app ? (app.notes ?? []) : []),
+    ...storageNotes({
       sqlite: uses('aiosqlite') || entryFiles.some((each) => /sqlite/i.test(files.text(each))),
       uploads: entryFiles.some((each) => /upload/i.test(files.text(each))),
       postgres: hasPostgres,
     }),
+  ];
+  return {
     ...framework?.recipe,
+    notes: [...developmentNotes(procfile, app?.start), ...notes],
     title: `${app?.title ?? 'Python'} with ${installer.name}`,
     dockerfile: [
-      `FROM python:${version}-slim`,
-      aptInstall([
-        uses('psycopg2') && 'gcc libc6-dev libpq-dev',
-        uses('psycopg') && !/psycopg(?:\[[^\]]*|-)binary/.test(installer.packages) && 'libpq5',
-        uses('mysqlclient') && 'gcc libc6-dev pkg-config default-libmysqlclient-dev',
-        uses('uwsgi') && 'gcc libc6-dev',
-        /git\+|\bgit = /.test(installer.packages) && 'git',
-      ]),
+      `FROM python:${version}${isFull ? '' : '-slim'}`,
+      aptInstall([...(isFull ? [] : toCompile), ...wrappers.map(([name, packages]) => uses(name) && packages)]),
       addUser(hasData && '/data'),
       `ENV PYTHONUNBUFFERED=1 PORT=8080${path}`,
+      uses('gradio') && 'ENV GRADIO_SERVER_NAME=0.0.0.0',
       'WORKDIR /app',
       ...installer.install,
       server !== undefined && pip(`${installer.usesVenv ? '--python .venv ' : ''}install ${server}`),
+      uses('playwright') && 'ENV PLAYWRIGHT_BROWSERS_PATH=/opt/playwright',
+      uses('playwright') && 'RUN playwright install --with-deps chromium',
       'COPY --chown=app:app . .',
       installer.finish,
       'USER app',
+      framework !== null && site !== '.' && `WORKDIR /app/${site}`,
       ...(framework?.dockerfile ?? []),
       hasData && 'VOLUME /data',
       cmd(start),
     ],
-    ignore: ['**/__pycache__', '.venv', 'venv', ...(framework?.ignore ?? [])],
+    ignore: [
+      '**/__pycache__',
+      '.venv',
+      'venv',
+      ...present(framework?.ignore ?? []).map((each) => posix.join(site, each)),
+    ],
   };
+}
+
+function versionOf(files: Files, packages: string): string {
+  const settings = files.text('pyproject.toml') + files.text('Pipfile');
+  const range = settings.match(/^(?:requires-python|python|python_version)\s*=\s*["'](.*)["']/m)?.[1];
+  return (
+    // Pipenv refuses any other version.
+    settings.match(/^python_full_version\s*=\s*["']([\d.]+)["']/m)?.[1] ??
+    pinnedVersion(files, ['.python-version', 'runtime.txt'], 'python') ??
+    seriesIn(
+      range ?? rangeOfDjango(packages),
+      wantsLatest(files, '.python-version', 'python') ? [newest, ...series] : series,
+    )
+  );
 }
 
 /** Old releases of Django do not run on the default version. */
 function rangeOfDjango(packages: string): string | undefined {
   const release = Number(packages.match(/^django *[=~]= *(\d+\.\d+)/im)?.[1]);
   return release < 4.1 ? '<=3.10' : release < 4.2 ? '<=3.11' : undefined;
-}
-
-function pip(command: string): string {
-  return cachedRun(['/root/.cache/pip'], `pip ${command}`);
-}
-
-function installerOf(files: Files): Installer | null {
-  const project = codeOf(files, 'pyproject.toml');
-  const isPackage = project.includes('[build-system]');
-  const inVenv = (name: string, inputs: string, environ: string, command: string): Omit<Installer, 'packages'> => ({
-    name,
-    usesVenv: true,
-    install: [
-      pip(`install ${name.toLowerCase()}`),
-      `ENV ${environ}`,
-      `COPY ${inputs} ./`,
-      cachedRun(['/root/.cache'], command),
-    ],
-  });
-  if (files.has('uv.lock')) {
-    const environ = 'UV_COMPILE_BYTECODE=1 UV_LINK_MODE=copy UV_PYTHON_DOWNLOADS=never';
-    const sync = 'uv sync --frozen --no-dev';
-    return {
-      ...inVenv('uv', 'pyproject.toml uv.lock', environ, `${sync} --no-install-local`),
-      // The lock file also has the packages for development, which are not installed.
-      packages: withoutGroups(project),
-      finish: cachedRun(['/root/.cache'], 'uv sync --locked --no-dev --inexact'),
-    };
-  }
-  if (files.has('poetry.lock')) {
-    const command = 'poetry install --only main --no-root';
-    return {
-      ...inVenv('Poetry', 'pyproject.toml poetry.lock', 'POETRY_VIRTUALENVS_IN_PROJECT=true', command),
-      packages: withoutGroups(project),
-      finish: files.has('src') && 'RUN poetry install --only-root',
-    };
-  }
-  if (files.has('Pipfile.lock'))
-    return {
-      ...inVenv('Pipenv', 'Pipfile Pipfile.lock', 'PIPENV_VENV_IN_PROJECT=1', 'pipenv install --deploy'),
-      packages: withoutGroups(codeOf(files, 'Pipfile')),
-    };
-  const [list] = existing(files, ['requirements.txt', 'requirements/production.txt', 'requirements/prod.txt']);
-  if (list !== undefined) return requirements(files, list);
-  if (!project.includes('[project]')) return null;
-  return {
-    name: 'pip',
-    packages: withoutGroups(project),
-    usesVenv: false,
-    // pip cannot install the dependencies of a project without the project.
-    install: [
-      pip('install uv'),
-      'COPY pyproject.toml ./',
-      cachedRun(['/root/.cache'], 'uv pip install --system --link-mode copy -r pyproject.toml'),
-    ],
-    finish: isPackage && pip('install --no-deps .'),
-  };
-}
-
-function withoutGroups(toml: string): string {
-  return toml
-    .split(/^(?=\[)/m)
-    .filter(
-      (table) =>
-        !/^\[(?:dependency-groups|dev-packages|.*optional-dependencies|tool\.poetry\.(?:group|dev))/.test(table),
-    )
-    .join('');
-}
-
-function requirements(files: Files, list: string): Installer {
-  const folder = files.list('requirements').map((name) => `requirements/${name}`);
-  const lists = new Set([list]);
-  for (const each of lists) {
-    for (const [, name = ''] of codeOf(files, each).matchAll(/^(?:-[rc]|--requirement|--constraint)[ =]*(\S+)/gm))
-      lists.add(folder.includes(each) && folder.includes(`requirements/${name}`) ? `requirements/${name}` : name);
-  }
-  const packages = [...lists].map((each) => codeOf(files, each)).join('\n');
-  const install = pip(`install -r ${list}`);
-  const needsSources = /^(?:-e\s+)?\.|file:/m.test(packages) || [...lists].some((each) => !files.has(each));
-  return {
-    name: 'pip',
-    packages,
-    usesVenv: false,
-    install: needsSources ? [] : [...[...lists].map((each) => `COPY ${each} ${each}`), install],
-    finish: needsSources && install,
-  };
-}
-
-const entryFiles = [
-  'wsgi.py',
-  'asgi.py',
-  'app.py',
-  'main.py',
-  'server.py',
-  'app/main.py',
-  'app/__init__.py',
-  'src/main.py',
-];
-
-function scriptOf(files: Files): { readonly title: string; readonly start: string } | undefined {
-  for (const path of entryFiles) {
-    const code = codeOf(files, path);
-    const module = path.replace(/(?:\/__init__)?\.py$/, '').replaceAll('/', '.');
-    const [, name, title] = code.match(/^(\w+)(?:: *\w+)? *= *(?:\w+\.)?(Flask|FastAPI|Starlette)\(/m) ?? [];
-    const gunicorn = (app: string) => ({ title: 'Flask', start: `gunicorn --bind 0.0.0.0:$PORT --threads 4 ${app}` });
-    if (title === 'Flask') return gunicorn(`${module}:${name}`);
-    if (title !== undefined)
-      return { title, start: `uvicorn --host 0.0.0.0 --port $PORT --forwarded-allow-ips '*' ${module}:${name}` };
-    if (/^def create_app\(/m.test(code) && code.includes('Flask(')) return gunicorn(`'${module}:create_app()'`);
-  }
-  const [script] = existing(files, ['main.py', 'app.py', 'server.py']);
-  return script === undefined ? undefined : { title: 'Python', start: `python ${script}` };
 }

@@ -1,12 +1,26 @@
 // Rails and other Rack applications.
-import { codeOf, type Files } from './files.ts';
+import { posix } from 'node:path';
+import { developmentNotes } from './development-notes.ts';
+import { codeOf, existing, type Files } from './files.ts';
 import { nodePackages } from './node-packages.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
-import { addUser, aptInstall, cachedRun, cmd, type Lines, type Recipe, storageNotes } from './recipe.ts';
-import { pinnedVersion, seriesIn } from './versions.ts';
+import {
+  addUser,
+  aptInstall,
+  cachedRun,
+  cmd,
+  type Gap,
+  type Lines,
+  type Recipe,
+  storageNotes,
+  writeRun,
+} from './recipe.ts';
+import { hasOldDebian, pinnedVersion, seriesIn, wantsLatest } from './versions.ts';
 
 /** The default first. */
 const series = ['3.4', '4.0', '3.3', '3.2'] as const;
+const newest = '4.0';
+const firstOnDebian12 = ['3.1.4', '3.2.2'] as const;
 
 /** Gems with the Debian packages that they need during the build and at run time. */
 const libraries = [
@@ -21,33 +35,56 @@ const assetPipeline = /\b(?:propshaft|sprockets|sassc?-rails|webpacker|shakapack
 
 type Uses = (gem: string) => boolean;
 
-export function ruby(files: Files, procfile: Procfile): Recipe | null {
+export function ruby(files: Files, procfile: Procfile): Recipe | Gap | null {
   if (!files.has('Gemfile')) return null;
   const gemfile = codeOf(files, 'Gemfile');
-  const uses: Uses = (gem) => new RegExp(`^\\s*gem[ (]+["']${gem}["']`, 'm').test(gemfile);
+  const uses: Uses = (gem) => new RegExp(`^\\s*gem[ (]+["'](?:${gem})["']`, 'm').test(gemfile);
   const app = files.has('config/application.rb') && files.has('config.ru') ? rails(files, uses, procfile) : undefined;
   const rack = uses('puma') ? 'puma --bind tcp://0.0.0.0:$PORT' : 'rackup --host 0.0.0.0 --port $PORT';
-  const start = mainCommand(procfile) ?? app?.start ?? (files.has('config.ru') ? `bundle exec ${rack}` : undefined);
-  if (start === undefined) return null;
+  const [script] = existing(files, ['app.rb', 'main.rb', 'server.rb']);
+  const start =
+    mainCommand(procfile) ??
+    app?.start ??
+    (files.has('config.ru') ? `bundle exec ${rack}` : script && `bundle exec ruby ${script}`);
+  if (start === undefined)
+    return uses('jekyll|github-pages')
+      ? null
+      : { gap: `No file shows how to start this Ruby project. ${writeRun('bundle exec ruby app.rb')}` };
   const isLocked = files.has('Gemfile.lock');
   const needed = libraries.filter(([gem]) => uses(gem));
   const inputs = ['Gemfile', 'Gemfile.lock', '.ruby-version', '.tool-versions'].filter((path) => files.has(path));
-  const needsSources = /^\s*(?:gemspec|eval_gemfile)|\bpath:/m.test(gemfile) || files.has('vendor/cache');
+  const local = [...gemfile.matchAll(/(?:\bpath:|:path *=>|^\s*path\b)[ (]*(?:["']([\w./-]+)["'])?/gm)].map(
+    ([, path = '.']) => posix.join(path, '.'),
+  );
+  // A gemspec may load any file of the project.
+  const needsSources =
+    /^\s*(?:gemspec|eval_gemfile|require_relative)/m.test(gemfile) || local.some((path) => path.startsWith('.'));
+  const folders = existing(files, [...local, 'vendor/cache']).map((path) => `COPY ${path} ${path}`);
+  const version = versionOf(files, gemfile);
+  // The full image has the compilers and libraries that apt can no longer install.
+  const isFull = hasOldDebian(version, firstOnDebian12);
+  const missing = needed.filter(([gem]) => !isFull || gem === 'image_processing');
+  const runsJavaScript = /^ {4}execjs /m.test(files.text('Gemfile.lock')) && !uses('mini_racer');
   const install = cachedRun(['/root/.bundle/cache'], 'BUNDLE_GLOBAL_GEM_CACHE=1 bundle install');
   return {
     title: app ? 'Rails' : 'Ruby',
-    notes: storageNotes({ sqlite: uses('sqlite3'), uploads: false, postgres: uses('pg') }),
     ...app?.recipe,
+    notes: [
+      ...developmentNotes(procfile, app?.start),
+      ...(app?.recipe.notes ?? storageNotes({ sqlite: uses('sqlite3'), uploads: false, postgres: uses('pg') })),
+    ],
     dockerfile: [
-      `FROM ruby:${versionOf(files, gemfile)}-slim AS base`,
-      aptInstall(needed.map(([, , atRunTime]) => atRunTime)),
+      `FROM ruby:${version}${isFull ? '' : '-slim'} AS base`,
+      aptInstall(missing.map(([, , atRunTime]) => atRunTime)),
+      // ExecJS fails to load without an interpreter.
+      runsJavaScript && 'COPY --from=node:22-slim /usr/local/bin/node /usr/local/bin/',
       `ENV ${app?.environ ?? 'RACK_ENV=production APP_ENV=production'} PORT=8080`,
       `ENV BUNDLE_WITHOUT=development:test${isLocked ? ' BUNDLE_FROZEN=1' : ''}`,
       'WORKDIR /app',
       '',
       'FROM base AS build',
-      aptInstall(['build-essential git libyaml-dev pkg-config', ...needed.map(([, toBuild]) => toBuild)]),
-      ...(needsSources ? ['COPY . .', install] : [`COPY ${inputs.join(' ')} ./`, install]),
+      aptInstall([!isFull && 'build-essential git libyaml-dev pkg-config', ...missing.map(([, toBuild]) => toBuild)]),
+      ...(needsSources ? ['COPY . .', install] : [`COPY ${inputs.join(' ')} ./`, ...folders, install]),
       ...(app?.build ?? [!needsSources && 'COPY . .']),
       '',
       'FROM base',
@@ -69,7 +106,7 @@ function versionOf(files: Files, gemfile: string): string {
     range?.match(/^["'](\d+\.\d+\.\d+)["']/)?.[1] ??
     pinnedVersion(files, ['.ruby-version'], 'ruby') ??
     files.text('Gemfile.lock').match(/^RUBY VERSION\s+ruby (\d+\.\d+)/m)?.[1] ??
-    seriesIn(range, series)
+    seriesIn(range, wantsLatest(files, '.ruby-version', 'ruby') ? [newest, ...series] : series)
   );
 }
 

@@ -13,6 +13,22 @@ export function pinnedVersion(files: Files, paths: readonly string[], tool: stri
   ].find((match) => match !== null)?.[1];
 }
 
+/** Whether the files ask for the newest version. */
+export function wantsLatest(files: Files, path: string, tool: string): boolean {
+  const tools = ['.tool-versions', 'mise.toml', '.mise.toml'].map((each) => codeOf(files, each));
+  return new RegExp(`^${tool}[ =]+["']?latest`, 'm').test([`${tool} ${codeOf(files, path)}`, ...tools].join('\n'));
+}
+
+/**
+ * Whether the image of a version predates Debian 12. The mirrors drop old releases, so apt fails in such an image. `first`
+ * has the first version of each series on Debian 12, in ascending order. All later series are on it too.
+ */
+export function hasOldDebian(version: string, first: readonly [string, ...string[]]): boolean {
+  const isBefore = (other: string): boolean => admits('<', numbers(other), numbers(version));
+  const series = numbers(version).slice(0, 2).join('.');
+  return isBefore(first.find((each) => each.startsWith(`${series}.`)) ?? first[0]);
+}
+
 /**
  * The first release series, such as `24` or `3.13`, that has a version in the range. If none has, the first series
  * that the range names. Understands the operators of npm, Composer, pip and Bundler.

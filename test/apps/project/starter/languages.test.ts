@@ -83,6 +83,27 @@ describe('Ruby', () => {
     expect(starter({ ...rails, Gemfile: '', 'app/assets/a.css': '' }).dockerfile).not.toContain('precompile');
   });
 
+  it('installs local gems before it copies the sources, and starts a script', () => {
+    const { dockerfile, command } = starter({
+      Gemfile: 'gem "a", path: "libs/a"',
+      'libs/a/a.gemspec': '',
+      'app.rb': '',
+    });
+    expect(dockerfile).toMatch(/COPY libs\/a libs\/a\n.*bundle install\nCOPY \. \./);
+    expect(command).toBe('bundle exec ruby app.rb');
+  });
+
+  it.each([
+    ['2.7.8', false],
+    ['3.2.1', false],
+    ['3.2', true],
+    ['3.3.0', true],
+    ['3', true],
+  ])('uses apt in the image of %s: %s', (version, usesApt) => {
+    const { dockerfile } = starter({ Gemfile: 'gem "pg"', 'config.ru': '', '.ruby-version': version });
+    expect([dockerfile.includes('apt-get'), dockerfile.includes('-slim')]).toEqual([usesApt, usesApt]);
+  });
+
   it('starts another Rack application with its server', () => {
     expect(starter({ Gemfile: 'gem "puma"', 'config.ru': '' }).command).toContain('puma --bind tcp://0.0.0.0:$PORT');
   });
@@ -99,6 +120,20 @@ describe('PHP', () => {
       expect.arrayContaining(['FROM php:8.2-apache', 'DocumentRoot /app/www', 'RUN docker-php-ext-install gd intl']),
     );
     expect(command).toBe('');
+  });
+
+  it('stops other programs than Apache with SIGTERM', () => {
+    const signal = (Procfile: string) => starter({ 'index.php': '', Procfile }).lines.includes('STOPSIGNAL SIGTERM');
+    expect([signal('web: heroku-php-apache2'), signal('web: heroku-php-apache2\nmail: php mail.php')]).toEqual([
+      false,
+      true,
+    ]);
+  });
+
+  it('installs local packages before it copies the sources', () => {
+    const json = { repositories: [{ type: 'path', url: 'packages/*' }] };
+    const { dockerfile } = starter({ 'index.php': '', 'composer.json': json, 'packages/a/composer.json': {} });
+    expect(dockerfile).toMatch(/COPY packages packages\n.*composer install.*\nCOPY --chown/);
   });
 
   it('warns of public sources and of discarded files', () => {
@@ -143,6 +178,8 @@ describe('PHP', () => {
     });
     expect(keys).toMatchObject({ secrets: ['APP_KEY'], volumes: { '/app/storage/app': 'storage' } });
     expect(dockerfile).toMatch(/DB_DATABASE=\/app\/storage\/app\/[\s\S]*npm run build/);
+    // This stage has no sources when it installs the packages of Node.js.
+    expect(dockerfile).toMatch(/FROM packages AS app\nCOPY --chown.*FROM packages AS assets.*npm install\nCOPY \. \./s);
   });
 });
 
@@ -189,6 +226,39 @@ describe('a project in any language', () => {
   it('has the language that its Procfile starts', () => {
     expect(starter({ ...mixed, Procfile: 'web: node a.js' }).title).toBe('Node.js with npm');
     expect(starter({ ...mixed, Procfile: 'web: python a.py' }).title).toBe('Python with pip');
+  });
+
+  it.each([
+    [{ 'requirements.txt': '', 'app.py': 'app = Flask("a")' }, 'flask run', /flask run.*write "gunicorn /],
+    [{ 'public/index.php': '' }, 'php artisan serve', /artisan serve.*write "heroku-php-apache2 public"/],
+    [{ Gemfile: '' }, 'rerun ruby app.rb', /development server: rerun/],
+  ])('keeps with %j the development server %s, and is warned', (files, line, note) => {
+    expect(starter({ ...files, Procfile: `web: ${line}` })).toMatchObject({
+      command: line,
+      said: expect.stringMatching(note),
+    });
+  });
+
+  it.each([
+    [
+      { 'package.json': { scripts: { start: 'node a.js' } }, 'requirements.txt': '', 'tools/a.py': 'a = Flask("a")' },
+      'Node.js with npm',
+    ],
+    [
+      {
+        'package.json': { scripts: { build: 'vite build' } },
+        'Cargo.toml': '[package]\nname = "a"',
+        'src/main.rs': '',
+      },
+      'Rust',
+    ],
+    [
+      { 'settings.gradle': 'include "app"', 'app/build.gradle': 'id "application"', 'app/src/a': '' },
+      'Java with Gradle',
+    ],
+    [{ 'go.work': 'use ./a', 'a/go.mod': 'module a', 'a/a.go': 'package main' }, 'Go'],
+  ])('is with %j %s', (files, title) => {
+    expect(starter(files).title).toBe(title);
   });
 
   it('has no web process if its Procfile has none', () => {

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { python } from '../../../../src/apps/project/starter/python.ts';
 import { starter } from './project.ts';
+import { recipesOf } from './recipes.ts';
 
 const flask = { 'app.py': 'app = Flask(__name__)' };
 
@@ -45,6 +47,59 @@ describe('Python', () => {
     [{ 'requirements.txt': 'Django==4.0.3' }, '3.10'],
   ])('takes its version from %j', (files, version) => {
     expect(starter({ ...flask, 'requirements.txt': '', ...files }).lines[0]).toBe(`FROM python:${version}-slim`);
+  });
+});
+
+describe('the program of a Python project', () => {
+  const factory = 'def create_app(config=None):\n    app = Flask(__name__)';
+
+  it.each([
+    [{ 'run.py': 'app = create_app()\napp.run(debug=True)', 'shop/__init__.py': factory }, 'gunicorn .* run:app'],
+    [{ 'shop/__init__.py': factory }, "gunicorn .* 'shop:create_app\\(\\)'"],
+    [{ 'main.py': 'from shop import app\napp.run()', 'shop/__init__.py': 'app = Flask("a")' }, 'gunicorn .* shop:app'],
+    [{ 'main.py': 'bot.run()', 'health.py': 'app = Flask("a")' }, '^python main.py'],
+    [{ 'main.py': 'app, rt = fast_app()' }, 'uvicorn .* main:app'],
+    [{ 'src/shop/api.py': 'api = FastAPI()' }, 'uvicorn .* --app-dir src shop.api:api'],
+    [{ 'src/main.py': 'from src.db import a\napp = FastAPI()' }, "'\\*' src.main:app"],
+    [{ 'app.py': 'app = dash.Dash()\nserver = app.server' }, 'gunicorn .* app:server'],
+    [{ 'Home.py': 'import streamlit as st', 'requirements.txt': 'streamlit' }, 'streamlit run Home.py'],
+  ])('is for %j %s', (files, command) => {
+    expect(starter({ 'requirements.txt': 'flask', ...files }).command).toMatch(new RegExp(command));
+  });
+
+  it('is the only command that it installs', () => {
+    const project = '[project]\n[project.scripts]\nshop = "shop:main"\n[build-system]';
+    expect(starter({ 'pyproject.toml': project, 'uv.lock': '' }).command).toBe('shop');
+  });
+
+  it('must be named if nothing shows it', () => {
+    expect(recipesOf(python).gap({ 'requirements.txt': '', 'work.py': '' })).toContain('run: python work.py');
+  });
+});
+
+describe('the packages of a Python project', () => {
+  const project = '[project]\ndependencies = ["flask"]';
+
+  it.each([
+    [{ 'requirements.txt': 'flask\n-e ./lib' }, 'install -r requirements.txt'],
+    [{ 'requirements.txt': '-e .', 'pyproject.toml': project }, '-r pyproject.toml'],
+    [{ 'requirements/prod.txt': '-r ../base.txt', 'base.txt': '' }, 'install -r requirements/prod.txt'],
+    [{ 'pyproject.toml': '[tool.poetry.dependencies]\nlib = { path = "lib" }' }, '--no-root --no-directory'],
+    [{ 'pyproject.toml': project, 'pdm.lock': '' }, 'pdm sync'],
+    [{ Pipfile: '[packages]' }, 'pipenv install'],
+  ])('of %j are installed before the sources are copied', (files, command) => {
+    expect(starter({ ...flask, ...files }).dockerfile.split('COPY --chown')[0]).toContain(command);
+  });
+
+  it.each([
+    [{ 'pyproject.toml': project, 'uv.lock': '[[package]]\nname = "psycopg2"' }, /libpq-dev/],
+    [{ 'requirements.txt': 'pdf2image\npydub' }, /poppler-utils ffmpeg/],
+    [{ 'requirements.txt': 'psycopg2', 'runtime.txt': 'python-3.9.1' }, /^FROM python:3.9.1\nRUN useradd/],
+    [{ 'requirements.txt': 'psycopg2', 'runtime.txt': 'python-3.9' }, /^FROM python:3.9-slim\nRUN apt/],
+    [{ Pipfile: 'python_version = "3.13"\npython_full_version = "3.13.2"' }, /python:3.13.2-slim/],
+    [{ 'requirements.txt': '', 'mise.toml': 'python = "latest"' }, /python:3.14-slim/],
+  ])('of %j get their image and libraries', (files, lines) => {
+    expect(starter({ ...flask, ...files }).dockerfile).toMatch(lines);
   });
 });
 
@@ -97,6 +152,11 @@ describe('Django', () => {
   it('collects static files with placeholders for required variables', () => {
     const { lines } = django('SECRET_KEY = env("KEY")\nA = os.environ["TOKEN"]\nB = ["django.contrib.staticfiles"]');
     expect(lines).toContain('RUN KEY=1 TOKEN=1 python manage.py collectstatic --noinput');
+  });
+
+  it('runs in the folder that has manage.py', () => {
+    const files = { 'src/manage.py': manage('shop.settings'), 'src/shop/settings.py': '', 'requirements.txt': '' };
+    expect(starter(files).dockerfile).toMatch(/WORKDIR \/app\/src\nCOPY <<.*shop\.wsgi/s);
   });
 
   it('prefers the settings for production', () => {
