@@ -96,6 +96,7 @@ const table: readonly Row[] = [
   ['vitepress dev', 'bundler', unless('vitepress', 'build|init|--version|--help')],
   ['vuepress dev', 'bundler', doing('vuepress', 'dev')],
   ['hexo server', 'bundler', doing('hexo', 'server|s')],
+  ['expo start', 'bundler', doing('expo', 'start')],
   ['ember serve', 'bundler', doing('ember', 'serve|server|s')],
   ['live-server', 'bundler', unless('live-server')],
   ['browser-sync', 'bundler', unless('browser-sync', 'init|--version|--help')],

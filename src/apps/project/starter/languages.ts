@@ -60,8 +60,9 @@ export function gapOf(files: Files, run?: Wishes['run']): string | null {
     .map(({ language }) => languages[language](files, procfile))
     .filter((each): each is Gap => each !== null && 'gap' in each);
   // Such projects often have a package.json or a Gemfile for their tools.
+  const hasOnlyTools = known.every(({ language }) => language === 'node' || language === 'ruby');
   for (const { rule, file } of matchesIn(files)) {
-    if (rule.kind === 'foreign')
+    if (rule.kind === 'foreign' && hasOnlyTools)
       return (
         `${file} shows a project in ${rule.title}, for which Stellwerk generates no Dockerfile. ` +
         `Write one, beginning with "FROM ${rule.image}", or name a built image in ${manifestFile}:  image: NAME`
@@ -76,10 +77,8 @@ export function gapOf(files: Files, run?: Wishes['run']): string | null {
   if (gaps[0] !== undefined) return gaps[0].gap;
   if (first !== undefined)
     return `${first.file} shows a project in ${first.title}, but nothing shows how to start it. It needs ${first.needs}.${run ? '' : ` ${writeRun('COMMAND')}`}`;
-  const [page] = existing(
-    files,
-    ['public', 'dist', 'docs', 'site', 'www', 'html', 'src'].map((folder) => `${folder}/index.html`),
-  );
+  const folders = ['public', 'dist', 'docs', ...files.list('.').filter((name) => !name.startsWith('.'))];
+  const [page] = existing(files, folders.map((folder) => `${folder}/index.html`));
   return page === undefined || files.has('index.html')
     ? null
     : `To publish the folder of ${page} as a static site, write into ${manifestFile}:  static: {/: ${page.split('/')[0]}}`;

@@ -67,7 +67,7 @@ function nameOf(files: Files, json: Partial<PackageJson>): ManagerName {
 /** `files` and `json` are those of the folder that has the lock file. */
 export function managerOf(files: Files, json: Partial<PackageJson>): Manager {
   const name = nameOf(files, json);
-  const version = versionIn(json, name);
+  const version = versionIn(json, name) ?? pinnedVersion(files, [], name);
   const [lock] = existing(files, locks[name]);
   const locked = lock === undefined ? '' : files.text(lock);
   const frozen = `${name} install${lock ? ' --frozen-lockfile' : ''}`;

@@ -41,12 +41,17 @@ export function nodePackages(files: Files, workspace?: WorkspaceRoot, commands: 
   const manager = managerOf(root, rootJson);
   const { name, lock } = manager;
   const version = versionOf(files, json) ?? versionOf(root, rootJson) ?? series[0];
-  const compiles = /node-gyp(?!-build)|node-pre-gyp|prebuild-install/.test(root.text(lock ?? 'package.json'));
+  const [locked, members] = [root.text(lock ?? 'package.json'), membersOf(root)];
+  const compiles =
+    /node-gyp(?!-build)|node-pre-gyp|prebuild-install/.test(locked) ||
+    (lock === undefined && /"(?:better-sqlite3|sqlite3|bcrypt|canvas)"/.test(files.text('package.json')));
+  const unlocked = Object.keys({ ...json.dependencies, ...json.devDependencies }).find(
+    (each) => lock !== undefined && lock !== 'bun.lockb' && !locked.includes(each) && !members.some((member) => member.json.name === each),
+  );
   const settings = existing(root, settingFiles);
   const logins = settings.filter((path) =>
     /(?:_auth\w*|_password|npmAuth\w+|\btoken|\bpassword)"?\s*[=:]\s*"?[^\s$"]/.test(root.text(path)),
   );
-  const members = membersOf(root);
   const scripts = json.scripts ?? {};
   const lines = [...commands, ...['start:prod', 'start', 'build'].map((each) => String(scripts[each] ?? ''))];
   const runsBun = lines.some((line) => programsOf(line, scripts).some(({ program }) => /^bunx?$/.test(program)));
@@ -67,6 +72,7 @@ export function nodePackages(files: Files, workspace?: WorkspaceRoot, commands: 
     ignore: ['**/node_modules', name === 'yarn' && '.pnp.*', name === 'yarn' && '.yarn/install-state.gz', ...logins],
     notes: [
       lock === undefined && `There is no lock file, so builds may get different packages. Run "${name} install".`,
+      unlocked !== undefined && `${lock} lacks ${unlocked}, so the installation will fail. Run "${name} install".`,
       ...logins.map(
         (path) =>
           `${path} contains a login, so the build does not get it. Pass it as a build secret` +

@@ -13,14 +13,15 @@ import { mainCommand, type Procfile } from './procfile.ts';
 import { cachedRun, cmd, type Gap, type Lines, type Recipe, storageNotes, workspaceGap, writeRun } from './recipe.ts';
 import { site } from './site.ts';
 
-/** Frameworks with a server: the package that shows it, a title, and the command for production. */
+/** Frameworks with a server: the package that shows it, a title, the command for production, and that of the build. */
 const frameworks = [
-  ['next', 'Next.js', 'next start'],
-  ['nuxt', 'Nuxt', 'node .output/server/index.mjs'],
-  ['@sveltejs/adapter-node', 'SvelteKit', 'node build'],
-  ['@astrojs/node', 'Astro', 'node dist/server/entry.mjs'],
-  ['@nestjs/core', 'NestJS', 'node dist/main'],
-  ['@react-router/serve', 'React Router', 'react-router-serve build/server/index.js'],
+  ['next', 'Next.js', 'next start', 'next build'],
+  ['nuxt', 'Nuxt', 'node .output/server/index.mjs', 'nuxt build'],
+  ['@sveltejs/adapter-node', 'SvelteKit', 'node build', 'vite build'],
+  ['@astrojs/node', 'Astro', 'node dist/server/entry.mjs', 'astro build'],
+  ['@nestjs/core', 'NestJS', 'node dist/main', 'nest build'],
+  ['@react-router/serve', 'React Router', 'react-router-serve build/server/index.js', 'react-router build'],
+  ['nitro', 'Nitro', 'node .output/server/index.mjs', 'nitro build'],
 ] as const;
 
 const standalone = '.next/standalone';
@@ -51,7 +52,10 @@ function pathsBeside(files: Files, { member }: WorkspaceRoot): readonly string[]
 }
 
 function recipeOf(files: Files, procfile: Procfile, packages: NodePackages): Recipe | Gap | null {
-  const [, title, usual] = frameworks.find(([name]) => dependsOn(packages, name)) ?? [];
+  const [, title, command] = frameworks.find(([name]) => dependsOn(packages, name)) ?? [];
+  // The root of a workspace also lists the frameworks of its members.
+  const isOnlyRoot = membersOf(files).length > 0 && existing(files, ['src', 'app', 'pages', 'app.vue']).length === 0;
+  const usual = isOnlyRoot ? undefined : command;
   const exportsSite =
     /\boutput:\s*["']export["']/.test(configOf(files, 'next')) ||
     /\bssr:\s*false/.test(configOf(files, 'react-router'));
@@ -92,10 +96,17 @@ function gapOf(files: Files, packages: NodePackages): Gap {
       members.map(({ folder }) => folder).filter((folder) => isApp(below(files, folder))),
     );
   }
+  const add = `${manager} ${manager === 'npm' ? 'install' : 'add'}`;
+  if (dependsOn(packages, '@tanstack/react-start', '@tanstack/solid-start'))
+    return {
+      gap:
+        `The build of TanStack Start contains no server. Run "${add} srvx", and write into ${manifestFile}:  ` +
+        'run: srvx --prod -s ../client dist/server/server.js',
+    };
   if (dependsOn(packages, '@sveltejs/kit'))
     return {
       gap:
-        `This SvelteKit project has no adapter for a server of its own. Run "${manager} ${manager === 'npm' ? 'install' : 'add'} -D @sveltejs/adapter-node", ` +
+        `This SvelteKit project has no adapter for a server of its own. Run "${add} -D @sveltejs/adapter-node", ` +
         "and write into svelte.config.js:  import adapter from '@sveltejs/adapter-node';",
     };
   const scripts = json.scripts ?? {};
@@ -145,6 +156,8 @@ function server(
     .find(Boolean);
   const binaries = [...new Set([home, '/app'])].map((folder) => `${folder}/node_modules/.bin`).join(':');
   const inProject = (path: string): string => posix.join(workspace?.member ?? '.', path);
+ const ofFramework = frameworks.find(([, name, command]) => name === framework && command === given)?.[3];
+  const build = json.scripts?.build === undefined ? ofFramework && `PATH=${binaries}:$PATH ${ofFramework}` : `${manager} run build`;
   const beside = workspace && pathsBeside(files, workspace)[0];
   const development = developmentServerIn(given, json.scripts);
   return {
@@ -159,7 +172,7 @@ function server(
       'WORKDIR /app',
       ...packages.install,
       ...(prisma?.generate ?? []),
-      json.scripts?.build !== undefined && cachedRun(isNext ? [`${home}/.next/cache`] : [], `${manager} run build`),
+      build !== undefined && cachedRun(isNext ? [`${home}/.next/cache`] : [], build),
       ...(isStandalone ? standaloneLines(files, isMovedUp, hasOnlyServer) : []),
       prune !== undefined &&
         json.devDependencies !== undefined &&

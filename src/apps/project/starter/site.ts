@@ -14,6 +14,7 @@ const tools = [
   ['@11ty/eleventy', 'Eleventy', '_site'],
   ['vitepress', 'VitePress', '.vitepress/dist'],
   ['@react-router/dev', 'React Router', 'build/client'],
+  ['expo', 'Expo', 'dist'],
   ['@angular/core', 'Angular', 'dist'],
   ['react-scripts', 'Create React App', 'build'],
   ['@vue/cli-service', 'Vue CLI', 'dist'],
@@ -69,7 +70,7 @@ export function site(files: Files, packages: NodePackages): Recipe | Gap | null 
     site: {
       output,
       // The router does not add .html to a path.
-      program: ['Next.js', 'SvelteKit'].includes(title) ? 'nginx' : 'none',
+      program: ['Next.js', 'SvelteKit', 'Expo'].includes(title) ? 'nginx' : 'none',
       ...(dependsOn(packages, ...browserRouters) && { fallback: '/index.html' }),
     },
   };
