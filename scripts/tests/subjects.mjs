@@ -115,6 +115,7 @@ export const subjects = [
       'apps/project/',
       'deploy/examples',
       'deploy/build-command',
+      'deploy/source',
       'deploy/compose',
       'deploy/images',
       'deploy/repeats',

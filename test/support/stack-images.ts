@@ -1,7 +1,7 @@
 // Images of this machine's programs that start as the official ones of the same names do.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { findProgram } from '../../src/base/find-program.ts';
 import type { ImageConfig } from '../../src/oci/layout.ts';
 import { type TarEntry, tarOf } from '../apps/project/oci-archive.ts';
@@ -100,6 +100,21 @@ export function nodeImage(version: string): Promise<OneLayerImage> {
 }
 
 /** `version`: that of the installed PostgreSQL. */
+/** The base of a generated Dockerfile, with the npm of this machine. */
+export function npmImage(): Promise<OneLayerImage> {
+  const folder = dirname(dirname(realpathSync(findProgram('npm') ?? 'npm')));
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((path) => !/^(?:docs|man)\//.test(path) && statSync(join(folder, path)).isFile())
+    .map((path) => copyOf(join(folder, path), `/usr/local/lib/npm/${path}`));
+  const npm = {
+    name: 'usr/local/bin/npm',
+    mode: 0o755,
+    content: '#!/bin/sh\nexec node /usr/local/lib/npm/bin/npm-cli.js "$@"\n',
+  };
+  const config = { Cmd: ['node'], Env: ['PATH=/usr/local/bin:/bin', 'npm_config_offline=true'] };
+  return image('node:24-slim', config, [process.execPath], [...files, npm]);
+}
+
 export function psqlImage(version: string): Promise<OneLayerImage> {
   return image('psql:17', { Cmd: ['psql'] }, [`/usr/lib/postgresql/${version}/bin/psql`]);
 }

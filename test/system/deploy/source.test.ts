@@ -1,0 +1,93 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { serveImages } from '../../support/cluster/registry.ts';
+import { succeed } from '../../support/running.ts';
+import { missingPrograms, skipped } from '../../support/skipped.ts';
+import { npmImage } from '../../support/stack-images.ts';
+
+const obstacle = clusterObstacle() ?? missingPrograms('docker-registry');
+const quick = 'memory: 64Mi\nupdate: {watch: 0s, drain: 0s}\n';
+const serverOf = (answer: string) =>
+  `require('http').createServer((_, r) => r.end(${answer})).listen(process.env.PORT);`;
+
+describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstacle ?? ''))('source code', () => {
+  let cluster: DeployCluster;
+  let env: NodeJS.ProcessEnv;
+
+  function write(app: string, files: Record<string, string | object>): void {
+    for (const [name, content] of Object.entries(files)) {
+      const path = join(cluster.home, app, name);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, typeof content === 'string' ? content : JSON.stringify(content));
+    }
+  }
+
+  const run = (folder: string, ...words: readonly string[]) =>
+    cluster.run(words, { cwd: join(cluster.home, folder), env });
+  const output = async (folder: string, ...words: readonly string[]) => (await succeed(run(folder, ...words))).output;
+  const untilAnswer = (app: string, path: string, text: string) =>
+    cluster.until(
+      `${text} from ${app}`,
+      async () => (await cluster.entry.http(`http://${app}.apps.test${path}`)).body === text,
+    );
+
+  beforeAll(async () => {
+    cluster = new DeployCluster(1);
+    await cluster.start();
+    env = await serveImages(cluster, [await npmImage()]);
+  }, 240_000);
+  afterAll(() => cluster?.stop());
+
+  it('with index.html runs its server, which stops at once and is built again without an installation', async () => {
+    write('greeter', {
+      'index.html': 'page',
+      'config.json': 'password',
+      'package.json': { scripts: { start: 'node server.js', postinstall: 'cp word.txt made.txt' } },
+      'word.txt': 'one',
+      'server.js': serverOf("require('fs').readFileSync('made.txt')"),
+      'stellwerk.yaml': quick,
+    });
+    const first = await output('greeter', 'deploy');
+    expect(first).toContain('because of package.json.\nIt starts with:  node server.js');
+    expect(first).toContain('RUN --mount=type=cache');
+    await untilAnswer('greeter', '/config.json', 'one');
+    write('greeter', { 'word.txt': 'two' });
+    expect(await output('greeter', 'deploy')).not.toContain('RUN --mount=type=cache');
+    await untilAnswer('greeter', '/', 'two');
+    expect(await output('greeter', 'restart')).not.toContain('killed');
+    expect(await output('greeter', 'logs')).toContain('ended by signal 15');
+  }, 600_000);
+
+  it('that cannot be built is not published', async () => {
+    write('forms', { 'index.html': '', 'contact.php': '<?php $password = "a";' });
+    expect(await run('forms', 'deploy')).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/contact.php shows a program.*Nothing was sent/s),
+    });
+  }, 120_000);
+
+  it('of a workspace is built from the root, as a server and as a site with build.args', async () => {
+    const build = 'mkdir dist && echo -n $API > dist/index.html';
+    write('mono', {
+      'package.json': { workspaces: ['apps/*', 'packages/*'] },
+      'packages/words/package.json': { name: 'words', version: '1.0.0', scripts: { build: 'cp source.js index.js' } },
+      'packages/words/source.js': "module.exports = 'hello'",
+      'apps/api/package.json': { name: 'api', scripts: { start: 'node server.js' }, dependencies: { words: '*' } },
+      'apps/api/server.js': serverOf("require('words')"),
+      'apps/api/stellwerk.yaml': quick,
+      'apps/page/package.json': { name: 'page', scripts: { build } },
+      'apps/page/index.html': 'source',
+      'apps/page/stellwerk.yaml': 'http: /\nenviron: {LEVEL: debug}\nbuild: {args: {API: api.test}}\n',
+    });
+    expect(await run('mono', 'deploy')).toMatchObject({
+      code: 2,
+      output: expect.stringMatching(/cd apps\/api.*cd apps\/page/s),
+    });
+    await output('mono/apps/api', 'deploy');
+    await untilAnswer('api', '/', 'hello');
+    expect(await output('mono/apps/page', 'deploy')).toContain('LEVEL has no effect');
+    await untilAnswer('page', '/', 'api.test');
+  }, 600_000);
+});
