@@ -1,6 +1,8 @@
 // Derives the command for production from the start script of a package.json.
 import { developmentServerOf } from '../development-servers.ts';
-import { servesOnlyFiles } from '../program-signs.ts';
+import { isServerSource, servesOnlyFiles } from '../program-signs.ts';
+import { programsOf, type StartedProgram } from '../shell-commands.ts';
+import type { Files } from './files.ts';
 import type { NodePackages } from './node-packages.ts';
 
 /** Watchers with their usual arguments, and the command that starts the same server once. */
@@ -21,20 +23,46 @@ const unwatched: readonly (readonly [watching: RegExp, once: string])[] = [
  * Undefined if the script is missing, or if it starts a server for development or for static files. Package managers do
  * not forward the stop signal reliably, so the script runs without them where it can.
  */
-export function startScript({ json: { scripts = {}, main = 'index.js' }, manager }: NodePackages): string | undefined {
+export function startScript(
+  files: Files,
+  { json: { scripts = {}, main = 'index.js' }, manager }: NodePackages,
+): string | undefined {
   const first = ['start:prod', 'start'].find((each) => typeof scripts[each] === 'string');
   if (first === undefined) return undefined;
   const names = calledBy(first, scripts);
-  const written = scripts[names.at(-1) ?? first]?.trim() ?? '';
+  // The image is built already.
+  const written = (scripts[names.at(-1) ?? first] ?? '')
+    .trim()
+    .replace(/^(?:npm run|(?:pnpm|yarn|bun)(?: run)?) build *&& */, '');
   const script = unwatched.reduce(
     (line, [watching, once]) => line.replace(watching, once),
     written === 'nodemon' ? `node ${main}` : written,
   );
   if (developmentServerOf(script, scripts) !== undefined || servesOnlyFiles(script, scripts)) return undefined;
-  const before = names.filter((name) => scripts[`pre${name}`] !== undefined).map((name) => `${manager} run pre${name}`);
+  if (programsOf(script, scripts).some((each) => wrapsDevelopmentServer(files, each))) return undefined;
+  const before = names
+    .filter((name) => scripts[`pre${name}`] !== undefined && !buildsOnly.test(scripts[`pre${name}`] ?? ''))
+    .map((name) => `${manager} run pre${name}`);
   // The manager sets these variables.
   if (script.includes('npm_') && script === written) return `${manager} run ${first}`;
   return [...before, script].join(' && ');
+}
+
+const buildsOnly = /^(?:npm run|(?:pnpm|yarn|bun)(?: run)?) build$/;
+
+/** Themes and ejected projects start the server for development from a file of their own. */
+function wrapsDevelopmentServer(files: Files, { program, args }: StartedProgram): boolean {
+  const file = args.find((each) => !each.startsWith('-')) ?? '';
+  const paths =
+    program === 'node'
+      ? [file, `${file}.js`]
+      : program === 'gulp'
+        ? ['gulpfile.js', 'gulpfile.mjs', 'gulpfile.babel.js']
+        : [];
+  return paths.some(
+    (path) =>
+      /["'`/](?:browser-sync|webpack-dev-server|live-server)\b/.test(files.text(path)) && !isServerSource(files, path),
+  );
 }
 
 /** A script, and those that it calls in turn as its whole command. */

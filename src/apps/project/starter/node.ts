@@ -10,7 +10,17 @@ import { startScript } from './node-start.ts';
 import { membersOf, neededBy, workspaceAbove } from './node-workspace.ts';
 import { prismaOf } from './prisma.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
-import { cachedRun, cmd, type Gap, type Lines, type Recipe, storageNotes, workspaceGap, writeRun } from './recipe.ts';
+import {
+  cachedRun,
+  cmd,
+  type Gap,
+  type Lines,
+  present,
+  type Recipe,
+  storageNotes,
+  workspaceGap,
+  writeRun,
+} from './recipe.ts';
 import { site } from './site.ts';
 
 /** Frameworks with a server: the package that shows it, a title, the command for production, and that of the build. */
@@ -59,7 +69,7 @@ function recipeOf(files: Files, procfile: Procfile, packages: NodePackages): Rec
   const exportsSite =
     /\boutput:\s*["']export["']/.test(configOf(files, 'next')) ||
     /\bssr:\s*false/.test(configOf(files, 'react-router'));
-  const declared = mainCommand(procfile) ?? (exportsSite ? undefined : (startScript(packages) ?? usual));
+  const declared = mainCommand(procfile) ?? (exportsSite ? undefined : (startScript(files, packages) ?? usual));
   if (declared !== undefined) return server(files, procfile, packages, title, declared);
   const { main, module } = packages.json;
   const typed = ['server.ts', 'index.ts', 'src/index.ts', 'src/server.ts'];
@@ -126,7 +136,7 @@ function server(
   framework: string | undefined,
   given: string,
 ): Recipe {
-  const { json, manager, setup, prune, workspace, home } = packages;
+  const { json, manager, setup, install, prune, workspace, home } = packages;
   const title = framework ?? (/^bun /.test(given) ? 'Bun' : 'Node.js');
   const isNext = title === 'Next.js';
   const config = configOf(files, 'next');
@@ -156,10 +166,22 @@ function server(
     .find(Boolean);
   const binaries = [...new Set([home, '/app'])].map((folder) => `${folder}/node_modules/.bin`).join(':');
   const inProject = (path: string): string => posix.join(workspace?.member ?? '.', path);
- const ofFramework = frameworks.find(([, name, command]) => name === framework && command === given)?.[3];
-  const build = json.scripts?.build === undefined ? ofFramework && `PATH=${binaries}:$PATH ${ofFramework}` : `${manager} run build`;
+  const ofFramework = frameworks.find(([, name, command]) => name === framework && command === given)?.[3];
+  const build =
+    json.scripts?.build === undefined ? ofFramework && `PATH=${binaries}:$PATH ${ofFramework}` : `${manager} run build`;
   const beside = workspace && pathsBeside(files, workspace)[0];
   const development = developmentServerIn(given, json.scripts);
+  const steps = present([
+    ...(prisma?.generate ?? []),
+    build !== undefined && cachedRun(isNext ? [`${home}/.next/cache`] : [], build),
+    ...(isStandalone ? standaloneLines(files, isMovedUp, hasOnlyServer) : []),
+  ]);
+  const pruning =
+    prune !== undefined &&
+    json.devDependencies !== undefined &&
+    !needsDevelopmentPackages &&
+    !hasOnlyServer &&
+    `RUN ${prune}`;
   return {
     title: title === 'Bun' && manager === 'bun' ? title : `${title} with ${manager}`,
     context: workspace?.context,
@@ -170,15 +192,10 @@ function server(
       ...(prisma?.arguments ?? []),
       ...setup,
       'WORKDIR /app',
-      ...packages.install,
-      ...(prisma?.generate ?? []),
-      build !== undefined && cachedRun(isNext ? [`${home}/.next/cache`] : [], build),
-      ...(isStandalone ? standaloneLines(files, isMovedUp, hasOnlyServer) : []),
-      prune !== undefined &&
-        json.devDependencies !== undefined &&
-        !needsDevelopmentPackages &&
-        !hasOnlyServer &&
-        `RUN ${prune}`,
+      // Without a step that needs them, the packages for development go before the sources come.
+      ...(steps.length === 0 && install.at(-1) === 'COPY . .'
+        ? [...install.slice(0, -1), pruning, 'COPY . .']
+        : [...install, ...steps, pruning]),
       '',
       `FROM node:${packages.version}-slim`,
       ...(prisma?.libraries ?? []),

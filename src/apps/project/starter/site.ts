@@ -17,6 +17,7 @@ const tools = [
   ['expo', 'Expo', 'dist'],
   ['@angular/core', 'Angular', 'dist'],
   ['react-scripts', 'Create React App', 'build'],
+  ['react-dev-utils', 'Create React App', 'build'],
   ['@vue/cli-service', 'Vue CLI', 'dist'],
   ['@rsbuild/core', 'Rsbuild', 'dist'],
   ['parcel', 'Parcel', 'dist'],
@@ -34,7 +35,9 @@ export function site(files: Files, packages: NodePackages): Recipe | Gap | null 
   const script = Object.keys(scripts)
     .filter((name) => /^build(?:$|[:-][\w:-]+$)/.test(name) || /^vitepress build/.test(scripts[name] ?? ''))
     .sort()[0];
-  const hasPage = ['index.html', 'src/index.html', 'public/index.html'].some((path) => files.has(path));
+  const hasPage = ['index.html', 'src/index.html', 'public/index.html', 'dist/index.html'].some((path) =>
+    files.has(path),
+  );
   // Libraries are also built with Vite and Parcel, and have their manual in VitePress.
   const isUsed = (name: string): boolean =>
     name === 'vitepress'

@@ -52,6 +52,8 @@ describe('a Node.js server', () => {
     [{ start: 'node app.js $npm_package_version' }, 'npm run start'],
     [{ start: 'npm run dev', dev: 'nodemon --watch src -e js,hbs src/app.js' }, 'node src/app.js'],
     [{ start: 'node --watch --env-file=x app.js' }, 'node --env-file=x app.js'],
+    [{ build: 'tsc', start: 'npm run build && node dist/app.js' }, 'node dist/app.js'],
+    [{ build: 'tsc', prestart: 'npm run build', start: 'node dist/app.js' }, 'node dist/app.js'],
     [{ start: 'tsx watch src/app.ts' }, 'tsx src/app.ts'],
     [{ start: 'bun --hot src/app.ts' }, 'bun src/app.ts'],
     [{ start: 'ts-node-dev --respawn src/app.ts' }, 'ts-node --transpile-only src/app.ts'],
@@ -127,7 +129,7 @@ describe('a Node.js server', () => {
 
   it('removes packages for development unless a program needs one', () => {
     const devDependencies = { tsx: '4' };
-    expect(starter({ 'package.json': { ...server, devDependencies } }).dockerfile).toContain('npm prune');
+    expect(starter({ 'package.json': { ...server, devDependencies } }).dockerfile).toMatch(/npm prune.*\nCOPY \. \./);
     const scripts = { ...server.scripts, migrate: 'tsx migrate.ts' };
     const migrating = { 'package.json': { scripts, devDependencies }, Procfile: 'release: npm run migrate' };
     expect(starter(migrating).dockerfile).not.toContain('prune');
@@ -271,6 +273,16 @@ describe('a site with a build script', () => {
       'index.html': '',
     });
     expect([isSite, lines.at(-2)]).toEqual([true, 'FROM scratch']);
+  });
+
+  it('starts no file of its own that runs a server for development', () => {
+    const scripts = { build: 'node build.js', start: 'npm run build && node scripts/start.js' };
+    const project = {
+      'package.json': { scripts },
+      'dist/index.html': '',
+      'scripts/start.js': "run('.bin/browser-sync')",
+    };
+    expect(starter(project).isSite).toBe(true);
   });
 
   it('is not built if its output would contain its sources', () => {
