@@ -136,7 +136,8 @@ function server(
   framework: string | undefined,
   given: string,
 ): Recipe {
-  const { json, manager, setup, install, prune, workspace, home } = packages;
+  const { json, manager, setup, prune, workspace, home } = packages;
+  const install = present(packages.install);
   const title = framework ?? (/^bun /.test(given) ? 'Bun' : 'Node.js');
   const isNext = title === 'Next.js';
   const config = configOf(files, 'next');
