@@ -32,7 +32,7 @@ const configPattern = /^\/(?:\.stellwerk\/|config\/[\w-]+\.[0-9a-f]{12}\.yaml$)/
 const notCompared = 'image: changed; its files and variables could not be compared';
 
 /** The static folders from which the routers still take files of `before`. The scheduler has this rule in former.lua. */
-export function keptFolders(before: Release, after: Release): readonly string[] {
+function keptFolders(before: Release, after: Release): readonly string[] {
   return Object.entries(before.static).flatMap(([path, folder]) => (after.static[path] === folder ? folder : []));
 }
 

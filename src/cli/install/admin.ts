@@ -84,5 +84,6 @@ export async function allowAdmin({ shell }: Host, key: SigningKey | null, named?
   const file = await shell.upload('admin.pub', Buffer.from(`${line}\n`));
   // The token stays on the host. With the key, no command needs it.
   await shell.must(`stellwerk allow ${quoted(name)} ${quoted(file)} --role admin > /dev/null`);
-  return { mayDeploy: true, text: `${subject} may now deploy and administrate, as ${name}.` };
+  const replaced = people.includes(name) ? ` The former keys and the token of ${name} are no longer valid.` : '';
+  return { mayDeploy: true, text: `${subject} may now deploy and administrate, as ${name}.${replaced}` };
 }

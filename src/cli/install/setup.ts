@@ -200,9 +200,9 @@ async function conclude(
   print(
     '',
     allowed.text,
+    ...(allowed.steps ?? []),
     ...problems.map(({ host, message }) => `warning: ${host === null ? '' : `${host}: `}${message}`),
     ...remoteNextSteps({ hosts: hosts.sort(), leader }, domain),
-    ...(allowed.steps ?? []),
     ...(allowed.mayDeploy || allowed.steps ? await rememberCluster(formed) : []),
   );
 }

@@ -1,5 +1,5 @@
 // Says that the routers continue to serve the static files that a release has removed.
-import { type Comparison, keptFolders } from '../../../apps/changes/compare.ts';
+import type { Comparison } from '../../../apps/changes/compare.ts';
 import { counted } from '../../../base/quantities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { keptRelease } from '../kept-release.ts';
@@ -16,6 +16,10 @@ export async function formerFilesNote(
   if (removedStatic !== undefined)
     return `The routers still serve ${counted(removedStatic, 'removed file')} ${stay} To end that now:  stellwerk apps purge ${app}`;
   const [old, now] = await Promise.all([from, to].map((each) => keptRelease(cluster, app, each).catch(() => null)));
-  const isPossible = old && now && old.image !== now.image && keptFolders(old, now).length > 0;
+  if (!old || !now) return null;
+  // Version 0.4.0 also keeps the files of a path that gets another folder.
+  const isPossible = Object.entries(old.static).some(
+    ([path, folder]) => path in now.static && (old.image !== now.image || now.static[path] !== folder),
+  );
   return isPossible ? `If r${to} has removed static files, the routers still serve them ${stay}` : null;
 }

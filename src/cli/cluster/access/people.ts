@@ -161,7 +161,7 @@ export async function change(
     tell(
       `This is the token of ${name} (${rightsOf(rights)}). It cannot be shown again.${former ? ' The former token is no longer valid.' : ''}`,
       keys.length > 0
-        ? `The command line needs only the key. ${name} begins with:  stellwerk clusters add ${knownAs ?? 'main'} ${loginUrl(cluster.targets()[0] ?? localAgent, knownAs !== undefined)}`
+        ? `The command line needs only the key. ${name} begins with:  stellwerk clusters add ${knownAs ?? 'default'} ${loginUrl(cluster.targets()[0] ?? localAgent, knownAs !== undefined)}`
         : `For the command line, ${name} writes this line to ~/.config/stellwerk/tokens: ${name} ${fileRole(rights)} TOKEN`,
     );
   }
