@@ -21,5 +21,6 @@ export async function formerFilesNote(
   const isPossible = Object.entries(old.static).some(
     ([path, folder]) => path in now.static && (old.image !== now.image || now.static[path] !== folder),
   );
-  return isPossible ? `If r${to} has removed static files, the routers still serve them ${stay}` : null;
+  const end = `Hosts of version 0.5.0 can end that at once:  stellwerk apps purge ${app}`;
+  return isPossible ? `If r${to} has removed static files, the routers still serve them ${stay} ${end}` : null;
 }
