@@ -65,7 +65,7 @@ export async function byDocker(
     ];
     await runEngine(context, engine, words, `${file}: ${engine} build`, masker([...secrets.values()]));
     const id = readFileSync(idFile, 'utf8').trim();
-    return { id, ...(await savedImage(context, engine, id, platform, tag ?? id)) };
+    return { id, ...(await savedImage(context, engine, id, [platform], tag ?? id)) };
   } finally {
     // The layers stay in the cache of the builder.
     if (tag !== null) spawnSync(engine, ['image', 'rm', '--no-prune', tag], { stdio: 'ignore', timeout: removeMs });
@@ -76,7 +76,8 @@ export async function byDocker(
 export interface LocalImage {
   readonly engine: Engine;
   readonly id: string;
-  readonly platform: string;
+  /** Of an image with several variants, the containerd store names that of this machine, or none if it lacks that. */
+  readonly architecture: string | undefined;
   readonly origin: ImageOrigin;
 }
 
@@ -90,21 +91,22 @@ export function localImage(name: string): LocalImage | null {
     const all = status === 0 ? parseJson(stdout) : null;
     const found = Array.isArray(all) ? all[0] : null;
     if (!isObject(found) || typeof found.Id !== 'string') continue;
-    return { engine, id: found.Id, platform: `linux/${found.Architecture}`, origin: originOf(name, found) };
+    const architecture = (typeof found.Architecture === 'string' && found.Architecture) || undefined;
+    return { engine, id: found.Id, architecture, origin: originOf(name, found) };
   }
   return null;
 }
 
-/** `id` identifies the content, and the engine finds it by `name`. */
+/** `id` identifies the content, and the engine finds it by `name`. It takes the first of `platforms` that the image has. */
 export function savedImage(
   context: BuildContext,
   engine: Engine,
   id: string,
-  platform: string | null,
+  platforms: readonly (string | null)[],
   name: string = id,
 ): Promise<Unpacked> {
   const { cache, tell } = context;
-  return cache.once(`saved ${unpackedFormat} ${id}`, tell, async (root) => {
+  return cache.once(`saved ${unpackedFormat} ${id} ${platforms}`, tell, async (root) => {
     const archive = `${root}.tar`;
     try {
       tell(`${engine} save`);
@@ -116,9 +118,21 @@ export function savedImage(
         environment: new Map(),
         cache: cache.downloads(),
       };
-      return await withImage(places, `./${basename(archive)}`, platform, tell, (opened, found) =>
-        unpack(opened, found, root, context),
-      );
+      let first: unknown;
+      for (const platform of platforms) {
+        let isFound = false;
+        try {
+          return await withImage(places, `./${basename(archive)}`, platform, tell, (opened, found) => {
+            isFound = true;
+            return unpack(opened, found, root, context);
+          });
+        } catch (error) {
+          // An index also lists the variants that were not pulled, so the error may be that of a missing file.
+          if (isFound) throw error;
+          first ??= error;
+        }
+      }
+      throw first;
     } finally {
       rmSync(archive, { force: true });
     }

@@ -63,7 +63,12 @@ export async function ociSource(
   const name = image.slice(localImagePrefix.length);
   const found = localImage(name);
   if (found === null) throw new Error(`neither Docker nor Podman on this machine has the image ${name}`);
-  const saved = await savedImage(context, found.engine, found.id, found.platform);
+  // The image's own comes last. If it has no other, the scheduler says which hosts it needs.
+  const wanted = architecturesToTry(context.hostArchitectures, machinePlatform().architecture);
+  const platforms = [...new Set([...wanted, found.architecture ?? machinePlatform().architecture])].map(
+    (each) => `linux/${each}`,
+  );
+  const saved = await savedImage(context, found.engine, found.id, platforms);
   return imageSource(context, saved, `image ${name} of the local ${found.engine}`, mountPoints);
 }
 
