@@ -94,8 +94,17 @@ const outputRules: readonly Rule[] = [
       return `The program tries to listen on the address at which others reach it, probably from ${prefix}_HOST. Set that variable and ${prefix}_PORT in environ, or set default-environ: false.`;
     },
   ],
+  [
+    /pq: SSL is not enabled on the server/,
+    () =>
+      'The driver requires TLS, but the database has none. If the program uses no other PostgreSQL, set environ: {PGSSLMODE: disable}. Otherwise add sslmode=disable to the URL of this one.',
+  ],
   [/connection refused|\bECONNREFUSED\b|couldn't connect to server/i, refused],
 ];
+
+/** For the status 400. */
+export const unknownHostHint =
+  'The program may not accept its domain. Add it to its list of host names, such as ALLOWED_HOSTS of Django.';
 
 const outOfMemoryEnd = /at its memory limit|because its host ran out of memory/;
 
@@ -119,6 +128,10 @@ const endRules: readonly Rule[] = [
   [
     /GET (\S+) does not answer within/,
     (_, [, path]) => `If the answer needs more time, set check: {path: ${path}, timeout: 30s}.`,
+  ],
+  [
+    /GET \S+ answers 400\b.*, but check.status/,
+    () => `${unknownHostHint} If this answer is correct, add it to check.status.`,
   ],
   [/GET \S+ answers \d+.*, but check.status/, () => 'If this answer is correct, add it to check.status.'],
   [/GET \S+ answers 5/, () => 'If this path is expected to fail, set check to another path or to tcp.'],

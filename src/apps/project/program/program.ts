@@ -1,12 +1,13 @@
 // Combines the manifest, a config of the user and the source of a program, in this order of precedence.
 
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { readRegularFile } from '../../../config/load.ts';
 import { signalName, sigterm } from '../../../config/signal.ts';
 import { readContainer } from '../../../lithos/config/container.ts';
 import type { Run } from '../../../vagga/config/common.ts';
 import { type Program, type ReleaseProcess, usualStopMs, volumeDrainMs } from '../../model/release.ts';
 import { chooser } from '../choose.ts';
+import { developmentWarnings } from '../compose/development.ts';
 import { Tree } from '../image/tree.ts';
 import { processKeys } from '../manifest/keys.ts';
 import { errorOf } from '../manifest/manifest.ts';
@@ -28,6 +29,7 @@ import { configPathOf, imageModeKeys } from './image-mode.ts';
 import type { ProgramDraft, ProgramInput } from './input.ts';
 import { openFilesOf } from './open-files.ts';
 import { ownAddresses } from './own-addresses.ts';
+import { withPlainConnections } from './plain-connections.ts';
 import { publishOf } from './publish.ts';
 import { scalingOf } from './scaling.ts';
 import { sealedWordsOf, secretsOf } from './secrets.ts';
@@ -41,6 +43,7 @@ export type Unpacked<T extends Program> = Omit<T, 'image'>;
 
 /** The time for a one-off, as for `prepare`. */
 const onceMs = 600_000;
+const maxScriptBytes = 100_000;
 
 export function volumeMounts(program: ProgramInput, isProcess: boolean): readonly VolumeMount[] {
   if (!program.declared.keys.volumes?.size) return [];
@@ -164,9 +167,11 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   if (source.command) choose('command', [[source.command, 'vagga.yaml']]);
   if (own.file) choose('config', [[source.config, source.origin]]);
   if (keys.files) choose('files');
-  const environ = environOf(input, port);
-  const place = placeOf(input, environ);
+  const given = environOf(input, port);
+  const place = placeOf(input, given);
   const [executable = '', ...args] = run === 'idle' ? ['/'] : wordsOf(input, run, place);
+  const environ = withPlainConnections(input, given, [executable, ...args], place);
+  if (port !== 'none') warnOfDevelopment(input, [executable, ...args], environ, place);
   const memory = memoryOf(input);
   const cpuLimit = choose('cpu-limit', [[own.cpuLimit, own.file]]);
   const cpu = choose('cpu');
@@ -230,6 +235,23 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
     ...secretsOf(input, user),
     ...sealedWordsOf(input, args),
   };
+}
+
+/** The command of a ready image is the choice of its makers. */
+function warnOfDevelopment(
+  { declared: { name, keys }, project, tree, warn }: ProgramDraft,
+  words: readonly string[],
+  environ: ReadonlyMap<string, string>,
+  { workdir }: ProgramPlace,
+): void {
+  if (project.compose === undefined || !(keys.build || keys.run || keys.args)) return;
+  const read = (path: string): string | undefined => {
+    const item = tree.find(posix.resolve(workdir, path));
+    return item?.kind === 'file' && item.size <= maxScriptBytes
+      ? tree.read(posix.resolve(workdir, path))?.toString()
+      : undefined;
+  };
+  for (const text of developmentWarnings(name, words, environ, read)) warn(text);
 }
 
 function placeOf({ declared, tree, own, source }: ProgramDraft, environ: ReadonlyMap<string, string>): ProgramPlace {
