@@ -53,6 +53,11 @@ describe('the answer of the serving release', () => {
     expect(linesOf(await answering(302))).toEqual([expect.stringContaining('GET / with a redirect (302) to /login')]);
     expect(linesOf(await answering(302, routed('a', { checkStatus: ['302'] })))).toEqual([]);
   });
+
+  it('is explained by the list of host names if it is 400', async () => {
+    const { view } = await answering(400);
+    expect(view.processes.flatMap(checkAnswerLines)).toEqual([expect.stringContaining('ALLOWED_HOSTS')]);
+  });
 });
 
 it('treats the instance of a first release as new only until it serves', async () => {

@@ -5,11 +5,14 @@ import type { UpdateStep } from '../../src/apps/model/api.ts';
 import type { EndedRun, JobState, QueuedRun, RunOrigin } from '../../src/apps/model/job-state.ts';
 import type { Mark } from '../../src/apps/model/mark.ts';
 import type {
+  EnvFileRecord,
   ImageOrigin,
   Program,
   Release,
   ReleaseProcess,
   ReleaseRoute,
+  SourceEnv,
+  VariableRecord,
   VolumeStorage,
 } from '../../src/apps/model/release.ts';
 import type { Silence } from '../../src/apps/model/sighting.ts';
@@ -132,16 +135,30 @@ const releaseProcess = record<ReleaseProcess>({
   }),
 });
 
+const recorded = optional(list(record<VariableRecord>({ name: text, value: optional(text) })));
+
 const release = record<LoadedRelease>({
   variables: optional(table(text)),
   format: oneOf(1),
   app: text,
   by: text,
   commit: optional(text),
+  uncommitted: flag,
   note: optional(text),
   source: optional(oneOf('compose')),
   sourceFiles: optional(list(text)),
   sourceVolumes: optional(table(text)),
+  sourceEnv: optional(
+    record<SourceEnv>({
+      files: optional(
+        list(record<EnvFileRecord>({ file: text, variables: recorded, isWhole: flag, isOfSecrets: flag })),
+      ),
+      from: optional(list(text)),
+      shell: recorded,
+      secrets: optional(list(text)),
+      forms: optional(table(table(text))),
+    }),
+  ),
   origins: optional(
     list(
       record<ImageOrigin>({
@@ -213,6 +230,7 @@ const keptRelease = record<KeptRelease>({
   by: text,
   at: number,
   commit: optional(text),
+  uncommitted: flag,
   note: optional(text),
   images: text,
   prepare: flag,

@@ -30,6 +30,7 @@ export interface ModelRun {
   /** Default: a folder without a project. */
   readonly cwd?: string;
   readonly input?: string;
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export interface ModelCommands {
@@ -73,10 +74,10 @@ export async function modelCommands(model = new ModelCluster(3), options: ModelO
   const server = await startHttp({ host: '127.0.0.1', port: 0, tokens, routes: unshared });
   onTestFinished(() => server.stop(0));
 
-  const run: ModelCommands['run'] = (line, { as = 'root', cwd = home, input = '' } = {}) =>
+  const run: ModelCommands['run'] = (line, { as = 'root', cwd = home, input = '', env } = {}) =>
     runInProcess(
       [...line.split(' '), '--to', `127.0.0.1:${server.port}`, '--as', as],
-      { cwd, input, env: { PATH: process.env.PATH, HOME: home } },
+      { cwd, input, env: { PATH: process.env.PATH, HOME: home, ...env } },
       { clock, upload: (wish) => uploads.upload(wish) },
     );
   const folder: ModelCommands['folder'] = (name, files) => {

@@ -1,5 +1,6 @@
 // The words for an update, in the timeline and in notifications. Both must agree on what it was and who did it.
 
+import { uncommittedText } from '../../apps/model/process-text.ts';
 import type { AppState, UpdateState } from '../../apps/model/state.ts';
 import { rollsBack } from '../../apps/model/view.ts';
 import { formatDuration } from '../../base/quantities.ts';
@@ -24,7 +25,9 @@ export function updateWords(app: AppState, update: UpdateState): UpdateWords {
   const added = kept?.at === since ? kept : undefined;
   const by = action?.by ?? added?.by ?? null;
   const way = `${from === undefined || from === release ? '' : `from r${from} `}to r${release}${update.with_data && !update.switched ? ' with its data' : ''}`;
-  const what = [kept?.commit?.slice(0, 7), kept?.note].filter(Boolean).join(' ');
+  const what = [kept?.commit?.slice(0, 7), kept?.uncommitted && `(${uncommittedText})`, kept?.note]
+    .filter(Boolean)
+    .join(' ');
   const success = isRollback
     ? `was rolled back ${way}${by ? `, by ${by}` : ''}`
     : `r${release} was deployed${by ? ` by ${by}` : ''}${what && `: ${what}`}`;

@@ -458,6 +458,8 @@ export interface ReleaseView {
   readonly by: string;
   readonly at: number;
   readonly commit: string | null;
+  /** Its files differ from `commit`. */
+  readonly uncommitted?: true;
   readonly note: string | null;
   readonly state: 'deploying' | 'serving' | 'served' | 'failed' | 'superseded';
   /** It depends on a stolen key. Its state is `failed`. */

@@ -60,3 +60,6 @@ export function releaseStateText(
 ): string {
   return distrusted ? 'distrusted' : state === 'serving' && standby?.role === 'standby' ? 'standby' : state;
 }
+
+/** Follows the commit of a release whose files differ from it. */
+export const uncommittedText = 'with uncommitted changes';

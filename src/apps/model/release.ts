@@ -25,6 +25,8 @@ export interface Release {
   /** Who made it. */
   readonly by: string;
   readonly commit?: string;
+  /** Its files differ from `commit`. */
+  readonly uncommitted?: true;
   /** The subject of the commit, or the change if there is no new commit: `secret API_KEY`. */
   readonly note?: string;
   /** It was converted from a Compose file. */
@@ -33,6 +35,8 @@ export interface Release {
   readonly sourceFiles?: readonly string[];
   /** The `name` that a volume has in Compose, by its name here. Only `deploy` reads it. */
   readonly sourceVolumes?: Readonly<Record<string, string>>;
+  /** Where the variables of the Compose files came from. Only `deploy` reads it. Absent: none, or version 0.4.0. */
+  readonly sourceEnv?: SourceEnv;
   /** The image /apps/APP/ID with the files of the project. */
   readonly image: string;
   /** Empty for a static site. */
@@ -61,6 +65,34 @@ export interface Release {
   readonly promotion?: Promotion;
   /** What its images were made from. Only commands read it. Absent: unknown, as in a release of version 0.3.0. */
   readonly origins?: readonly ImageOrigin[];
+}
+
+export interface SourceEnv {
+  readonly files?: readonly EnvFileRecord[];
+  /** Those of `files` that had the values for the Compose files. A later one wins. */
+  readonly from?: readonly string[];
+  /** The variables that came from the environment. */
+  readonly shell?: readonly VariableRecord[];
+  /** The variables for which the secret of the same name stood in. */
+  readonly secrets?: readonly string[];
+  /** By process, and by the variable or the path of a sealed value: a hash of the text that made the value. */
+  readonly forms?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+}
+
+export interface EnvFileRecord {
+  /** Relative to the project. */
+  readonly file: string;
+  readonly variables?: readonly VariableRecord[];
+  /** `variables` has all of the file, not only those that the Compose files use. */
+  readonly isWhole?: true;
+  /** The secrets of the app stood in for it. */
+  readonly isOfSecrets?: true;
+}
+
+export interface VariableRecord {
+  readonly name: string;
+  /** Only for a value that is not sealed, such as the tag of an image. */
+  readonly value?: string;
 }
 
 export interface ImageOrigin {

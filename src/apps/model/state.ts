@@ -274,6 +274,7 @@ export interface KeptRelease {
   readonly by: string;
   readonly at: number;
   readonly commit?: string;
+  readonly uncommitted?: true;
   readonly note?: string;
   /** IDs, separated by spaces. */
   readonly images: string;

@@ -220,9 +220,20 @@ function oneOffState({ instances, updates: [update] }: AppState, name: string): 
 }
 
 function releaseView(app: AppState, release: KeptRelease, changes: ReleaseView['changes']): ReleaseView {
-  const { number, id, by, at, commit = null, note = null, distrusted } = release;
+  const { number, id, by, at, commit = null, note = null, distrusted, uncommitted } = release;
   const state = releaseState(app, release);
-  return { number, id, by, at, commit, note, state, ...(distrusted && { distrusted }), ...(changes && { changes }) };
+  return {
+    number,
+    id,
+    by,
+    at,
+    commit,
+    note,
+    state,
+    ...(uncommitted && { uncommitted }),
+    ...(distrusted && { distrusted }),
+    ...(changes && { changes }),
+  };
 }
 
 function releaseState(

@@ -1,4 +1,5 @@
 import { workOn } from '../../base/at-once.ts';
+import { toBytes } from '../../base/byte-text.ts';
 import type { Program, Release, ReleaseProcess } from '../model/release.ts';
 import { chooser } from './choose.ts';
 import { withDatabases } from './databases.ts';
@@ -33,6 +34,8 @@ export interface Built extends Pick<BuildContext, 'buildOutput'> {
   readonly sources: readonly string[];
   /** The files of the project in the main image. */
   readonly files: Items;
+  /** Whether an image has this file of this machine. */
+  hasFile(path: string): boolean;
 }
 
 const registryRequests = 6;
@@ -104,9 +107,17 @@ export async function buildVariants(
     results.map(({ content }) => content),
     context,
   );
+  let contents: ReadonlySet<unknown> | undefined;
+  const hasFile = (path: string): boolean => {
+    contents ??= new Set(
+      all.flatMap(({ tree }) => [...tree.items.values()].map((item) => item.kind === 'file' && item.content)),
+    );
+    return contents.has(toBytes(path));
+  };
   return results.map(({ content, files }) => ({
     content: { ...content, ...(origins && { origins }) },
     files,
+    hasFile,
     images,
     sources,
     ...(context.buildOutput && { buildOutput: context.buildOutput }),

@@ -15,6 +15,7 @@ export interface RequestOptions extends ComposeOptions {
   readonly verbose: boolean;
   readonly plan: boolean;
   readonly yes: boolean;
+  readonly strict?: boolean;
 }
 
 export interface StageRequest {
@@ -51,13 +52,16 @@ export interface DeployRequest {
   readonly isPlan: boolean;
   /** Warnings need no confirmation. */
   readonly yes: boolean;
+  /** A warning that needs a confirmation is a failure. */
+  readonly strict: boolean;
 }
 
 /** `given` may name a stage, as `shop_staging` does. Throws a UsageError if the options contradict each other. */
 export function deployRequest(given: string | undefined, options: RequestOptions): DeployRequest {
   const own = given === undefined ? null : stageOf(inStage(given, options.stage));
   const stage = stageRequest(own?.stage ?? options.stage ?? production, options);
-  return { app: own?.app ?? given, stage, source: sourceOf(options), isPlan: options.plan, yes: options.yes };
+  const { plan: isPlan, yes, strict = false } = options;
+  return { app: own?.app ?? given, stage, source: sourceOf(options), isPlan, yes, strict };
 }
 
 function stageRequest(name: string, { expires, dataFrom }: RequestOptions): StageRequest | null {

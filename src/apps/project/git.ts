@@ -67,6 +67,26 @@ export function lastCommit(folder: string): Pick<Release, 'commit' | 'note'> {
   return { commit, note: [...subject].slice(0, 100).join('') };
 }
 
+/** The files of the whole repository that differ from HEAD, with absolute paths. Ignored files are not among them. */
+export function changedFiles(folder: string): readonly { readonly path: string; readonly isTracked: boolean }[] {
+  if (!isInRepository(folder)) return [];
+  const output = git(
+    folder,
+    '--no-optional-locks',
+    'status',
+    '--porcelain',
+    '-z',
+    '--no-renames',
+    '--untracked-files=all',
+  );
+  if (output instanceof Error || output.length === 0) return [];
+  const top = git(folder, 'rev-parse', '--show-toplevel')
+    .toString()
+    .replace(/\r?\n$/, '');
+  const entries = output.toString().split('\0').slice(0, -1);
+  return entries.map((entry) => ({ path: `${top}/${entry.slice(3)}`, isTracked: !entry.startsWith('??') }));
+}
+
 /** A shallow clone does not know them. Null: unknown. */
 export function firstCommits(folder: string): readonly string[] | null {
   if (!isInRepository(folder) || git(folder, 'rev-parse', '--is-shallow-repository').toString().trim() !== 'false')

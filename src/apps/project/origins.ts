@@ -48,9 +48,9 @@ function namesOf(origins: readonly ImageOrigin[]): string {
   return JSON.stringify(origins.map(({ kind, name, programs }) => [kind, name, programs]));
 }
 
-function isUnchanged(serving: Release, variants: readonly Content[]): boolean {
+export function isUnchanged(serving: Release, variants: readonly Content[]): boolean {
   const textOf = (content: object | undefined): string => {
-    const ignored = ['app', 'by', 'commit', 'note', 'secrets', 'promotion', 'origins'];
+    const ignored = ['app', 'by', 'commit', 'note', 'secrets', 'promotion', 'origins', 'sourceEnv', 'uncommitted'];
     const fields = Object.entries(content ?? {}).filter(([key]) => !ignored.includes(key));
     return canonicalJson(JSON.parse(JSON.stringify(Object.fromEntries(fields))));
   };

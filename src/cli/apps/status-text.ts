@@ -10,7 +10,14 @@ import type {
 import { idleVolumeLabels } from '../../apps/model/api.ts';
 import { otherSites } from '../../apps/model/app-sites.ts';
 import { instancesText } from '../../apps/model/autoscale.ts';
-import { readyText, releaseStateText, reservationText, shownTraffic } from '../../apps/model/process-text.ts';
+import { unknownHostHint } from '../../apps/model/hints.ts';
+import {
+  readyText,
+  releaseStateText,
+  reservationText,
+  shownTraffic,
+  uncommittedText,
+} from '../../apps/model/process-text.ts';
 import { scalingNotes } from '../../apps/model/scaling-view.ts';
 import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { isKeptStopped, isNotable, standbyText } from '../../apps/model/standby-view.ts';
@@ -115,7 +122,7 @@ export function checkAnswerLines({ name, checkAnswer }: ProcessView): readonly s
       : [`status ${status}`, 'Visitors may be refused too'];
   return [
     `${name} answers its check GET ${path} with ${answer}. ${doubt}. ` +
-      `Set check to a path that answers 200, or confirm the answer with check: {path: ${JSON.stringify(path)}, status: ${status}}.`,
+      `${status === 400 ? `${unknownHostHint} Otherwise set` : 'Set'} check to a path that answers 200, or confirm the answer with check: {path: ${JSON.stringify(path)}, status: ${status}}.`,
   ];
 }
 
@@ -211,7 +218,7 @@ export function releaseLines({ releases, standby }: AppView): readonly string[] 
       releaseStateText(release, standby),
       timeText(at).slice(0, 16),
       by,
-      `${commit?.slice(0, 7) ?? ''} ${note ?? ''}`.trim(),
+      [commit?.slice(0, 7), release.uncommitted && `(${uncommittedText})`, note].filter(Boolean).join(' '),
     ]),
   );
 }

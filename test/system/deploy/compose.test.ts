@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Release } from '../../../src/apps/model/release.ts';
@@ -209,6 +209,16 @@ describe.skipIf(noCluster)('on one host', slow, () => {
         expect([await upload('7 8 9 10', 'second'), await upload('7 8 9 10', 'third')]).toEqual([401, 201]);
         await expectCounts(3, 2, 1, 4);
         expect(await programsOf('uploads', 'worker')).toEqual(others);
+      }),
+    );
+
+    step('keeps its values in a checkout without .env', () =>
+      undisturbed(async () => {
+        renameSync(path('words', '.env'), path('words.env'));
+        appendFileSync(path('words', 'app/web.mjs'), '// An edit\n');
+        expect(await output('words', 'deploy', '--strict')).toMatch(/Without .env.*POSTGRES_PASSWORD.*Serves after/s);
+        await expectCounts(3, 2, 1, 4);
+        renameSync(path('words.env'), path('words', '.env'));
       }),
     );
 

@@ -1,5 +1,5 @@
 import type { AppView, ReleaseView } from '../../../src/apps/model/api.ts';
-import { releaseStateText } from '../../../src/apps/model/process-text.ts';
+import { releaseStateText, uncommittedText } from '../../../src/apps/model/process-text.ts';
 import { type Landmark, type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { Mark, type Tone } from '../common/mark.tsx';
@@ -59,9 +59,14 @@ function Releases({ app, now }: { app: AppView; now: number }) {
         {
           title: 'Change',
           kind: 'text',
-          cell: ({ commit, note, changes = [] }) => (
+          cell: ({ commit, uncommitted, note, changes = [] }) => (
             <>
               {commit !== null && <code title={commit}>{commit.slice(0, 7)} </code>}
+              {uncommitted && (
+                <>
+                  <span class="pill warn">{uncommittedText}</span>{' '}
+                </>
+              )}
               {note}
               <Changes changes={changes} />
             </>

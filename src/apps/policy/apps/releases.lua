@@ -49,6 +49,7 @@ function releases.add(round, app, id, spec, by)
     by = by or spec.by,
     at = round.now,
     commit = spec.commit,
+    uncommitted = spec.uncommitted,
     note = spec.note,
     images = table.concat(releases.images(spec), ' '),
     prepare = spec.prepare and true,

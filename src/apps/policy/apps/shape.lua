@@ -81,14 +81,22 @@ local autoscale = record {
   sleepAfterMs = optional(duration),
 }
 
+local recorded = map(whole(1, 10000), record { name = any, value = optional(text('', 65536)) })
+
 local release = record {
   format = whole(1, 1),
   by = any,
   commit = optional(any),
+  uncommitted = flag,
   note = optional(any),
   source = optional(name),
   sourceFiles = optional(list(any)),
   sourceVolumes = optional(map(name, any)),
+  sourceEnv = optional(record {
+    files = optional(list(record { file = any, variables = optional(recorded), isWhole = flag, isOfSecrets = flag })),
+    from = optional(list(any)), shell = optional(recorded), secrets = optional(map(whole(1, 10000), variable)),
+    forms = optional(map(name, map(any, id))),
+  }),
   origins = optional(map(whole(1, 10000), record { kind = name, name = any, id = optional(id), platform = optional(any), programs = map(whole(1, 10000), name) })),
   variables = optional(map(variable, text('', 2000))),
   image = id,

@@ -384,6 +384,15 @@
 --- Identifies the request of that person, so that a repetition starts nothing.
 ---@field token? string
 
+---@class EnvFileRecord
+--- Relative to the project.
+---@field file string
+---@field variables? VariableRecord[]
+--- `variables` has all of the file, not only those that the Compose files use.
+---@field isWhole? true
+--- The secrets of the app stood in for it.
+---@field isOfSecrets? true
+
 --- When the scheduler removes a stage with its volumes. Each deployment moves `at` to `afterMs` after itself.
 ---@class Expiry
 ---@field at number
@@ -704,6 +713,7 @@
 ---@field by string
 ---@field at number
 ---@field commit? string
+---@field uncommitted? true
 ---@field note? string
 --- IDs, separated by spaces.
 ---@field images string
@@ -1011,6 +1021,8 @@
 --- Who made it.
 ---@field by string
 ---@field commit? string
+--- Its files differ from `commit`.
+---@field uncommitted? true
 --- The subject of the commit, or the change if there is no new commit: `secret API_KEY`.
 ---@field note? string
 --- It was converted from a Compose file.
@@ -1019,6 +1031,8 @@
 ---@field sourceFiles? string[]
 --- The `name` that a volume has in Compose, by its name here. Only `deploy` reads it.
 ---@field sourceVolumes? table<string, string>
+--- Where the variables of the Compose files came from. Only `deploy` reads it. Absent: none, or version 0.4.0.
+---@field sourceEnv? SourceEnv
 --- The image /apps/APP/ID with the files of the project.
 ---@field image string
 --- Empty for a static site.
@@ -1254,6 +1268,17 @@
 ---@field yields? string
 --- Until then it leaves the free room to that process.
 ---@field resumes? number
+
+---@class SourceEnv
+---@field files? EnvFileRecord[]
+--- Those of `files` that had the values for the Compose files. A later one wins.
+---@field from? string[]
+--- The variables that came from the environment.
+---@field shell? VariableRecord[]
+--- The variables for which the secret of the same name stood in.
+---@field secrets? string[]
+--- By process, and by the variable or the path of a sealed value: a hash of the text that made the value.
+---@field forms? table<string, table<string, string>>
 
 ---@class StandbyFacts
 --- The name of this site.
@@ -1499,6 +1524,11 @@
 ---@field from number
 --- Absent while the step is under way.
 ---@field to? number
+
+---@class VariableRecord
+---@field name string
+--- Only for a value that is not sealed, such as the tag of an image.
+---@field value? string
 
 --- What a host has under the name of a volume.
 ---@class VolumeCopy

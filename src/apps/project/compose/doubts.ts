@@ -27,22 +27,22 @@ function otherSelection({ files, inactive }: LoadedCompose, old: Release | undef
   ];
 }
 
-/** A checkout without its .env would replace passwords with defaults or with nothing. */
-function lostVariables({ processes, secrets }: Release, old: Release | undefined): readonly string[] {
-  return Object.entries(processes).flatMap(([name, { sealed = {} }]) => {
-    const lost = Object.keys(old?.processes[name]?.sealed ?? {}).filter((each) => !(each in sealed || each in secrets));
-    return lost.length === 0
-      ? []
-      : `${name} no longer gets ${lost.join(', ')} from an env file or the environment. Is .env missing on this machine?`;
+/** A variable that is missing from an env file would fall back to its default or to nothing. */
+export function lostVariables({ processes, secrets }: Release, old: Release | undefined): readonly string[] {
+  return Object.entries(processes).flatMap(([name, { sealed = {}, references = {} }]) => {
+    const lost = Object.keys(old?.processes[name]?.sealed ?? {}).filter(
+      (each) => !(each in sealed || each in secrets || each in references),
+    );
+    return lost.length === 0 ? [] : `${name} no longer gets ${lost.join(', ')} from an env file or the environment.`;
   });
 }
 
 /** This machine cannot read a secret, so it cannot put it into another value. */
 function partlyOverridden({ manifest }: Project, { secrets }: Release): readonly string[] {
   return manifest.processes.flatMap(({ name, sealed }) =>
-    [...(sealed?.environ ?? [])].flatMap(([variable, { masked }]) => {
+    [...(sealed?.environ ?? [])].flatMap(([variable, { value, masked }]) => {
       const used = Object.keys(secrets).find((secret) => masked.includes(`\${${secret}}`));
-      return used === undefined || variable in secrets
+      return used === undefined || variable in secrets || sealed?.kept?.has(value)
         ? []
         : `${variable} of ${name} has the value of ${used} on this machine, not the secret of that name. Set ${variable} as a secret too.`;
     }),

@@ -7,6 +7,7 @@ import { type Declared, type Manifest, withoutVariables } from '../manifest/mani
 import { Conversion, processNameOf, type Service } from './convert/conversion.ts';
 import { convertServices } from './convert/convert.ts';
 import { type KnownVolumes, nameVolumes } from './convert/volume-names.ts';
+import type { Restored } from './keep/restored.ts';
 import type { ComposeProblem } from './load/model.ts';
 import { extensionLayers, type Layer, mergeLayers, Overlay } from './overlay.ts';
 import { routingOf, webLine } from './routing.ts';
@@ -16,6 +17,8 @@ import type { Stack } from './stack.ts';
 export interface Deployed extends KnownVolumes {
   /** The processes that get requests. */
   readonly routed: readonly string[];
+  /** Its Compose files replace those of the stack. */
+  readonly restored?: Restored;
 }
 
 export interface Converted {
@@ -34,20 +37,29 @@ export const notDeployed: Deployed = { routed: [], volumes: [] };
  * are reported, but do not prevent the project.
  */
 export function convertStack(stack: Stack, deployed: Deployed, isPreview = false): Converted {
-  const { folder, name, cluster, loaded, own } = stack;
-  const conversion = new Conversion(loaded);
-  const layers = [...extensionLayers(conversion), own].map((layer) => forServices(layer, stack, conversion));
+  const { folder, name, cluster, own } = stack;
+  const { loaded } = deployed.restored ?? stack;
+  const conversion = new Conversion(loaded, deployed.restored);
+  const layers = [...extensionLayers(conversion), own].map((layer) => forServices(layer, stack.without, conversion));
   const { routed, choices, overlay } = routingOf(conversion, new Overlay(layers), deployed.routed);
   const { meanings, names } = nameVolumes(loaded.model, deployed);
   const withheld = convertServices(conversion, { folder, overlay, routed, volumes: deployed.volumes, meanings });
   const { services, places } = conversion;
   const processes = Object.fromEntries(services.map(({ process, keys }) => [process, keys]));
   const base = readValues({ processes }, { file: loaded.files[0] ?? 'compose.yaml', places }, manifestSchema);
-  const problems = [
-    ...loaded.problems,
-    ...conversion.problems,
-    ...(base.kind === 'refused' ? base.problems.map((each) => ({ ...each, kind: 'invalid' as const })) : []),
-  ];
+  const unusable = conversion.kept.unusable(
+    services,
+    layers.map(({ value }) => value),
+  );
+  // Other problems probably follow from the placeholder.
+  const problems =
+    unusable.length > 0
+      ? unusable
+      : [
+          ...loaded.problems,
+          ...conversion.problems,
+          ...(base.kind === 'refused' ? base.problems.map((each) => ({ ...each, kind: 'invalid' as const })) : []),
+        ];
   if (services.length === 0 && problems.length === 0) problems.push(noServices(stack));
   if (choices[0]) problems.push(ambiguity(choices[0], choices));
   const isFatal = ({ kind }: ComposeProblem): boolean => !isPreview || kind !== 'missing-file' || services.length === 0;
@@ -67,7 +79,8 @@ export function convertStack(stack: Stack, deployed: Deployed, isPreview = false
 }
 
 /** Drops the settings of services that are left out. A misspelt name would become a second copy of the web service. */
-function forServices(layer: Layer, { loaded, without }: Stack, conversion: Conversion): Layer {
+function forServices(layer: Layer, without: readonly string[], conversion: Conversion): Layer {
+  const { loaded } = conversion;
   const names = conversion.services.map(({ process }) => process);
   const absent = [...without, ...loaded.inactive.map(({ name }) => name)].map(processNameOf);
   const kept = [...(layer.value.processes ?? [])].filter(([name]) => !absent.includes(name));
@@ -95,7 +108,7 @@ function ambiguity(first: Service, all: readonly Service[]): ComposeProblem {
 function manifestOf(
   base: Layer,
   overlay: Overlay,
-  { services, places }: Conversion,
+  { services, places, kept }: Conversion,
   routed: readonly Service[],
 ): Manifest {
   const all = mergeLayers(base, overlay);
@@ -104,7 +117,8 @@ function manifestOf(
     const sealed = services.find((each) => each.process === process.name)?.sealed;
     if (sealed === undefined) return process;
     const files = [...sealed.files].filter(([path]) => !overlay.valueOf(process.name, 'secretFiles')?.has(path));
-    return { ...process, sealed: { ...withoutVariables(sealed, process.keys.environ), files: new Map(files) } };
+    const own = { files: new Map(files), kept: kept.byText, templates: kept.templates };
+    return { ...process, sealed: { ...withoutVariables(sealed, process.keys.environ), ...own } };
   };
   // Jobs, `prepare` and `stellwerk run` take the settings of the first process.
   const rank = ({ name, keys }: Declared): number =>

@@ -8,6 +8,7 @@ import { Conversion } from './convert/conversion.ts';
 import { isInternal } from './convert/known-images.ts';
 import { loadCompose } from './load/load.ts';
 import type { ComposeProblem, LoadedCompose } from './load/model.ts';
+import type { StandIns } from './load/variable-trace.ts';
 import type { ComposeOptions } from './options.ts';
 import { extensionLayers, type Layer, Overlay } from './overlay.ts';
 
@@ -17,6 +18,7 @@ export interface Stack extends ClusterKeys {
   readonly name: string;
   readonly sites: readonly string[] | null;
   readonly loaded: LoadedCompose;
+  loadWith(standIns: StandIns): LoadedCompose;
   /** The keys of stellwerk.yaml. */
   readonly own: Layer;
   readonly without: readonly string[];
@@ -35,7 +37,7 @@ export function readStack(folder: string, own: Layer, options: ComposeOptions): 
     usual: readonly string[] | null | undefined,
   ): readonly string[] => (given?.length ? given : (usual ?? []));
   const request = {
-    ...{ folder, env: { ...references, ...process.env }, isLenient: true },
+    ...{ folder, env: { ...references, ...process.env }, isLenient: true, contents: new Map() },
     files: pick(
       options.file?.map((path) => resolve(path)),
       kept?.files,
@@ -50,11 +52,23 @@ export function readStack(folder: string, own: Layer, options: ComposeOptions): 
   const loaded = loadCompose(request);
   const conversion = new Conversion(loaded);
   const overlay = new Overlay([...extensionLayers(conversion), own]);
-  const mistakes = [...loaded.problems.filter(({ key }) => !key.startsWith('services.')), ...conversion.problems];
+  const mistakes = [
+    ...loaded.problems.filter((each) => !each.key.startsWith('services.') && !isOfMissingEnvFile(loaded, each)),
+    ...conversion.problems,
+  ];
   const name = overlay.appValue('name') ?? nameOfFolder(loaded.hasName ? loaded.model.name : folder);
   const [sites, stages] = [overlay.appValue('sites'), overlay.appValue('stages')];
   const cluster = overlay.appValue('cluster') ?? sites?.slice(0, 1) ?? [];
-  return { folder, name, cluster, sites, stages, loaded, own, without: request.without, mistakes };
+  const loadWith = (standIns: StandIns): LoadedCompose => loadCompose({ ...request, standIns });
+  return { folder, name, cluster, sites, stages, loaded, loadWith, own, without: request.without, mistakes };
+}
+
+/** The cluster may have the values of that file. */
+export function isOfMissingEnvFile({ trace }: LoadedCompose, { kind, key, file }: ComposeProblem): boolean {
+  if (kind === 'missing-file') return key.includes('env_file') || trace.filesWith('project', 'missing').includes(file);
+  return (
+    kind === 'required-variable' && key.startsWith('services.') && trace.filesWith('project', 'missing').length > 0
+  );
 }
 
 /** False if the files only start the databases and tools that a developer needs beside the project. */

@@ -20,7 +20,14 @@ export interface Sealed {
   readonly bound?: ReadonlyMap<string, string>;
   /** The text for masked words of `run`, `args` and `check`. */
   readonly words: ReadonlyMap<string, string>;
+  /** The texts that stand for values which this machine lacks. */
+  readonly kept?: ReadonlyMap<string, KeptValue>;
+  /** The values of `environ` in which secrets stand in for such values. */
+  readonly templates?: ReadonlySet<string>;
 }
+
+/** A sealed value of the serving release, or the reason why there is none. */
+export type KeptValue = { readonly sealed: string } | { readonly refusal: string; readonly variable?: string };
 
 /** A process, a job or `prepare`, as the manifest describes it. */
 export interface Declared {

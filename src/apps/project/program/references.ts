@@ -6,14 +6,15 @@ import type { Declared } from '../manifest/manifest.ts';
 import type { ProgramDraft } from './input.ts';
 import { addressVariables } from './own-addresses.ts';
 
-/** The variables that the user has written for the program. In those of Compose, `${NAME}` is meant literally. */
+/** The variables that the user has written for the program. In those of Compose, `${NAME}` is meant literally, unless a secret stands in for the variable. */
 export function writtenVariables(
   { manifest, compose }: Project,
-  { keys, database }: Declared,
+  { keys, database, sealed }: Declared,
 ): ReadonlyMap<string, string> {
   if (database !== undefined) return keys.environ ?? new Map();
   const shared = [...(manifest.keys.environ ?? [])].filter(([name]) => !keys.environ?.has(name));
-  return new Map([...shared, ...((!compose && keys.environ) || [])]);
+  const own = [...(keys.environ ?? [])].filter(([, value]) => !compose || sealed?.templates?.has(value));
+  return new Map([...shared, ...own]);
 }
 
 /** Every NAME of `${NAME}` in these variables, whether it is a secret or not. */

@@ -45,10 +45,10 @@ function scripts({ app, target, host, hostKeys }: Pipeline, sudo: string) {
       `printf '%s\\n' ${quoted(`Host ${host}`)} "  IdentityFile $HOME/.ssh/stellwerk" >> ~/.ssh/config`,
       ...hostKeys.map((line) => `echo ${quoted(line)} >> ~/.ssh/known_hosts`),
     ],
-    deploy: [`stellwerk deploy ${app} --to ${to}`],
+    deploy: [`stellwerk deploy ${app} --strict --to ${to}`],
     preview: [
       `[ -z "$PREVIEW_SECRETS" ] || printf '%s\\n' "$PREVIEW_SECRETS" | stellwerk secrets import ${app} --stage "$STAGE" --to ${to}`,
-      `stellwerk deploy ${app} --stage "$STAGE" --expires ${previewLifetime} --to ${to}`,
+      `stellwerk deploy ${app} --stage "$STAGE" --expires ${previewLifetime} --strict --to ${to}`,
     ],
     // The stage may have expired.
     remove: [
@@ -145,7 +145,7 @@ function gitlab(pipeline: Pipeline): object {
 
 export function workflowText(forge: Forge, pipeline: Pipeline): string {
   const document = forge === 'github' ? github(pipeline) : gitlab(pipeline);
-  const head = `# Written by "stellwerk ci ${forge}". It deploys ${pipeline.branch} to production, and each ${forge === 'github' ? 'pull' : 'merge'} request to a stage.\n`;
+  const head = `# Written by "stellwerk ci ${forge}". It deploys ${pipeline.branch} to production, and each ${forge === 'github' ? 'pull' : 'merge'} request to a stage.\n# The runner has no .env: a Compose project keeps the values that serve. With --strict, a job fails where a terminal would be asked.\n`;
   return head + stringify(document, { lineWidth: 0, aliasDuplicateObjects: false });
 }
 
@@ -159,6 +159,9 @@ export function forgeSteps(forge: Forge, { app, branch, packageUrl }: Pipeline, 
           `Under Settings > Environments, create "production" and limit it to the branch ${branch}. Then store the keys:`,
           `  gh secret set ${names.production} --env production < ${production}`,
           `  gh secret set ${names.previews} < ${previews}`,
+          'A private repository has environments only with GitHub Pro, Team or Enterprise. On the free plan, store the first key without one:',
+          `  gh secret set ${names.production} < ${production}`,
+          'The workflow stays the same. But then everybody who can push a branch can take this key, deploy to production and read its secrets.',
         ]
       : [
           `Protect the branch ${branch}. Then store the keys:`,
@@ -168,6 +171,8 @@ export function forgeSteps(forge: Forge, { app, branch, packageUrl }: Pipeline, 
   return [
     ...store,
     ...(packageUrl ? [] : ['Set the variable STELLWERK_DEB_URL of the repository to the URL of the Debian package.']),
-    `If previews need secrets, store their NAME=VALUE lines as ${names.values}.`,
+    'The runner has no .env or other ignored files. A Compose project keeps the values that serve, so deploy once from a checkout with .env, and again after you change that file.',
+    `Previews get no values of production. If they need secrets or variables of .env, store their NAME=VALUE lines as ${names.values}.`,
+    'The workflow deploys with --strict, so it fails where a terminal would be asked.',
   ];
 }

@@ -8,13 +8,18 @@ import { BuildCache } from '../../../apps/project/cache.ts';
 import { withDatabases } from '../../../apps/project/databases.ts';
 import type { ProjectSource } from '../../../apps/project/deploy-request.ts';
 import { lastCommit } from '../../../apps/project/git.ts';
+import { someOf } from '../../../apps/project/image/incomplete.ts';
 import type { Project } from '../../../apps/project/locate.ts';
+import { isUnchanged } from '../../../apps/project/origins.ts';
 import type { Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
 import { adviceInStage } from '../../../apps/project/stages/names.ts';
+import { uncommittedFiles } from '../../../apps/project/uncommitted.ts';
 import type { Signers } from '../../../sync/push/signer.ts';
+import type { ComposeDeployment } from './compose.ts';
 import { type Passwords, withPasswords } from './databases.ts';
 import { hostsForBuild } from './hosts.ts';
+import { keptValue, lackingValues, withSourceEnv } from './kept-values.ts';
 import { chooseSecrets, seal } from './release-secrets.ts';
 import { signerOf } from './send.ts';
 import { type Session, secretsOf, servingRelease } from './session.ts';
@@ -25,6 +30,7 @@ export interface BuildWish extends Pick<BuildContext, 'upgraded'> {
   readonly project: Project;
   /** With it, `project` is a stage of this one. */
   readonly base?: Project | undefined;
+  readonly compose?: ComposeDeployment | undefined;
   readonly settings: Settings;
   readonly source: Omit<ProjectSource, 'kind' | 'selection'>;
   readonly isPlan: boolean;
@@ -60,7 +66,8 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const [stored, hosts, ofProduction] = await asked;
   const passwords = withPasswords(session, stored, processes);
   const known: SecretsView = passwords.known;
-  const { sealed, refusal } = chooseSecrets(session, expanded, known, settings);
+  const { sealed, refusal: ofSecrets } = chooseSecrets(session, expanded, known, settings);
+  const refusal = ofSecrets ?? lackingValues(app, project);
   if (refusal !== null && !isPlan) throw new Error(refusal);
 
   const context: BuildContext = {
@@ -69,7 +76,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
     warn: (text) => report.warn(adviceInStage(text, stageOf(app)?.stage)),
     secretNames: Object.keys(sealed),
     // A process keeps running only if its unchanged values are sealed as before.
-    seal: (text) => seal(session, known, text, true),
+    seal: (text) => keptValue(project, text) ?? seal(session, known, text, true),
     ...(upgraded !== undefined && { upgraded }),
     ...(buildOutput && { buildOutput }),
     ...(ofProduction && { ofProduction }),
@@ -81,7 +88,12 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const built = await (base
     ? (await import('./stage.ts')).buildStage(context, base, settings)
     : buildProject(context, settings));
-  const release: Release = { ...built.content, app, by: cluster.user, ...lastCommit(project.folder), secrets: sealed };
+  const made: Release = { ...built.content, app, by: cluster.user, ...lastCommit(project.folder), secrets: sealed };
+  const release = withSourceEnv(
+    marked(session, made, () => uncommittedFiles(project, built), hosts.serving),
+    wish.compose?.env,
+    hosts.serving,
+  );
   return { release, built, context, sign, passwords, refusal };
 }
 
@@ -89,4 +101,15 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
 async function productionOf(session: Session): Promise<Release | null> {
   const app = stageOf(session.app)?.app;
   return app === undefined ? null : servingRelease({ ...session, app }).catch(() => null);
+}
+
+/** If the result equals the release that serves, the edits have had no effect on it, and the mark stays as it is. */
+function marked({ report }: Session, release: Release, changed: () => readonly string[], serving?: Release): Release {
+  if (release.commit === undefined) return release;
+  if (serving?.commit === release.commit && isUnchanged(serving, [release]))
+    return serving.uncommitted ? { ...release, uncommitted: true } : release;
+  const files = changed();
+  if (files.length === 0) return release;
+  report.note(`Not committed, so the release is marked: ${someOf(files)}.`);
+  return { ...release, uncommitted: true };
 }

@@ -50,6 +50,7 @@ export function deployCommand(): Command {
     .addOption(expiresOption())
     .addOption(versionChangeOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
+    .addOption(strictOption())
     .action(async (app: string | undefined, options: DeployOptions) =>
       (await import('./deploy.ts')).deploy(app, options),
     );
@@ -87,6 +88,7 @@ export function promoteCommand(): Command {
     .addOption(expiresOption())
     .addOption(versionChangeOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
+    .addOption(strictOption())
     .action(async (from: string, to: string, options: PromoteOptions, self: Command) =>
       (await import('./promote.ts')).promote(nameOf(self), from, to, options),
     );
@@ -100,6 +102,10 @@ export function promoteCommand(): Command {
       ['stellwerk releases promote pr-12 staging --app shop', 'Deploy a preview to staging, from any folder.'],
     ],
   });
+}
+
+function strictOption(): Option {
+  return new Option('--strict', 'fail wherever a terminal would be asked, before anything changes; --yes overrides it');
 }
 
 function versionChangeOption(): Option {

@@ -1,12 +1,18 @@
 // The part of `deploy` that is particular to Compose projects.
 
-import type { Release } from '../../../apps/model/release.ts';
+import type { Release, SourceEnv } from '../../../apps/model/release.ts';
 import type { ComposeCandidate } from '../../../apps/project/candidates.ts';
 import { doubtsOf } from '../../../apps/project/compose/doubts.ts';
+import { recordOf } from '../../../apps/project/compose/keep/record.ts';
+import { fallbackDoubts, keptNotes, missingFileAdvice } from '../../../apps/project/compose/keep/remarks.ts';
+import { restoreVariables } from '../../../apps/project/compose/keep/restore.ts';
+import type { Stored } from '../../../apps/project/compose/keep/restored.ts';
+import { unsealedUses } from '../../../apps/project/compose/keep/uses.ts';
 import { type Converted, convertStack, type Deployed, notDeployed } from '../../../apps/project/compose/project.ts';
 import { notesOf, planSettings } from '../../../apps/project/compose/remarks.ts';
 import { webLine } from '../../../apps/project/compose/routing.ts';
-import type { Stack } from '../../../apps/project/compose/stack.ts';
+import { isOfMissingEnvFile, type Stack } from '../../../apps/project/compose/stack.ts';
+import { ManifestError } from '../../../apps/project/failure.ts';
 import type { Project } from '../../../apps/project/locate.ts';
 import { errorOf, manifestFile } from '../../../apps/project/manifest/manifest.ts';
 import type { Setting } from '../../../apps/project/settings.ts';
@@ -15,12 +21,14 @@ import { formatProblem } from '../../../config/problem.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { appView } from '../requests.ts';
 import { keptVolumes } from './known-volumes.ts';
-import { type Session, servingRelease } from './session.ts';
+import { type Session, secretsOf, servingRelease } from './session.ts';
 
 export interface ComposeDeployment {
   readonly project: Project;
   /** Set if the files name the project. */
   readonly nameOrigin: string | null;
+  /** `isEssential`: variables are also used in keys that are not sealed, which no other field of a release shows. */
+  readonly env?: { readonly record: SourceEnv; readonly isEssential: boolean };
   /** Completes the settings for the plan. */
   planned(settings: readonly Setting[]): readonly Setting[];
   /** Warnings about forgotten options and variables. `old` is the release that serves. */
@@ -49,30 +57,49 @@ export async function usesCompose(
 /** Throws the problems of the files, if any. They are more useful than the failure to reach a cluster. */
 export function throwProblems(stack: Stack): void {
   const { problems, choices } = convertStack(stack, notDeployed);
-  if (problems.length > (choices.length > 0 ? 1 : 0)) throw errorOf(problems);
+  if (problems.filter((each) => !isOfMissingEnvFile(stack.loaded, each)).length > (choices.length > 0 ? 1 : 0))
+    throw errorOf(problems);
 }
 
 /** A new stage makes the choices that production has made. */
 export async function composeDeployment(session: Session, stack: Stack, stage?: string): Promise<ComposeDeployment> {
-  const { report } = session;
-  for (const warning of stack.loaded.warnings) report.warn(formatProblem(warning));
-  const deployed = await deployedOf(session, stage).catch((error: Error) => {
-    throwProblems(stack);
-    throw error;
-  });
+  const { report, options } = session;
+  const app = inStage(session.app, stage);
+  const [known, stored] = await Promise.all([deployedOf(session, stage), storedOf(session, app)]).catch(
+    (error: Error) => {
+      throwProblems(stack);
+      throw error;
+    },
+  );
+  const restored = restoreVariables(stack, stored);
+  const { loaded } = restored;
+  for (const warning of loaded.warnings) report.warn(formatProblem(warning));
+  const deployed = { ...known, restored };
   let converted = convertStack(stack, deployed);
-  if (converted.choices.length > 0 && converted.problems.length === 1 && canAsk() && !session.options.json)
+  if (converted.choices.length > 0 && converted.problems.length === 1 && canAsk() && !options.json && !options.strict)
     converted = convertStack(stack, { ...deployed, routed: [await askForWeb(session, converted)] });
   const { project, conversion, problems } = converted;
-  if (project === null) throw errorOf(problems);
-  for (const note of notesOf(conversion, project.manifest)) report.note(note);
+  if (project === null)
+    throw new ManifestError([errorOf(problems).message, ...missingFileAdvice(app, restored)].join('\n'));
+  for (const note of [...notesOf(conversion, project.manifest), ...keptNotes(conversion.kept)]) report.note(note);
   for (const warning of conversion.warnings) report.warn(warning);
+  const record = recordOf(restored, conversion.kept.forms);
+  const isEssential = [...loaded.trace.uses.keys()].some((name) => unsealedUses(loaded, name).length > 0);
   return {
     project,
-    nameOrigin: stack.loaded.hasName ? conversion.originOf(['name']) : null,
+    ...(record && { env: { record, isEssential } }),
+    nameOrigin: loaded.hasName ? conversion.originOf(['name']) : null,
     planned: (settings) => planSettings(settings, conversion, project.manifest),
-    doubts: (release, old) => doubtsOf(stack.loaded, project, release, old),
+    doubts: (release, old) => [...doubtsOf(loaded, project, release, old), ...fallbackDoubts(app, restored)],
   };
+}
+
+/** `session` is that of production, and `app` may be a stage of it. */
+async function storedOf(session: Session, app: string): Promise<Stored> {
+  const own = { ...session, app };
+  const [serving, { secrets }] = await Promise.all([servingRelease(own), secretsOf(own)]);
+  const isNewStage = serving === null && app !== session.app;
+  return { serving, secrets: Object.keys(secrets), production: isNewStage ? await servingRelease(session) : null };
 }
 
 export async function deployedOf(session: Session, stage: string | undefined): Promise<Deployed> {

@@ -31,7 +31,7 @@ export async function warnOfData(
   const changes = { ...ofVolumes, doubts: [...ofVolumes.doubts, ...lost] };
   for (const text of [...changes.replaced, ...changes.doubts]) session.report.warn(text);
   // Nobody can stop the deployment in time for the rename.
-  if (changes.replaced.length > 0 && !canAsk())
+  if (changes.replaced.length > 0 && !canAsk() && !session.options.strict)
     session.report.warn(
       'The old volume keeps its data. After the deployment, a rename needs a rollback and the removal of the new volume first.',
     );

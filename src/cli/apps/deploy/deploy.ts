@@ -1,5 +1,6 @@
 import type { DataChanges } from '../../../apps/changes/data-places.ts';
 import type { PlanAnswer, PlanRequest } from '../../../apps/model/api.ts';
+import { uncommittedText } from '../../../apps/model/process-text.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { appIn, composeCandidate, sitesIn } from '../../../apps/project/candidates.ts';
@@ -16,7 +17,6 @@ import { toBytes } from '../../../base/byte-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { appView, patiently } from '../requests.ts';
 import { type BuildWish, buildRelease } from './build-release.ts';
 import { buildText, historyText } from './changes.ts';
@@ -29,6 +29,7 @@ import { httpsWarnings } from './https-warnings.ts';
 import { confirmName } from './name-doubt.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, type ShownPlan, settingsLines, takeLines } from './plan-text.ts';
+import { type Consent, requireConsent } from './questions.ts';
 import { send } from './send.ts';
 import {
   type Connect,
@@ -138,7 +139,9 @@ async function deployStored(session: Session, number: number, request: DeployReq
   if (request.isPlan) {
     const from = view?.release;
     const changes = from && (await keptComparison(session.cluster, app, from, number))?.changes;
-    return printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
+    const code = printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
+    await confirmWarnings(plan, request, dataChanges);
+    return code;
   }
   await confirmWarnings(plan, request, dataChanges);
   if (plan.refusal === null) await alignPasswords(session, view, old, release);
@@ -164,7 +167,7 @@ async function checkProject(
   const connectedMs = performance.now();
   const wakePlacers = (): void => void (isPlan || cluster.get('/v1/sync/ticket').catch(() => {}));
   wakePlacers();
-  const wish = { project, base, settings, source, isPlan, buildOutput };
+  const wish = { project, compose, base, settings, source, isPlan, buildOutput };
   const { release, built, context, sign, passwords, refusal } = await buildRelease(session, wish);
   const { cache, warn } = context;
   const packed = packRelease(release);
@@ -208,24 +211,31 @@ async function checkProject(
   const isUnchanged = view !== null && isServing && !plan.takes && lacking.length === 0;
   if (isUnchanged) await warnOfEndedConnections(session, plan);
   const checked = { session, release, view, isUnchanged, buildOutput: built.buildOutput };
+  const confirmed = async (): Promise<void> => {
+    if (!isUnchanged) await confirmWarnings(plan, request, dataChanges, doubts.length + undone.length > 0);
+    else if (standbyDoubts(app, standby, view).length > 0) await confirmWarnings(plan, request, dataChanges, true);
+  };
   if (sign === null) {
     for (const { app: source, name } of lacking)
       report.note(`The volume "${name}" would start with the data of ${source}.`);
     const { plannedChanges } = await import('./planned-changes.ts');
     const changes =
       serving && old && (await plannedChanges(cluster, { ...serving, release: old }, release, built.images));
-    const run = async (): Promise<number> =>
-      printPlan(
+    const run = async (): Promise<number> => {
+      const code = printPlan(
         session,
         compose?.planned(settings.all) ?? settings.all,
         { ...plan, release: reused ?? plan.release, unchanged: isUnchanged, refusal: refusal ?? plan.refusal },
         serving && changes ? { from: serving.number, changes: [...changes, ...standbyChanges(standby, view)] } : null,
       );
+      await confirmed();
+      return code;
+    };
     return { ...checked, run };
   }
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
+  await confirmed();
   if (isUnchanged) {
-    if (standbyDoubts(app, standby, view).length > 0) await confirmWarnings(plan, request, dataChanges, true);
     const run = async (): Promise<number> => {
       await applyStandby(session, standby, view);
       noteStandby(session, standby, view);
@@ -240,12 +250,15 @@ async function checkProject(
     return { ...checked, run };
   }
 
-  await confirmWarnings(plan, request, dataChanges, doubts.length + undone.length > 0);
   const run = async (): Promise<number> => {
     const added = await alignPasswords(session, view, old, release);
     const number = reused ?? plan.release + added;
-    const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}`;
-    report.print({ kind: 'release', app, release: number }, [header, ...takeLines(plan)]);
+    const mark = release.uncommitted ? `, ${uncommittedText}` : '';
+    const header = `${app} r${number}   ${historyText(project.folder, release.commit, serving)}${mark}`;
+    report.print({ kind: 'release', app, release: number, ...(mark && { uncommitted: true }) }, [
+      header,
+      ...takeLines(plan),
+    ]);
     report.step('connect', cluster.targets()[0] ?? '', connectedMs);
     report.step('build', buildText(cache, built, old?.image), session.sites ? performance.now() : builtMs);
     // Before the upload, because the hosts delete images that no release has used for ten minutes.
@@ -301,15 +314,15 @@ export async function planOf({ app, cluster, report, options }: Session, request
   return plan;
 }
 
-/** The plan has printed the warnings. Scripts cannot answer, so they continue. */
+/** The plan has printed the warnings. */
 export async function confirmWarnings(
   { unused = [], refusal }: PlanAnswer,
-  { yes }: Pick<DeployRequest, 'yes'>,
+  consent: Consent,
   { replaced, doubts }: DataChanges,
   hasDoubts = false,
 ): Promise<void> {
   const hasWarnings = hasDoubts || [...unused, ...replaced, ...doubts].length > 0;
-  if (hasWarnings && refusal === null && !yes && canAsk()) await confirm('Deploy anyway?');
+  if (hasWarnings && refusal === null) await requireConsent(consent);
 }
 
 export function printPlan(

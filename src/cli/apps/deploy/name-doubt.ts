@@ -2,10 +2,10 @@
 import { production } from '../../../apps/model/stages.ts';
 import type { DeployRequest } from '../../../apps/project/deploy-request.ts';
 import { anyStage, matchingKeys } from '../../../apps/project/stages/select.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { isUsualVerb } from '../../program/former.ts';
 import { appView } from '../requests.ts';
 import type { OpenedProject } from './open-project.ts';
+import { requireConsent } from './questions.ts';
 
 /** What the user may have meant instead of a new app with this name. `stages` are the keys of the manifest. */
 export function nameDoubt(name: string, stages: readonly string[]): string | null {
@@ -16,14 +16,11 @@ export function nameDoubt(name: string, stages: readonly string[]): string | nul
   return isUsualVerb(name) ? `${start} "stellwerk deploy" has no verbs; see: stellwerk --help` : null;
 }
 
-/** Scripts cannot answer, so they continue. */
-export async function confirmName(
-  { session, project }: OpenedProject,
-  { app, isPlan, yes }: DeployRequest,
-): Promise<void> {
+export async function confirmName({ session, project }: OpenedProject, request: DeployRequest): Promise<void> {
+  const { app } = request;
   if (app === undefined || app === project.name) return;
   const doubt = nameDoubt(app, [...(project.manifest.keys.stages?.keys() ?? [])]);
   if (doubt === null || (await appView(session.cluster, app, '')) !== null) return;
   session.report.warn(doubt);
-  if (!isPlan && !yes && canAsk()) await confirm(`Create the app ${app}?`);
+  await requireConsent(request, `Create the app ${app}?`);
 }

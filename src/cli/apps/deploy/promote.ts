@@ -5,9 +5,12 @@ import { keptImagesOf } from '../../../apps/changes/contents.ts';
 import { allowOption, entriesWithOtherImages } from '../../../apps/databases/versions.ts';
 import type { ReleaseView } from '../../../apps/model/api.ts';
 import { oneSiteText } from '../../../apps/model/app-sites.ts';
+import { uncommittedText } from '../../../apps/model/process-text.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { production } from '../../../apps/model/stages.ts';
 import { appInUnlessBroken } from '../../../apps/project/candidates.ts';
+import { lostVariables } from '../../../apps/project/compose/doubts.ts';
+import { inOrder } from '../../../apps/project/compose/keep/record.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { packRelease } from '../../../apps/project/image/pack-release.ts';
 import { routeText } from '../../../apps/project/manifest/values.ts';
@@ -23,6 +26,7 @@ import { warnOfData } from './data-changes.ts';
 import { alignPasswords, requireSameDatabases, withPasswords } from './databases.ts';
 import { confirmWarnings, planOf, printPlan } from './deploy.ts';
 import { keptVolumes } from './known-volumes.ts';
+import type { Consent } from './questions.ts';
 import { send, signerOf } from './send.ts';
 import {
   type Connect,
@@ -61,7 +65,7 @@ export function promote(command: string, from: string, to: string, options: Prom
       const chosen = await chosenRelease(source, options.release);
       const check = async (inSite: Connect) => checkPromotion(source, chosen, await inSite(app), to, options);
       if (project?.name === app)
-        return deployToSites(connections, { names: project.sites, isPlan: options.plan, yes: options.yes }, check);
+        return deployToSites(connections, { names: project.sites, ...consentOf(options) }, check);
       // Without the project, the app keeps its list of sites.
       const { view, run } = await check(connect);
       if (view?.sites) connections.report.note(oneSiteText(view.sites));
@@ -75,6 +79,10 @@ export function promote(command: string, from: string, to: string, options: Prom
     if (!options.plan) await printExpiry(target);
     return code;
   });
+}
+
+function consentOf({ plan, yes, strict = false }: PromoteOptions): Consent {
+  return { isPlan: plan, yes, strict };
 }
 
 /** Only a release that has served is promoted, and only by its number while another one is on its way. */
@@ -99,7 +107,7 @@ async function checkPromotion(
 ): Promise<Checked> {
   const { app, cluster, report } = target;
   const sign = options.plan ? null : await signerOf(target);
-  const { promotion, commit, note } = await storedRelease(source, from);
+  const { promotion, commit, uncommitted, note } = await storedRelease(source, from);
   if (promotion === undefined) throw new Error(`r${from} of ${source.app} was not built by stellwerk deploy --stage`);
   const view = await appView(cluster, app);
   const [old, known] = await Promise.all([servingRelease(target, view), secretsOf(target)]);
@@ -120,7 +128,10 @@ async function checkPromotion(
     app,
     by: cluster.user,
     ...(commit && { commit }),
+    ...(uncommitted && { uncommitted }),
     note: note ? `${origin}: ${note}` : origin,
+    // The target keeps its own values.
+    ...(old?.sourceEnv && { sourceEnv: inOrder(old.sourceEnv) }),
   };
   const stale = old && stage === production && !options.allowVersionChange ? entriesWithOtherImages(old, release) : [];
   // With another major version, the option would also give the database another volume.
@@ -144,7 +155,17 @@ async function checkPromotion(
   const isUnchanged = view !== null && isServing;
   const checked = { session: target, release, view, isUnchanged };
   const shown = { ...plan, release: reused ?? plan.release, unchanged: isUnchanged };
-  if (sign === null) return { ...checked, run: async () => printPlan(target, [], shown, null) };
+  const confirmed = async (): Promise<void> => {
+    if (!isUnchanged) await confirmWarnings(plan, consentOf(options), dataChanges, doubts.length > 0);
+  };
+  if (sign === null) {
+    const run = async (): Promise<number> => {
+      const code = printPlan(target, [], shown, null);
+      await confirmed();
+      return code;
+    };
+    return { ...checked, run };
+  }
   if (plan.refusal !== null) throw new Error(`${plan.refusal}\nNothing was sent.`);
   if (isUnchanged) {
     const run = async (): Promise<number> => {
@@ -153,12 +174,12 @@ async function checkPromotion(
     };
     return { ...checked, run };
   }
-  await confirmWarnings(plan, options, dataChanges, doubts.length > 0);
+  await confirmed();
   const run = async (): Promise<number> => {
     const added = await alignPasswords(target, view, old, release);
     const number = reused ?? plan.release + added;
     report.print({ kind: 'release', app, release: number }, [
-      `${app} r${number}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
+      `${app} r${number}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}${uncommitted ? `, ${uncommittedText}` : ''}`,
     ]);
     await passwords.store();
     await send(target, sign, packed, images);
@@ -174,6 +195,7 @@ function doubtsOf(release: Release, old: Release | null): readonly string[] {
   const [before, now] = [old, release].map(({ sourceFiles }) => sourceFiles?.join(' and '));
   return [
     ...movedTags(release, old).map(({ text }) => text),
+    ...lostVariables(release, old),
     ...(lost.length === 0 ? [] : [`${release.app} loses the address ${lost.join(', ')}.`]),
     ...(before && now && before !== now
       ? [`${release.app} was deployed from ${before}, and the stage from ${now}.`]

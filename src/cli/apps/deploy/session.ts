@@ -32,6 +32,8 @@ export interface ReleaseOptions extends RemoteOptions {
   readonly takeFrom?: readonly string[];
   readonly allowUnrelatedHistories?: boolean;
   readonly allowVersionChange?: boolean;
+  /** Nobody is asked. */
+  readonly strict?: boolean;
   /** These two concern only stages. */
   readonly expires?: number | 'never';
   readonly dataFrom?: string;

@@ -33,6 +33,19 @@ export function secretDoubts(all: readonly SiteRelease[]): readonly string[] {
   );
 }
 
+/** A new site has no serving release whose values it could keep. */
+export function variableDoubts(all: readonly SiteRelease[]): readonly string[] {
+  const sealedIn = ({ processes }: Release): readonly string[] =>
+    Object.values(processes).flatMap(({ sealed = {} }) => Object.keys(sealed));
+  const names = [...new Set(all.flatMap(({ release }) => sealedIn(release)))];
+  return all.flatMap(({ session: { sites }, release }) => {
+    const lacking = names.filter((name) => !sealedIn(release).includes(name) && !Object.hasOwn(release.secrets, name));
+    return lacking.length === 0
+      ? []
+      : `${sites?.here} lacks the values of ${lacking.join(', ')} that another site has. Deploy from a checkout with the env files.`;
+  });
+}
+
 /** The authority would send the challenge of one site to the routers of another. */
 export async function certificateWarnings(all: readonly SiteRelease[]): Promise<readonly string[]> {
   const found = await Promise.all(

@@ -7,11 +7,11 @@ import type { Release } from '../../../apps/model/release.ts';
 import { usedVolumes } from '../../../apps/model/state.ts';
 import { ManifestError } from '../../../apps/project/failure.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import { spreadAction } from '../spread-action.ts';
+import { type Consent, requireConsent } from './questions.ts';
 import type { Connect, Connections, Session } from './session.ts';
-import { certificateWarnings, imageDoubts, secretDoubts } from './site-comparison.ts';
+import { certificateWarnings, imageDoubts, secretDoubts, variableDoubts } from './site-comparison.ts';
 import { siteDoubts } from './site-doubts.ts';
 import { adviceNote, inTurn, openSites } from './site-list.ts';
 
@@ -27,21 +27,19 @@ export interface Checked {
   run(): Promise<number>;
 }
 
-export interface SitesWish {
+export interface SitesWish extends Consent {
   /** The key `sites`. */
   readonly names: readonly string[] | null;
-  readonly isPlan: boolean;
-  readonly yes: boolean;
 }
 
 /** No site changes unless all accept their release. */
 export async function deployToSites(
   connections: Connections,
-  { names, isPlan, yes }: SitesWish,
+  wish: SitesWish,
   check: (connect: Connect) => Promise<Checked>,
 ): Promise<number> {
   const { report } = connections;
-  const opened = await openSites(connections, names);
+  const opened = await openSites(connections, wish.names);
   const isAlone = opened.length === 1;
   const all: Checked[] = [];
   for (const { sites, connect } of opened) {
@@ -54,10 +52,16 @@ export async function deployToSites(
     refuseVolumes(checked);
     all.push(checked);
   }
-  const doubts = [...all.flatMap((each) => doubtsOf(each, isAlone)), ...imageDoubts(all), ...secretDoubts(all)];
+  const doubts = [
+    ...all.flatMap((each) => doubtsOf(each, isAlone)),
+    ...imageDoubts(all),
+    ...secretDoubts(all),
+    ...variableDoubts(all),
+  ];
   for (const doubt of doubts) report.warn(doubt);
-  if (isPlan) return printPlans(connections, all);
-  if (doubts.length > 0 && !yes && canAsk()) await confirm('Deploy anyway?');
+  const planCode = wish.isPlan ? await printPlans(connections, all) : null;
+  if (doubts.length > 0) await requireConsent(wish);
+  if (planCode !== null) return planCode;
   await handOverJobs(all);
   const [first] = all;
   if (isAlone && first !== undefined) return deployAlone(first);

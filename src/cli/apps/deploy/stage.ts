@@ -18,6 +18,7 @@ import { upgradeText } from '../../../apps/project/upgrade-text.ts';
 import { resolve } from '../../../base/local-path.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { appsView, appView, sendAction } from '../requests.ts';
+import { keptValue } from './kept-values.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { namedByPrograms } from './release-secrets.ts';
 import type { Connect, Session } from './session.ts';
@@ -48,7 +49,10 @@ export async function openStagedProject(
 function openStage({ report }: Session, project: Project, stage: string, hasEnvFile: boolean): Project {
   const staged = stagedProject(project, stage);
   for (const note of staged.stage?.notes ?? []) report.note(note);
-  const shared = new Set(staged.manifest.processes.flatMap(({ sealed }) => [...(sealed?.environ.keys() ?? [])]));
+  const variables = staged.manifest.processes.flatMap(({ sealed }) => [...(sealed?.environ ?? [])]);
+  const shared = new Set(
+    variables.flatMap(([name, { value }]) => (keptValue(staged, value) === undefined ? name : [])),
+  );
   if (shared.size > 0 && !hasEnvFile)
     report.note(
       `The stage gets ${listText([...shared])} from the same env files as production. For values of its own, use --env-file.`,

@@ -3,6 +3,7 @@
 import { programsOf } from '../../../apps/changes/contents.ts';
 import { listText } from '../../../apps/changes/settings.ts';
 import type { AppView } from '../../../apps/model/api.ts';
+import { uncommittedText } from '../../../apps/model/process-text.ts';
 import type { ImageOrigin, Release } from '../../../apps/model/release.ts';
 import { groupBy } from '../../../base/group-by.ts';
 
@@ -19,9 +20,12 @@ export function releaseBefore({
 
 /** `compared` are the lines of `compareReleases`, from an agent of any version. */
 export function differenceLines(before: Release, after: Release, compared: readonly string[]): readonly string[] {
-  const commitOf = ({ commit }: Release): string => commit?.slice(0, 7) ?? 'none';
+  const commitOf = ({ commit, uncommitted }: Release): string =>
+    `${commit?.slice(0, 7) ?? 'none'}${uncommitted ? ` ${uncommittedText}` : ''}`;
   return [
-    ...(before.commit === after.commit ? [] : [`commit: ${commitOf(before)} → ${commitOf(after)}`]),
+    ...(before.commit === after.commit && !before.uncommitted && !after.uncommitted
+      ? []
+      : [`commit: ${commitOf(before)} → ${commitOf(after)}`]),
     ...originLines(before, after),
     ...compared.flatMap(withoutInternals),
   ];

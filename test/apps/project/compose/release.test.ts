@@ -124,6 +124,18 @@ secrets: {token: {file: token.txt}}
     ]);
   });
 
+  it('has a warning if a script of the image certainly starts a development server', async () => {
+    await writeArchive(join(folder, 'app.tar'), { WorkingDir: '/app' }, [
+      { name: 'start', mode: 0o755, content: '#!/bin/bash\nset -e\nexec npm run dev\n' },
+      { name: 'either', mode: 0o755, content: '#!/bin/sh\nif [ "$DEV" ]; then vite; else node a.js; fi\n' },
+      { name: 'app/package.json', content: '{"scripts": {"dev": "nodemon a.js"}}' },
+    ]);
+    const { warnings } = await release(
+      services({ a: 'image: ./app.tar, command: /start', b: 'image: ./app.tar, command: /either' }),
+    );
+    expect(warnings).toEqual([expect.stringContaining('a starts a development server (nodemon)')]);
+  });
+
   it('is refused while a host does not allow the image mode', async () => {
     const { project } = await convert(stack);
     const withoutImageMode = { hosts: ['web2'], isInUse: false };

@@ -57,6 +57,25 @@ describe('a service', () => {
     expect((await convert(services({ a: keys }))).keys('a')).toMatchObject(expected);
   });
 
+  it('gets a warning for a development server, also in a script of its package', async () => {
+    write({ 'ui/Dockerfile': '', 'ui/package.json': '{"scripts": {"dev": "vite", "start": "node a.js"}}' });
+    const { conversion } = await convert(
+      services({
+        a: 'command: sh -c "./manage.py migrate && python manage.py runserver 0:80"',
+        b: 'build: ui, entrypoint: [npm, run], command: [dev]',
+        c: 'build: ui, command: npm start',
+        d: 'command: rails s, environment: [RAILS_ENV=development]',
+      }),
+    );
+    expect(
+      conversion.warnings.map((text) => /^(\w) starts a development server \((.*?)\)/.exec(text)?.slice(1)),
+    ).toEqual([
+      ['a', 'manage.py runserver'],
+      ['b', 'vite'],
+      ['d', 'rails server'],
+    ]);
+  });
+
   it('is found by all its names', async () => {
     const { keys } = await convert(
       services({

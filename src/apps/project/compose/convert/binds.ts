@@ -1,5 +1,5 @@
 // Converts bind mounts: data becomes a volume, and files of the project are sent with the release.
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { groupBy } from '../../../../base/group-by.ts';
 import { basename, join, relative, withSlashes } from '../../../../base/local-path.ts';
@@ -171,6 +171,16 @@ function addPrivateFile({ service, from }: MountUse, source: string, target: str
   service.sealed.bound.set(target, source);
 }
 
+/** Returns whether the serving release has this file, which is missing here. */
+function addKeptFile({ service, from }: MountUse, source: string, target: string): boolean {
+  const { kept, loaded } = service.conversion;
+  const old = kept.file(service, target, relative(loaded.folder, source));
+  if (old === undefined) return false;
+  const access = { mode: old.mode.toString(8), uid: `${old.user}`, gid: `${old.group}` };
+  addSecretFile(service, { source: basename(source), target, ...access }, old.bytes, from);
+  return true;
+}
+
 /** What a one-off writes would be lost at once. A database keeps running if the mounts of its config stay as they are. */
 function mayWrite({ service, target, readOnly }: MountUse, overlay: Overlay): boolean {
   return (
@@ -189,6 +199,7 @@ function addContent(use: MountUse, { source, found, title, isOfProject }: Bound,
     return [];
   }
   if (found.kind === 'missing') {
+    if (addKeptFile(use, source, target)) return [];
     if (isConfigPlace(target) && !looksLikeFile(source) && !looksLikeFile(target) && !readOnly)
       service.noEffect(`the mount of the missing folder ${title}`, from);
     else {
@@ -220,9 +231,14 @@ function addContent(use: MountUse, { source, found, title, isOfProject }: Bound,
         ? `${title} is sent with each release. What ${service.name} writes there reaches no other container, and is lost when it is replaced. To keep that, ${advice}`
         : `${title} is sent with each release and is read-only. If ${service.name} must write there, ${advice}`,
     );
-  const secrets = readdirSync(source, { withFileTypes: true }).filter(
-    (each) => each.isFile() && privateFile.test(each.name),
-  );
-  for (const { name } of secrets) addPrivateFile(use, join(source, name), join(target, name));
-  return secrets.map(({ name }) => join(source, name));
+  const secrets = readdirSync(source, { withFileTypes: true })
+    .filter((each) => each.isFile() && privateFile.test(each.name))
+    .map(({ name }) => name);
+  const former = service.conversion.kept.filesIn(service, target).filter((name) => privateFile.test(name));
+  for (const name of [...new Set([...secrets, ...former])].sort()) {
+    const [path, inside] = [join(source, name), join(target, name)];
+    if (secrets.includes(name)) addPrivateFile(use, path, inside);
+    else if (!existsSync(path)) addKeptFile(use, path, inside);
+  }
+  return secrets.map((name) => join(source, name));
 }

@@ -4,6 +4,8 @@ import type { SourcePlace } from '../../../../config/plain-values.ts';
 import { reservedProcessNames } from '../../../model/names.ts';
 import type { ProcessKeyName } from '../../manifest/keys.ts';
 import { nameFrom } from '../../manifest/values.ts';
+import { nothingRestored, type Restored } from '../keep/restored.ts';
+import { KeptValues } from '../keep/values.ts';
 import type { ComposePath, ComposeProblem, ComposeProblemKind, ComposeService, LoadedCompose } from '../load/model.ts';
 
 /** A place whose `reason` explains a value that the file does not state. */
@@ -34,7 +36,10 @@ export class Conversion {
   /** The keys without effect, each with its first place. */
   readonly unused = new Map<string, string>();
 
-  constructor(loaded: LoadedCompose) {
+  readonly kept: KeptValues;
+
+  constructor(loaded: LoadedCompose, restored: Restored = nothingRestored(loaded)) {
+    this.kept = new KeptValues(restored);
     this.loaded = loaded;
     this.services = Object.entries(loaded.model.services).map(([name, its]) => new Service(this, name, its));
   }

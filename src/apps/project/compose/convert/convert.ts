@@ -7,7 +7,7 @@ import { isInternal } from './known-images.ts';
 import { convertLifetime, convertLimits } from './limits.ts';
 import { convertNames } from './names.ts';
 import { localAddressWarnings, refuseUnknownValues } from './own-address.ts';
-import { convertCommand, convertEnvironment, convertSource, convertUser } from './program.ts';
+import { convertCommand, convertEnvironment, convertSource, convertUser, warnOfDevelopment } from './program.ts';
 import { publicNotes } from './public-notes.ts';
 import { convertCheck, convertOrder, convertPort, convertRestart, isOneOff } from './readiness.ts';
 import { convertSecrets } from './secrets.ts';
@@ -69,6 +69,7 @@ function convertService(service: Service, { folder, overlay, routed }: ConvertIn
     service.set('once', true, [], 'a service waits for its end');
     return;
   }
+  if (!overlay.valueOf(service.process, 'run') && !overlay.valueOf(service.process, 'args')) warnOfDevelopment(service);
   convertPort(service, hasHttp, overlay.valueOf(service.process, 'port') !== null);
   if (hasHttp) service.conversion.notes.push(...publicNotes(service, overlay));
   convertCheck(service, hasHttp);

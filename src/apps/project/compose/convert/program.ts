@@ -3,9 +3,12 @@ import { existsSync } from 'node:fs';
 import { posix } from 'node:path';
 import type { Json } from '../../../../base/json.ts';
 import { relative, resolve } from '../../../../base/local-path.ts';
+import { readRegularFile } from '../../../../config/load.ts';
 import { dockerfileIn } from '../../../../vagga/dockerfile/read.ts';
 import { appVariableIn } from '../../../model/app-variables.ts';
 import { localImagePrefix } from '../../manifest/values.ts';
+import { developmentWarnings } from '../development.ts';
+import { bareReference } from '../keep/uses.ts';
 import type { ComposeBuild, ComposePath } from '../load/model.ts';
 import type { Service } from './conversion.ts';
 
@@ -79,7 +82,7 @@ function maskOf(service: Service, text: string, path: ComposePath): string | nul
 /** Returns the word for the manifest, and seals its text if that has the value of a variable. */
 export function wordOf(service: Service, text: string, path: ComposePath): string {
   const masked = maskOf(service, text, path);
-  if (masked !== null) service.sealed.words.set(masked, text);
+  if (masked !== null) service.sealed.words.set(masked, service.conversion.kept.word(service, text, masked, path));
   return masked ?? text;
 }
 
@@ -97,6 +100,18 @@ export function convertCommand(service: Service): void {
   } else if (command?.length) service.set('args', wordsOf('command', false), ['command']);
 }
 
+/** The image may not be built yet, so the files come from the context of its build. */
+export function warnOfDevelopment({ process, model, conversion }: Service): void {
+  const { entrypoint, command, build, environment = {} } = model;
+  const read = (path: string): string | undefined => {
+    const bytes = build && !path.startsWith('/') ? readRegularFile(resolve(build.context, path)) : '';
+    return typeof bytes === 'object' ? Buffer.from(bytes).toString() : undefined;
+  };
+  const words = [...(entrypoint ?? []), ...(command ?? [])];
+  if (words.length > 0)
+    conversion.warnings.push(...developmentWarnings(process, words, new Map(Object.entries(environment)), read));
+}
+
 export function convertUser(service: Service): void {
   const { user, group_add, working_dir, init } = service.model;
   // `${UID}:${GID}` without these variables leaves only the colon.
@@ -106,9 +121,6 @@ export function convertUser(service: Service): void {
   service.set('init', init, ['init']);
 }
 
-/** Such a value has no secret, although it may come from an env file. */
-const bareReference = /^(?:\w+:\/\/)?\$\{\w+\}\/?$/;
-
 export function convertEnvironment(service: Service): void {
   for (const [name, value] of Object.entries(service.model.environment ?? {})) {
     const path = ['environment', name];
@@ -117,7 +129,9 @@ export function convertEnvironment(service: Service): void {
     else if (masked === null || (appVariableIn(value) && (masked === value || bareReference.test(value))))
       service.set(['environ', name], value, path);
     else {
-      service.sealed.environ.set(name, { value, masked });
+      const kept = service.conversion.kept.variable(service, name, value, masked);
+      if ('plain' in kept) service.set(['environ', name], kept.plain, path);
+      else service.sealed.environ.set(name, { value: kept.sealed, masked });
       service.locate(['environ', name], path);
     }
   }

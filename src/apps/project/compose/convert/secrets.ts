@@ -1,4 +1,5 @@
 // Converts `secrets` and `configs` of a service.
+import { existsSync } from 'node:fs';
 import { posix } from 'node:path';
 import { relative } from '../../../../base/local-path.ts';
 import { readRegularFile } from '../../../../config/load.ts';
@@ -22,8 +23,12 @@ export function addSecretFile(
   content: string | Uint8Array | null,
   from: ComposePath,
 ): void {
-  const bytes = typeof content === 'string' ? readRegularFile(content) : content;
-  const name = typeof content === 'string' ? relative(service.conversion.loaded.folder, content) : source;
+  const { loaded, kept } = service.conversion;
+  const isPath = typeof content === 'string';
+  const name = isPath ? relative(loaded.folder, content) : source;
+  const old = isPath && !existsSync(content) ? kept.file(service, target, name) : undefined;
+  const bytes = isPath ? (old?.bytes ?? readRegularFile(content)) : content;
+  if (isPath) kept.noteFile(service, target, name);
   if (typeof bytes === 'string') service.refuse(from, `${name}: ${bytes}`, 'missing-file');
   else if (bytes !== null && bytes.length > maxBytes)
     service.refuse(from, `${name} is too large to be sealed: it has more than ${maxBytes / 1024} KiB`);
@@ -49,10 +54,18 @@ export function convertSecrets(service: Service, folder: string): void {
       const [target, from] = [posix.resolve(top, reference.target ?? reference.source), [kind, index]];
       const add = (its: string | Uint8Array | null): void =>
         addSecretFile(service, { ...reference, target }, its, from);
+      const { loaded, kept } = service.conversion;
+      const masked = loaded.maskedAt([kind, reference.source, 'content']);
+      const isSecret =
+        environment !== undefined &&
+        kept.restored.secrets.includes(environment) &&
+        (content === undefined || kept.restored.ofSecrets.includes(environment));
       if (external) add(null);
+      else if (isSecret) addSecretFile(service, { ...reference, target, source: environment }, null, from);
       else if (file !== undefined && kind === 'configs') service.set(['mounts', target], relative(folder, file), from);
       else if (file !== undefined) add(file);
-      else if (content !== undefined || environment === undefined) add(Buffer.from(content ?? ''));
+      else if (content !== undefined || environment === undefined)
+        add(kept.content(service, target, content ?? '', masked, from));
       else service.refuse(from, `the variable ${environment} is not set; add it to .env`, 'required-variable');
     }
   }

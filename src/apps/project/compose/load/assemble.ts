@@ -167,7 +167,7 @@ function include(entry: Tree, scope: Assembly): Mapping | undefined {
   const folder = stringOf(pathsAt(at(entry, 'project_directory'))[0]) || dirname(stringOf(paths[0]));
   const named = pathsAt(at(entry, 'env_file'));
   const envFiles = named.length > 0 ? named : [scalar(entry, join(folder, '.env'))];
-  const lookup = withEnvFiles(scope.lookup, envFiles, scope.files, named.length > 0);
+  const lookup = withEnvFiles(scope.lookup, envFiles, scope.files, 'include', named.length > 0);
   return filterEntries(assemble(paths, { ...scope, folder, lookup }), (_, key) => sections.includes(key));
 }
 

@@ -23,7 +23,9 @@ export function substitute(
 
   function variable(name: string, operator: string | undefined, argument: string, depth: number): Text {
     report.variables.add(name);
+    report.trace.use(name, origin.key);
     const value = lookup(name);
+    if (value === undefined && (operator === undefined || operator.endsWith('?'))) report.trace.lacking.add(name);
     if (!report.affords({ origin }, { characters: value?.value.length ?? 0 })) {
       failed = true;
       return literal(`\${${name}}`);

@@ -42,10 +42,14 @@ import { validateProject } from './validate.ts';
 /** Loads a Compose project as `docker compose config` does. Bad input results in `problems`, never in an exception. */
 export function loadCompose(request: ComposeRequest): LoadedCompose {
   const report = new Report(request.isLenient);
-  const files = new Files(resolve(request.folder), report);
+  const files = new Files(resolve(request.folder), report, request);
   const selection = select(request, files, report);
   const { name, hasName } = projectName(selection, files, report);
-  const lookup: Lookup = (variable) => (variable === nameVariable ? literal(name) : selection.lookup(variable));
+  const lookup: Lookup = (variable) => {
+    const value = variable === nameVariable ? literal(name) : selection.lookup(variable);
+    if (value === undefined) report.trace.unset.add(variable);
+    return value;
+  };
 
   const merged = mergeFiles(request, { ...selection, lookup }, files, report);
   const whole = typed(withProjectDefaults(validateProject(merged, 'whole', report), name), '', report) as Mapping;
@@ -53,7 +57,9 @@ export function loadCompose(request: ComposeRequest): LoadedCompose {
 
   const inactive = inactiveServices(whole, selection.profiles);
   const active = filterEntries(at(whole, 'services') as Mapping, (_, service) => !inactive.has(service));
-  const services = mapEntries(active, (service) => withServiceFiles(service as Mapping, lookup, files, report));
+  const services = mapEntries(active, (service, its) =>
+    withServiceFiles(service as Mapping, its, lookup, files, report),
+  );
   const selected = change(whole, { services });
   checkServices(selected, report);
   const project = withContents(resolveReferences(selected, { removed: request.without, inactive }, report));
@@ -67,6 +73,7 @@ export function loadCompose(request: ComposeRequest): LoadedCompose {
     problems: sortProblems(report.problems) as readonly ComposeProblem[],
     warnings: sortProblems(report.warnings) as readonly ComposeProblem[],
     variables: [...report.variables].sort(),
+    trace: report.trace,
     placeOf: (path) => placeOf(project, path),
     isRelativeAt: (path) => 'wasRelative' in (at(project, ...path) ?? {}),
     maskedAt(path) {

@@ -1,5 +1,7 @@
 // The model has the form that `docker compose config --format json` prints, except that `$$` is already `$`.
+
 import type { ConfigProblem } from '../../../../config/problem.ts';
+import type { StandIns, VariableTrace } from './variable-trace.ts';
 
 /** Keys without a type here, such as `x-*`, are kept. */
 interface Open {
@@ -231,6 +233,9 @@ export interface ComposeRequest {
   /** Also accepts the templates of Coolify, which declare no volumes and have a few keys of their own. */
   readonly isLenient?: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
+  readonly standIns?: StandIns;
+  /** Receives the files by their paths. A later request with it reads none again, because one may be a pipe. */
+  readonly contents?: Map<string, Buffer>;
 }
 
 export interface LoadedCompose {
@@ -248,6 +253,7 @@ export interface LoadedCompose {
   readonly warnings: readonly ComposeProblem[];
   /** The names that interpolation used, sorted. */
   readonly variables: readonly string[];
+  readonly trace: VariableTrace;
   /** Returns where the value at a path of the model was written, or else its nearest ancestor. */
   placeOf(path: ComposePath): ComposePlace;
   /** Whether the source of a bind mount was written as a relative path. */

@@ -2,6 +2,7 @@ import { makeProblem } from '../../../../config/yaml-source.ts';
 import { Budget, type Cost } from './budget.ts';
 import type { ComposeProblem, ComposeProblemKind } from './model.ts';
 import type { Origin } from './tree.ts';
+import { VariableTrace } from './variable-trace.ts';
 
 interface Subject {
   readonly origin: Origin;
@@ -14,6 +15,7 @@ export class Report {
   readonly warnings: ComposeProblem[] = [];
   /** The names that interpolation used. */
   readonly variables = new Set<string>();
+  readonly trace = new VariableTrace();
   readonly isLenient: boolean;
   readonly #seen = new Set<string>();
   readonly #budget: Budget;

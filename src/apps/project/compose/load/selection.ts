@@ -21,7 +21,9 @@ export function select(request: ComposeRequest, files: Files, report: Report): S
   const pathOf = (name: string, option = ''): Scalar => scalar(wholeFile(name, option), resolve(request.folder, name));
   let lookup: Lookup = (name) => {
     const value = Object.hasOwn(request.env, name) ? request.env[name] : undefined;
-    return value === undefined ? undefined : variableText(name, value);
+    if (value !== undefined) report.trace.shell.set(name, value);
+    const found = value ?? request.standIns?.variables.get(name);
+    return found === undefined ? undefined : variableText(name, found);
   };
   const setting = (given: readonly string[], name: string, separator = ','): readonly string[] =>
     given.length > 0 ? given : (lookup(name)?.value.split(separator) ?? []).map((part) => part.trim()).filter(Boolean);
@@ -29,9 +31,9 @@ export function select(request: ComposeRequest, files: Files, report: Report): S
   const envFiles = setting(request.envFiles, 'COMPOSE_ENV_FILES').map((name) => pathOf(name));
   const usesDotEnv = envFiles.length === 0 && !/^(?:1|t|true)$/i.test(lookup('COMPOSE_DISABLE_ENV_FILE')?.value ?? '');
   const addDotEnv = (folder: string): void => {
-    if (usesDotEnv) lookup = withEnvFiles(lookup, [pathOf(join(folder, '.env'))], files, false);
+    if (usesDotEnv) lookup = withEnvFiles(lookup, [pathOf(join(folder, '.env'))], files, 'project', false);
   };
-  lookup = withEnvFiles(lookup, envFiles, files, true);
+  lookup = withEnvFiles(lookup, envFiles, files, 'project', true);
   const first = resolve(request.folder, dirname(request.files[0] ?? '.'));
   addDotEnv(first);
 
@@ -47,8 +49,21 @@ export function select(request: ComposeRequest, files: Files, report: Report): S
 }
 
 /** Adds the variables of env files that `outer` does not have. */
-export function withEnvFiles(outer: Lookup, paths: readonly Scalar[], files: Files, isRequired: boolean): Lookup {
+export function withEnvFiles(
+  outer: Lookup,
+  paths: readonly Scalar[],
+  files: Files,
+  role: 'project' | 'include',
+  isRequired: boolean,
+): Lookup {
   const values: EnvValues = new Map();
-  for (const path of paths) files.addVariables(path, values, outer, { isRequired });
-  return (name) => outer(name) ?? (values.has(name) ? textOf(values.get(name)) : undefined);
+  const traces = new Map(
+    paths.map((path) => [files.nameOf(path), files.addEnvFile(path, role, values, outer, { isRequired })]),
+  );
+  return (name) => {
+    const [given, own] = [outer(name), values.get(name)];
+    if (given !== undefined || own === undefined) return given;
+    traces.get(own.origin.file)?.taken.add(name);
+    return textOf(own);
+  };
 }

@@ -17,7 +17,13 @@ import {
 } from './tree.ts';
 
 /** Adds the values of `env_file` to `environment`, and those of `label_file` to `labels`. The Compose file wins. */
-export function withServiceFiles(service: Mapping, lookup: Lookup, files: Files, report: Report): Mapping {
+export function withServiceFiles(
+  service: Mapping,
+  serviceName: string,
+  lookup: Lookup,
+  files: Files,
+  report: Report,
+): Mapping {
   const own: Lookup = (name) => {
     const value = at(service, 'environment', name);
     return lookup(name) ?? (isNull(value) ? undefined : textOf(value));
@@ -27,7 +33,7 @@ export function withServiceFiles(service: Mapping, lookup: Lookup, files: Files,
     const [path, format] = [at(entry, 'path'), at(entry, 'format')];
     const options = { isRequired: valueAt(entry, 'required') !== false, isRaw: valueAt(format) === 'raw' };
     if (format !== undefined && !options.isRaw) report.problem(format, `expected raw, not ${shown(format)}`);
-    else if (path !== undefined) files.addVariables(path, variables, own, options);
+    else if (path !== undefined) files.addEnvFile(path, 'service', variables, own, options).services.add(serviceName);
     else if (options.isRequired) report.problem(entry, 'the path is empty; name a file', 'missing-file');
   }
   const labels: EnvValues = new Map();

@@ -1,0 +1,60 @@
+// What `deploy` tells the user about variables that this machine lacks.
+import { listText } from '../../../changes/settings.ts';
+import { importableFile } from './restore.ts';
+import { projectVariables, type Restored } from './restored.ts';
+import { unsealedUses } from './uses.ts';
+import type { KeptValues } from './values.ts';
+
+export function keptNotes(values: KeptValues): readonly string[] {
+  const { loaded, kept, serving, ofSecrets, fileOfSecrets } = values.restored;
+  const open = projectVariables(kept).filter(
+    ({ name, value }) =>
+      value && (loaded.trace.uses.has(name) || name.startsWith('COMPOSE_')) && !loaded.trace.shell.has(name),
+  );
+  const variables = [...new Set([...values.names, ...open.map(({ name }) => name)])].sort();
+  const files = values.filesOf(variables).join(' and ');
+  const [whose, keeps] = serving === null ? ['production', 'take'] : ['the serving release', 'keep'];
+  return [
+    variables.length > 0 &&
+      `Without ${files || 'a value on this machine'}, these variables ${keeps} the values of ${whose}: ${listText(variables)}.`,
+    values.files.size > 0 &&
+      `These files are missing here, and keep their content of the serving release: ${listText([...values.files])}.`,
+    ofSecrets.length > 0 &&
+      `These variables are not set here, and get the secrets of their names: ${listText(ofSecrets)}.`,
+    fileOfSecrets !== undefined &&
+      `${fileOfSecrets} is missing here, so its services get the secrets of the app instead.`,
+  ].filter((note) => note !== false);
+}
+
+/** Completes the problems of a project that lacks an env file. `app` is the one that is deployed. */
+export function missingFileAdvice(app: string, { loaded }: Restored): readonly string[] {
+  const lacks = (kind: string): boolean => loaded.problems.some((each) => each.kind === kind);
+  const ofServices = lacks('missing-file') ? loaded.trace.filesWith('service', 'missing') : [];
+  const ofProject = lacks('required-variable') ? loaded.trace.filesWith('project', 'missing') : [];
+  return [...new Set([...ofServices, ...ofProject])].map((file) => {
+    const canImport = !ofServices.includes(file) || file === importableFile(loaded);
+    const other = canImport ? `, or run there:  stellwerk secrets import ${app} --from ${file}` : '.';
+    return `No serving release of ${app} has the values of ${file}. Deploy once from a checkout that has this file${other}`;
+  });
+}
+
+/** Complete sentences about variables that may fall back to their defaults. */
+export function fallbackDoubts(app: string, restored: Restored): readonly string[] {
+  const { loaded, record, kept, isGuessed, production, secrets } = restored;
+  const { trace } = loaded;
+  const [before = [], now] = [record.from, trace.filesWith('project', 'read', 'replaced')];
+  const isOther = kept.from?.length === 0 && before.some((file) => !now.includes(file));
+  const unknown = [...trace.unset].filter(
+    (name) => isGuessed && kept.from?.length && unsealedUses(loaded, name).length > 0,
+  );
+  const lacking = projectVariables(production ?? {})
+    .filter(({ name, value }) => value === undefined && trace.unset.has(name) && !secrets.includes(name))
+    .map(({ name }) => name);
+  return [
+    isOther && `The app got its variables from ${before.join(' and ')}, and now from ${now.join(' and ')}.`,
+    unknown.length > 0 &&
+      `The serving release does not record whether ${before.join(' or ')} has set ${listText(unknown)}. Deploy once from a checkout that has this file.`,
+    lacking.length > 0 &&
+      `${app} has no values for ${listText(lacking)}, and cannot use those of production. Store its own:  stellwerk secrets import ${app} --from FILE`,
+  ].filter((doubt) => doubt !== false);
+}

@@ -1,0 +1,208 @@
+// Gives the services the sealed values of the serving release where this machine has only placeholders.
+import { createHash } from 'node:crypto';
+import { posix } from 'node:path';
+import type { Program, SecretFile, SourceEnv } from '../../../model/release.ts';
+import type { KeptValue } from '../../manifest/manifest.ts';
+import type { ComposePath, ComposeProblem, ComposeService } from '../load/model.ts';
+import { placeholderOf, placeholdersIn, replacePlaceholders } from './placeholders.ts';
+import { projectVariables, type Restored } from './restored.ts';
+import { hasOpenUse, unsealedUses } from './uses.ts';
+
+interface Service {
+  readonly name: string;
+  readonly process: string;
+  readonly model: ComposeService;
+  /** Those of its process. */
+  readonly keys: object;
+}
+
+type Read = (program: Program, key: string) => string | undefined;
+
+const ofVariable: Read = ({ sealed }, name) => sealed?.[name];
+const ofFile: Read = ({ secretFiles }, path) => secretFiles?.[path]?.sealed;
+
+/** It shows later whether the Compose files still make a value in the same way. */
+function formOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 10);
+}
+
+export class KeptValues {
+  /** By the text that the build would seal. */
+  readonly byText = new Map<string, KeptValue>();
+  /** The values of `environ` that refer to secrets. */
+  readonly templates = new Set<string>();
+  /** The variables that keep their values. */
+  readonly names = new Set<string>();
+  /** The missing files that keep their content. */
+  readonly files = new Set<string>();
+  readonly restored: Restored;
+  readonly #forms = new Map<string, Map<string, string>>();
+
+  constructor(restored: Restored) {
+    this.restored = restored;
+  }
+
+  get forms(): NonNullable<SourceEnv['forms']> {
+    return Object.fromEntries([...this.#forms].map(([process, its]) => [process, Object.fromEntries(its)]));
+  }
+
+  /** The env files that would have these variables. */
+  filesOf(names: readonly string[]): readonly string[] {
+    const { kept, loaded } = this.restored;
+    const having = (kept.files ?? []).filter(({ variables }) => variables?.some(({ name }) => names.includes(name)));
+    const others = kept.from?.length ? kept.from : loaded.trace.filesWith('project', 'missing', 'replaced', 'read');
+    return having.length > 0 ? having.map(({ file }) => file) : others;
+  }
+
+  /** Returns what the manifest gets for a variable that is sealed. */
+  variable(service: Service, name: string, value: string, masked: string): { sealed: string } | { plain: string } {
+    const { loaded, secrets, kept } = this.restored;
+    const path = ['environment', name];
+    const { file } = loaded.placeOf(['services', service.name, ...path]);
+    const names = placeholdersIn(value);
+    if (names.length > 0 && names.every((each) => this.restored.ofSecrets.includes(each))) {
+      if (secrets.includes(name) && this.#isComplete(value, masked))
+        return { plain: replacePlaceholders(value, () => '') };
+      if (replacePlaceholders(value, (each) => `\${${each}}`) === masked) {
+        this.templates.add(masked);
+        return { plain: masked };
+      }
+    }
+    const form = this.#note(service, name, loaded.trace.files.has(file) ? `${file} ${masked}` : masked);
+    if (names.length === 0) return { sealed: value };
+    // A service may have taken the same variable of the same file in the other way.
+    const alike = [masked, ...(kept.from ?? []).map((each) => `${each} ${masked}`)].map(formOf);
+    const forms = !loaded.trace.files.has(file) || kept.from?.includes(file) ? [form, ...alike] : [form];
+    const old = this.#isComplete(value, masked) ? this.#find(service, name, forms, ofVariable) : undefined;
+    if (old === undefined && secrets.includes(name)) return { sealed: '' };
+    if (old !== undefined && !secrets.includes(name)) for (const each of names) this.names.add(each);
+    return { sealed: this.#text(service, path, names, old, name) };
+  }
+
+  /** Returns the text to seal for an argument. */
+  word(service: Service, text: string, masked: string, path: ComposePath): string {
+    const names = placeholdersIn(text);
+    if (names.length === 0) return text;
+    const { serving, record } = this.restored;
+    const own = serving?.processes[service.process]?.sealedWords?.[masked];
+    const others = Object.values(serving?.processes ?? {}).map(({ sealedWords }) => sealedWords?.[masked]);
+    const isOld = this.#isComplete(text, masked) && !names.some((each) => this.restored.ofSecrets.includes(each));
+    const old = !isOld
+      ? undefined
+      : (own ?? agreed(others) ?? (record.forms && this.#find(service, '', [formOf(masked)], ofVariable)));
+    if (old !== undefined) for (const each of names) this.names.add(each);
+    return this.#text(service, path, names, old);
+  }
+
+  /** Returns the bytes to seal for a file whose content the Compose files state. */
+  content(service: Service, target: string, text: string, masked: string | null, path: ComposePath): Uint8Array {
+    if (masked === null) return Buffer.from(text);
+    const [form, names] = [this.#note(service, target, masked), placeholdersIn(text)];
+    if (names.length === 0) return Buffer.from(text);
+    const old = this.#isComplete(text, masked) ? this.#find(service, target, [form], ofFile) : undefined;
+    if (old !== undefined) for (const each of names) this.names.add(each);
+    return Buffer.from(this.#text(service, path, names, old));
+  }
+
+  /** Notes that the file `name` of this machine is sealed for `target`. */
+  noteFile(service: Service, target: string, name: string): void {
+    this.#note(service, target, name);
+  }
+
+  /** The sealed file of the serving release, in place of the missing file `name`. */
+  file(service: Service, target: string, name: string): (SecretFile & { readonly bytes: Uint8Array }) | undefined {
+    const old = this.restored.serving?.processes[service.process]?.secretFiles?.[target];
+    const sealed = this.#find(service, target, [formOf(name)], ofFile);
+    if (old === undefined || sealed === undefined) return undefined;
+    this.#note(service, target, name);
+    this.files.add(name);
+    return { ...old, bytes: Buffer.from(this.#register({ sealed })) };
+  }
+
+  /** The names of the sealed files that the serving release has directly in this folder. */
+  filesIn({ process }: Service, folder: string): readonly string[] {
+    const paths = Object.keys(this.restored.serving?.processes[process]?.secretFiles ?? {});
+    return paths.filter((path) => posix.dirname(path) === folder).map((path) => posix.basename(path));
+  }
+
+  /** Keys that are not sealed need the value itself. Returns a problem for each placeholder in one. */
+  unusable(services: readonly Service[], settings: unknown): ComposeProblem[] {
+    const { loaded } = this.restored;
+    const buildSecrets = services.flatMap(({ model }) =>
+      (model.build?.secrets ?? []).map(({ source }) => loaded.model.secrets?.[source]?.content),
+    );
+    const inKeys = placeholdersIn(JSON.stringify([settings, buildSecrets, services.map(({ keys }) => keys)], withMaps));
+    const hidden = projectVariables(this.restored.kept).flatMap(({ name, value }) => (value === undefined ? name : []));
+    const names = [...inKeys, ...hidden.filter((name) => !loaded.trace.shell.has(name) && hasOpenUse(loaded, name))];
+    return [...new Set(names)].map((name) => {
+      const [key = ''] = unsealedUses(loaded, name);
+      const place = loaded.placeOf(key.split(/[.[\]]+/).filter(Boolean));
+      const message = `${key === '' ? 'the build' : 'this'} needs the value of ${name}, which the cluster does not have in clear text. ${this.#fix([name])}`;
+      return { ...place, key, message, kind: 'required-variable' };
+    });
+  }
+
+  #note({ process }: Service, key: string, text: string): string {
+    const form = formOf(text);
+    this.#forms.set(process, (this.#forms.get(process) ?? new Map<string, string>()).set(key, form));
+    return form;
+  }
+
+  /** False if a part of the value comes from this machine, which may have changed it. */
+  #isComplete(value: string, masked: string): boolean {
+    const known = new Map(projectVariables(this.restored.record).map((each) => [each.name, each.value]));
+    return (
+      value ===
+      masked.replace(/\$\{([^}]+)\}/g, (whole, name: string) => {
+        if (value.includes(placeholderOf(name))) return placeholderOf(name);
+        return known.get(name) ?? whole;
+      })
+    );
+  }
+
+  /** The value at the same place, or else the one that all places of that form have. */
+  #find({ process }: Service, key: string, forms: readonly string[], read: Read): string | undefined {
+    const { serving, record, isGuessed } = this.restored;
+    const valueAt = (name: string, at: string): string | undefined => {
+      const program = serving?.processes[name];
+      return program && read(program, at);
+    };
+    if (isGuessed || forms.includes(record.forms?.[process]?.[key] ?? '')) {
+      const own = valueAt(process, key);
+      if (own !== undefined) return own;
+    }
+    return agreed(
+      Object.entries(record.forms ?? {}).flatMap(([name, its]) =>
+        Object.entries(its).map(([at, form]) => (forms.includes(form) ? valueAt(name, at) : undefined)),
+      ),
+    );
+  }
+
+  #fix(names: readonly string[]): string {
+    const files = this.filesOf(names).join(' and ') || '.env';
+    return `Deploy from a checkout whose ${files} has ${names.join(', ')}, or set that in the environment.`;
+  }
+
+  #text(service: Service, path: ComposePath, names: readonly string[], sealed?: string, variable?: string): string {
+    if (sealed !== undefined) return this.#register({ sealed });
+    const what = `${variable ?? path[0]} of ${service.name}`;
+    const refusal = `${what} needs ${names.join(', ')}, and no serving release has this value as it is written now. ${this.#fix(names)}`;
+    return this.#register({ refusal, ...(variable !== undefined && { variable }) });
+  }
+
+  #register(value: KeptValue): string {
+    const text = placeholderOf(`${this.byText.size}`);
+    // The content of a file is sealed in Base64.
+    for (const each of [text, Buffer.from(text).toString('base64')]) this.byText.set(each, value);
+    return text;
+  }
+}
+
+function agreed(values: readonly (string | undefined)[]): string | undefined {
+  const [first, other] = new Set(values.filter((each) => each !== undefined));
+  return other === undefined ? first : undefined;
+}
+
+function withMaps(_: string, value: unknown): unknown {
+  return value instanceof Map ? [...value] : value;
+}

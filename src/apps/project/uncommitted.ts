@@ -1,0 +1,72 @@
+// Finds the files of a release that differ from its commit.
+import { realpathSync } from 'node:fs';
+import { relative, resolve, withSlashes } from '../../base/local-path.ts';
+import { readIgnore } from '../../vagga/dockerfile/language/ignore.ts';
+import { readDockerfile } from '../../vagga/dockerfile/read.ts';
+import type { Built } from './build.ts';
+import { changedFiles } from './git.ts';
+import type { Project } from './locate.ts';
+import { usualBuild } from './manifest/build.ts';
+import { manifestFile } from './manifest/manifest.ts';
+
+interface Context {
+  readonly context: string;
+  readonly ignore: string;
+  /** The Dockerfile. */
+  readonly file?: string;
+}
+
+function contextsOf({ folder, kind, manifest, starter }: Project): readonly Context[] {
+  const builds = [...manifest.processes, ...manifest.jobs].flatMap(({ keys }) => keys.build ?? []);
+  return [
+    ...(starter === undefined
+      ? []
+      : [{ context: resolve(folder, starter.context), ignore: `${starter.ownIgnore}\n${starter.ignore}` }]),
+    ...[...builds, ...(kind === 'dockerfile' && builds.length === 0 ? [usualBuild] : [])].flatMap((build) => {
+      // The build has reported the mistakes of those that are in use.
+      try {
+        return readDockerfile(folder, build.file, build.context, build.text);
+      } catch {
+        return [];
+      }
+    }),
+  ];
+}
+
+/** Null: the path is outside. */
+function pathIn(folder: string, path: string): string | null {
+  const inside = relative(folder, path);
+  return inside === '..' || inside.startsWith('../') ? null : inside;
+}
+
+/**
+ * Paths relative to the project. Every change of a tracked file in the project counts. Other files count only if a
+ * build can read them or an image has them. Ignored files never count, because no commit can have them.
+ */
+export function uncommittedFiles(project: Project, { hasFile }: Pick<Built, 'hasFile'>): readonly string[] {
+  const changed = changedFiles(project.folder);
+  if (changed.length === 0) return [];
+  const real = (path: string): string => withSlashes(realpathSync(path));
+  const folder = real(project.folder);
+  const contexts = contextsOf(project);
+  const builds = contexts.map(({ context, ignore }) => ({ top: real(context), ignore: readIgnore(ignore) }));
+  const settings = [
+    manifestFile,
+    'vagga.yaml',
+    ...(project.compose?.files ?? []),
+    ...contexts.flatMap(({ file }) => file ?? []),
+  ];
+  return changed
+    .map(({ path, isTracked }) => ({ path, isTracked, name: relative(folder, path) }))
+    .filter(
+      ({ path, isTracked, name }) =>
+        (isTracked && pathIn(folder, path) !== null) ||
+        settings.includes(name) ||
+        builds.some(({ top, ignore }) => {
+          const inside = pathIn(top, path);
+          return inside !== null && !ignore.isExcluded(inside);
+        }) ||
+        hasFile(resolve(project.folder, name)),
+    )
+    .map(({ name }) => name);
+}
