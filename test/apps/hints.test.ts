@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { instanceFindings } from '../../src/agent/problems/instances.ts';
 import { type FailedStart, hintsFor } from '../../src/apps/model/hints.ts';
 import type { AppsState } from '../../src/apps/model/state.ts';
+import { readManifest } from '../../src/apps/project/manifest/read.ts';
 
 const memory = 64 * 1024 ** 2;
 const inImageMode = { program: { memory, imageMode: true } } as const;
@@ -127,6 +128,12 @@ it('advises after only where it can help', () => {
   expect(hints(refused, { program: { memory, after: ['db'] } })[0]).toContain('db listens on 0.0.0.0');
   expect(hints(refused, { processes: ['web'] })).toEqual([]);
   expect(hints(refused, { name: 'prepare' })).toEqual([]);
+});
+
+it.each([5432, 3306, 6379, 27017])('gives an app without a database a valid line for the one at port %i', (port) => {
+  const [hint = ''] = hints([`Error: connect ECONNREFUSED 127.0.0.1:${port}`], { processes: ['web'] });
+  const { keys } = readManifest(Buffer.from(/"(.*)"/.exec(hint)?.[1] ?? ''));
+  expect(keys.databases ?? keys.processes).not.toBeNull();
 });
 
 it('puts the memory limit first, then the last errors, and gives each hint once', () => {

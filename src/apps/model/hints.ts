@@ -231,14 +231,29 @@ function unset({ app }: FailedStart, [, name = '']: RegExpExecArray): string {
 
 function refused({ name, processes, program }: FailedStart, { input: line }: RegExpExecArray): string | null {
   const others = processes.filter((each) => each !== name);
-  if (others.length === 0) return null;
+  const isLocal = /localhost|127\.0\.0\.1|::1\b/.test(line);
+  if (others.length === 0) return isLocal ? missingDatabase(line) : null;
   const words = line.split(/[^\w-]+/);
   const target = others.find((each) => words.includes(each)) ?? (others.length === 1 ? others[0] : undefined);
-  if (/localhost|127\.0\.0\.1|::1\b/.test(line))
+  if (isLocal)
     return `localhost is the program's own container. Connect to another process by its name, such as ${target ?? others[0]}.`;
   if (target !== undefined && program?.after?.includes(target))
     return `${target} was ready but has refused the connection. Check the port, and that ${target} listens on 0.0.0.0.`;
   // `prepare` and jobs have no key `after`.
   if (!processes.includes(name)) return null;
   return `If the program needs ${target ?? 'another process'} at its start, set after: [${target ?? 'PROCESS'}].`;
+}
+
+/** By their usual port: the line for stellwerk.yaml, and the address that the program then needs. */
+const databasesByPort: Readonly<Record<string, readonly [line: string, address: string]>> = {
+  5432: ['databases: {db: postgres:17}', 'the variable DATABASE_URL'],
+  3306: ['databases: {db: mariadb:11}', 'the variable DATABASE_URL'],
+  6379: ['databases: {cache: valkey:8}', 'the variable REDIS_URL'],
+  27017: ['processes: {web: {}, db: {image: mongo:8, volumes: {/data/db: db}}}', 'mongodb://db'],
+};
+
+function missingDatabase(line: string): string | null {
+  const [addition, address] = (line.match(/\d+/g) ?? []).map((port) => databasesByPort[port]).find(Boolean) ?? [];
+  if (addition === undefined) return null;
+  return `The program expects a database at localhost, which is its own container. Add "${addition}" to stellwerk.yaml, and let the program connect to ${address}.`;
 }
