@@ -122,6 +122,11 @@ it('does not advise the image mode to a program that has it', () => {
   expect(all).toEqual(['The disk of the host', 'Set user', 'mounts'].map((text) => expect.stringContaining(text)));
 });
 
+it('does not take an option of Java for a lack of memory', () => {
+  expect(hints(['Picked up JAVA_TOOL_OPTIONS: -XX:+ExitOnOutOfMemoryError'])).toEqual([]);
+  expect(hints(['Terminating due to java.lang.OutOfMemoryError: Java heap space'])[0]).toContain('Raise memory');
+});
+
 it('advises after only where it can help', () => {
   const refused = ['psql: error: connection to server at "db" (10.82.0.1), port 5432 failed: Connection refused'];
   expect(hints(refused, { processes: ['web', 'cache', 'db'] })[0]).toContain('after: [db]');

@@ -45,7 +45,7 @@ const outputRules: readonly Rule[] = [
     () => 'The shared memory is full. Raise shm.',
   ],
   [/no space left on device|\bENOSPC\b/i, noSpace],
-  [/heap out of memory|OutOfMemoryError|\bMemoryError\b|cannot allocate memory/i, outOfMemory],
+  [/heap out of memory|\bOutOfMemoryError|\bMemoryError\b|cannot allocate memory/i, outOfMemory],
   [
     /(?:can't|cannot) fork|\bfork\b.*temporarily unavailable|can't start new thread|pthread_create.*(?:EAGAIN|temporarily unavailable)|spawn.* EAGAIN/i,
     () =>
