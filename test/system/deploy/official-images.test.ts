@@ -1,7 +1,7 @@
-// Deploys the examples that name images of Docker Hub. Other tests replace these images by local programs.
+// Deploys examples and generated Dockerfiles on Docker Hub's images. Other tests replace these images by local programs.
 import { spawn } from 'node:child_process';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { DeployCluster } from '../../support/cluster/deploy-cluster.ts';
@@ -9,6 +9,7 @@ import { stellwerk } from '../../support/cluster/host.ts';
 import { downloadEnv } from '../../support/node.ts';
 import { follow, succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
+import { workspaces } from './workspaces.ts';
 
 const isWanted = Boolean(process.env.STELLWERK_OFFICIAL_IMAGES);
 const isSkipped = skipped(isWanted, 'examples on the official images', 'set STELLWERK_OFFICIAL_IMAGES=1 to pull them');
@@ -22,11 +23,15 @@ describe.skipIf(isSkipped)('on the official images', { timeout }, () => {
   }, timeout);
   afterAll(() => cluster?.stop(), timeout);
 
-  /** Runs outside the network of the cluster, which has no route to the registry. */
   async function deploy(app: string, files: Readonly<Record<string, string>> = {}): Promise<void> {
     const cwd = join(cluster.home, app);
     cpSync(join(packageRoot(), 'examples/deploy', app), cwd, { recursive: true });
     for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+    await deployIn(cwd);
+  }
+
+  /** Runs outside the network of the cluster, which has no route to the registry. */
+  async function deployIn(cwd: string): Promise<void> {
     const env = { ...downloadEnv, HOME: cluster.home, XDG_CONFIG_HOME: undefined, XDG_CACHE_HOME: undefined };
     const words = [...stellwerk.slice(1), 'deploy', '--to', cluster.entry.addr];
     await succeed(follow(spawn(process.execPath, words, { cwd, env, timeout })));
@@ -38,6 +43,17 @@ describe.skipIf(isSkipped)('on the official images', { timeout }, () => {
   it.each(['oci', 'dockerfile'])('the example %s serves its page', async (app) => {
     await deploy(app);
     expect(await page(app)).toContain('Hello from');
+  });
+
+  it.each(Object.entries(workspaces))('the member %s of a workspace needs no Dockerfile', async (app, files) => {
+    const root = join(cluster.home, `${app}-workspace`);
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(root, name)), { recursive: true });
+      writeFileSync(join(root, name), text);
+    }
+    writeFileSync(join(root, app, 'name.txt'), app);
+    await deployIn(join(root, app));
+    expect(await page(app)).toBe(`Hello from ${app}`);
   });
 
   it('the example compose passes an upload through Node.js, Redis and PostgreSQL', async () => {
