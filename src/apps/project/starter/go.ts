@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { manifestFile } from '../manifest/manifest.ts';
-import { appFolder, gapOfBuildTool, levelsAbove, loopbackNote, serverNames } from './compiled.ts';
+import { appFolder, gapOfBuildTool, levelsAbove, loopbackNote, serverNames, sqliteFileNote } from './compiled.ts';
 import { type Files, sourcesIn, workspaceRoots } from './files.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
 import { addUser, cachedRun, cmd, type Gap, type Recipe, storageNotes, workspaceGap } from './recipe.ts';
@@ -104,6 +104,7 @@ export function go(project: Files, procfile: Procfile): Recipe | Gap | null {
         `The module has several programs, and ${program} is started. To start another one, add "run: NAME" to ${manifestFile}.`,
       loopbackNote(project, sources, /(?:Listen\w*|\.Run|\.Start|Addr:).*"(?:127\.0\.0\.1|localhost):/),
       ...storageNotes({ sqlite: /sqlite/.test(mod), uploads: false, postgres: /jackc\/pgx|lib\/pq/.test(mod) }),
+      /sqlite/.test(mod) && sqliteFileNote(project, sources),
     ],
   };
 }

@@ -53,10 +53,14 @@ export function gradleBuild(files: Files): JavaBuild | null {
   const conventions = ['buildSrc', 'build-logic'].flatMap((folder) =>
     sourcesIn(files, folder, /\/src\/.*\.gradle(?:\.kts)?$/),
   );
+  const forAll =
+    script('.', 'build')
+      .match(/^(?:sub|all)projects\s*\{[\s\S]*?^\}/gm)
+      ?.join('\n') ?? '';
   const modules = [...paths.keys()].map((folder) => {
     const own = script(folder, 'build');
     const applied = conventions.filter((path) => own.includes(posix.basename(path).replace(/\.gradle.*/, '')));
-    const text = [own, ...applied.map(withoutComments)].join('\n');
+    const text = [own, ...applied.map(withoutComments), folder === '.' ? '' : forAll].join('\n');
     const hasSources = paths.size === 1 || files.has(posix.join(folder, 'src'));
     const properties = files.text(posix.join(folder, 'src/main/resources/application.properties'));
     return {

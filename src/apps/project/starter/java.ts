@@ -55,6 +55,9 @@ export function java(project: Files, procfile: Procfile): Recipe | Gap | null {
   const release = build.versionOf(first);
   const isTomcat = first.packaging === 'war' && app?.command === tomcat;
   const folder = appFolder(member);
+  // New projects of Quarkus have such a file, for Dockerfiles that only copy the result of a local build.
+  const ownRules = files.text('.dockerignore');
+  const hidesSources = /^\*\s*$/m.test(ownRules) && !/^!\/?src\/?\s*$/m.test(ownRules);
   return {
     title: `${framework?.name ?? (/kotlin/.test(text) ? 'Kotlin' : 'Java')} with ${build.tool}`,
     context,
@@ -82,9 +85,25 @@ export function java(project: Files, procfile: Procfile): Recipe | Gap | null {
       'USER app',
       cmd(start ?? `${framework && !isTomcat ? `env ${framework.port}=$PORT ` : ''}${app?.command}`),
     ],
-    ignore: ['**/.gradle', ...build.modules.map((each) => posix.join(each.folder, build.output))],
-    notes: dataNotes(project, first.text, settings, framework?.name),
+    ignore: [
+      ...(hidesSources ? sourceExceptions(build) : []),
+      '**/.gradle',
+      ...build.modules.map((each) => posix.join(each.folder, build.output)),
+    ],
+    notes: [
+      hidesSources &&
+        '.dockerignore excludes the sources. The generated build gets them anyway. ' +
+          'Before you use the Dockerfile of "stellwerk init", remove the line "*" there.',
+      ...dataNotes(project, first.text, settings, framework?.name),
+    ],
   };
+}
+
+/** The exceptions must not let files with secrets in again. */
+function sourceExceptions({ modules }: JavaBuild): Lines {
+  const tools = ['**/pom.xml', 'mvnw', '.mvn', '**/*.gradle', '**/*.gradle.kts', 'gradle.properties', 'gradle'];
+  const sources = modules.map(({ folder }) => posix.join(folder, 'src'));
+  return [...[...tools, ...sources].map((path) => `!${path}`), '**/.env', '**/.env.*', '**/.envrc'];
 }
 
 interface Found {

@@ -68,13 +68,17 @@ export function installerOf(files: Files): Installer | null {
   ) {
     const command = 'poetry install --only main';
     const hasRoot = (files.has('src') || scripts.length > 0) && !/^package-mode\s*=\s*false/m.test(project);
+    const poetry = inVenv(
+      'Poetry',
+      ['pyproject.toml', 'poetry.lock'],
+      'POETRY_VIRTUALENVS_IN_PROJECT=true',
+      `${command} --no-root${hasLocal ? ' --no-directory' : ''}`,
+    );
+    // Without a lock file, Poetry reads the local packages to find their dependencies.
+    const local = files.has('poetry.lock') ? [] : (project.match(/(?<=\bpath\s*=\s*["'])(?:\.\/)?\w[\w./-]*/g) ?? []);
     return {
-      ...inVenv(
-        'Poetry',
-        ['pyproject.toml', 'poetry.lock'],
-        'POETRY_VIRTUALENVS_IN_PROJECT=true',
-        `${command} --no-root${hasLocal ? ' --no-directory' : ''}`,
-      ),
+      ...poetry,
+      install: [...poetry.install.slice(0, -1), ...local.map((path) => `COPY ${path} ${path}`), poetry.install.at(-1)],
       indirect: lockedNames('poetry.lock'),
       finish: hasLocal
         ? cached(`${command}${hasRoot ? '' : ' --no-root'}`)

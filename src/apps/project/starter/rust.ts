@@ -9,7 +9,7 @@ import {
   placeOf,
   withLocalDependencies,
 } from './cargo.ts';
-import { appFolder, gapOfBuildTool, loopbackNote } from './compiled.ts';
+import { appFolder, gapOfBuildTool, loopbackNote, sqliteFileNote } from './compiled.ts';
 import { existing, type Files, sourcesIn } from './files.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
 import {
@@ -121,7 +121,8 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
       'COPY . .',
       '# Cargo judges sources by their times, which may be older than the cached result of other sources.',
       'RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/usr/local/cargo/git \\',
-      '    --mount=type=cache,target=/cache/target,sharing=locked \\',
+      // With a common cache, the builds of unrelated projects would wait for each other.
+      `    --mount=type=cache,id=cargo-${program},target=/cache/target,sharing=locked \\`,
       `    find . -name '*.rs' -exec touch {} + \\`,
       crates.map((each) => `    && ${install(each)}`).join(' \\\n'),
       '',
@@ -148,6 +149,7 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
         /(?:bind|SocketAddr|\.run\(|addr\w* *=).*(?:"(?:127\.0\.0\.1|localhost)|\[127, 0, 0, 1\]|::LOCALHOST)/,
       ),
       ...storageNotes({ sqlite: /sqlite/.test(own), uploads: false, postgres: /postgres/.test(own) }),
+      /sqlite/.test(own) && sqliteFileNote(project, sources),
     ],
   };
 }

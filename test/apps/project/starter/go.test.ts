@@ -78,6 +78,11 @@ describe('a Go module', () => {
     expect(recipe({ ...project, 'page_templ.go': main }).dockerfile).not.toContain('generate');
   });
 
+  it('is told where it names its SQLite file', () => {
+    const project = { 'go.mod': 'module a\nrequire a.test/sqlite v1', 'main.go': `${main}\nOpen("./../a.db")` };
+    expect(recipe(project).said).toContain('main.go:2 names the file of a database');
+  });
+
   it('is told where it listens on the loopback address', () => {
     expect(recipe({ ...module, 'main.go': `${main}\nr.Run("localhost:8080")` }).said).toContain('main.go:2');
   });

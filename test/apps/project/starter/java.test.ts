@@ -66,6 +66,12 @@ describe('Maven', () => {
     expect(gap(project)).toMatch(message);
   });
 
+  it('gets its sources although .dockerignore admits only the result of a build', () => {
+    const { ignore, said } = recipe({ 'pom.xml': boot, '.dockerignore': '*\n!target/quarkus-app/' });
+    expect(ignore.join(' ')).toMatch(/!\*\*\/pom.xml .*!src \*\*\/.env .* target$/);
+    expect(said).toContain('remove the line "*"');
+  });
+
   it('chooses Tomcat by the names of the packages', () => {
     const image = (pom: string) =>
       /tomcat:\S+/.exec(recipe({ 'pom.xml': `<packaging>war</packaging>${pom}` }).dockerfile)?.[0];
@@ -130,6 +136,16 @@ describe('Gradle', () => {
     const result = recipe({ ...source, 'build.gradle': script });
     expect(result.dockerfile).toContain(` ${tasks}\n`);
     expect(result.command).toBe(command);
+  });
+
+  it('applies the plugins that the root gives to all projects', () => {
+    const { dockerfile } = recipe({
+      'settings.gradle': "include 'lib', 'web'",
+      'build.gradle': "subprojects {\n  apply plugin: 'org.springframework.boot'\n}",
+      'lib/src/main/java/Words.java': '',
+      'web/src/main/java/shop/App.java': main,
+    });
+    expect(dockerfile).toContain(' :web:bootJar\n');
   });
 
   it('finds the main function of Kotlin', () => {

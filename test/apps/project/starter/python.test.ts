@@ -85,6 +85,7 @@ describe('the packages of a Python project', () => {
     [{ 'requirements.txt': '-e .', 'pyproject.toml': project }, '-r pyproject.toml'],
     [{ 'requirements/prod.txt': '-r ../base.txt', 'base.txt': '' }, 'install -r requirements/prod.txt'],
     [{ 'pyproject.toml': '[tool.poetry.dependencies]\nlib = { path = "lib" }' }, '--no-root --no-directory'],
+    [{ 'pyproject.toml': '[tool.poetry.dependencies]\nlib = { path = "lib" }' }, 'COPY lib lib'],
     [{ 'pyproject.toml': project, 'pdm.lock': '' }, 'pdm sync'],
     [{ Pipfile: '[packages]' }, 'pipenv install'],
   ])('of %j are installed before the sources are copied', (files, command) => {
