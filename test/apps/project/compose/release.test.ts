@@ -152,7 +152,7 @@ describe('a folder with a Compose file', () => {
     [{ 'compose.yaml': own, Dockerfile: '', 'stellwerk.yaml': 'cluster: a\nprocesses: {db: {cpu: 1}}' }, true],
     [{ 'compose.yaml': own, Dockerfile: '', 'stellwerk.yaml': 'prepare: migrate' }, false],
     [{ 'compose.yaml': services({ db: 'image: postgres' }), 'package.json': '{}' }, false],
-    [{ 'compose.yaml': own, 'index.html': '' }, false],
+    [{ 'compose.yaml': own, 'index.html': '' }, true],
     [{ 'compose.yaml': own, 'index.html': '', 'stellwerk.yaml': 'compose: {files: compose.yaml}' }, true],
     [{ 'compose.yaml': own, 'vagga.yaml': '' }, undefined],
     [{ 'compose.yaml': own, 'stellwerk.yaml': 'image: nginx' }, undefined],
