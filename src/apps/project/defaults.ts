@@ -51,7 +51,12 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
   };
   const serving = await facts.serving();
   // Unlike the router, nginx answers /about with about.html, so a site that has it keeps it.
-  const hasNginx = serving?.origins?.some(({ kind, name }) => kind === 'base' && /(?:^|\/)nginx:/.test(name)) === true;
+  const hasNginx = (serving?.origins ?? []).some(({ kind, name }) =>
+    // Docker and Podman do not name the base.
+    kind === 'engine'
+      ? name.endsWith(usual.title) && Object.keys(serving?.static ?? {}).length === 0
+      : kind === 'base' && /(?:^|\/)nginx:/.test(name),
+  );
   const wishes = {
     ...own,
     needsServer: own.needsServer === true || (hasNginx && !manifest.keys.static),
@@ -60,7 +65,11 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
   const starter = starterFor(files, usual.needsPostgres ? await formOf() : 'key', wishes) ?? usual;
   return {
     ...project,
-    starter: { ...starter, build: build ?? usualBuild },
+    starter: {
+      ...starter,
+      build: build ?? usualBuild,
+      isServed: Object.values(serving?.static ?? {}).includes('/site'),
+    },
     manifest: withDefaults(manifest, starter.manifest, starter.title),
   };
 }

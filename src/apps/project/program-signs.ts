@@ -11,20 +11,26 @@ const nodeServerImport = new RegExp(
   `(?:\\brequire\\(|\\bfrom |\\bimport\\()\\s*["'](?:(?:node:)?(?:https?|http2|net)|${nodeServerPackages})["']`,
 );
 
+/** The forms in which Vercel, Netlify and Cloudflare expect a function. */
+const cloudFunction =
+  /^(?:export (?:async )?(?:function|const) (?:handler|onRequest\w*|GET|POST)\b|(?:export default|module\.exports =) (?:async )?(?:function ?\w*)? ?\((?:req|request)\b)/m;
+
 /** Whether the text of a source file runs on a server, by the extension of the file. */
-const serverSources: readonly (readonly [extension: RegExp, isServer: (text: string) => boolean])[] = [
+const serverSources: readonly (readonly [extension: RegExp, isServer: (text: string, path: string) => boolean])[] = [
   [/\.(?:php|phtml|jsp|aspx?|cshtml|cgi|psgi|wsgi)$/, () => true],
   [
     /\.[cm]?[jt]s$/,
-    (text) =>
-      /\b(?:Bun|Deno)\.serve\(/.test(text) ||
+    (text, path) =>
+      /\b(?:Bun|Deno)\.serve\(|^exports\.handler\s*=/m.test(text) ||
+      /(?:^|\/)_worker\.js(?:\/|$)/.test(path) ||
+      (/(?:^|\/)(?:api|functions)\//.test(path) && cloudFunction.test(text)) ||
       (nodeServerImport.test(text) &&
         /\.listen\(|\bcreateServer\(|\bnew (?:Hono|\w*\.?\w*Server)\b|\bexpress\(\)/.test(text)),
   ],
   [
     /\.py$/,
     (text) =>
-      /^\s*(?:from|import) (?:flask|django|fastapi|starlette|aiohttp|tornado|bottle|sanic|quart|cherrypy|falcon|streamlit|gradio|websockets|http\.server)\b/m.test(
+      /^\s*(?:from|import) (?:flask|django|fastapi|starlette|aiohttp|tornado|bottle|sanic|quart|cherrypy|falcon|streamlit|gradio|websockets)\b|^\s+def do_[A-Z]+\(self|\bCGIHTTPRequestHandler\b/m.test(
         text,
       ),
   ],
@@ -39,7 +45,7 @@ export function isServerSource(files: Files, path: string): boolean {
   const isServer = serverSources.find(([extension]) => extension.test(path))?.[1];
   if (isServer === undefined || toolSources.test(path)) return false;
   const text = files.text(path);
-  return (text.length <= maxSourceLength || !/\.[cm]?js$/.test(path)) && isServer(text);
+  return (text.length <= maxSourceLength || !/\.[cm]?js$/.test(path)) && isServer(text, path);
 }
 
 /** Whether a command line only serves the files of a folder, as the router does. */

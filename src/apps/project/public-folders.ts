@@ -5,6 +5,7 @@ import { groupBy } from '../../base/group-by.ts';
 import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import type { Tree } from './image/tree.ts';
+import { manifestFile } from './manifest/manifest.ts';
 import { privateFiles } from './private-files.ts';
 import type { BuildContext } from './sources/source.ts';
 import type { Files } from './starter/files.ts';
@@ -20,6 +21,14 @@ export function publicFoldersOf(
   const publicFolders = Object.entries(folders).flatMap(([path, folder]) => {
     const found = project.manifest.keys.static?.has(path) ? privateFiles(filesOf(tree, folder)) : [];
     if (found.length === 0) return [];
+    const { starter, manifest } = project;
+    if (starter?.isSite && manifest.originOf(`static.${path}`) === starter.title) {
+      // Nobody has chosen this folder. An app that is public already must stay deployable.
+      const text = `The built site contains source or private files: ${someOf(found)}. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path}: ${folder}}`;
+      if (!starter.isServed) throw new Error(`${text}\nNothing was sent.`);
+      warn(text);
+      return [];
+    }
     warn(
       `static.${path} publishes source or private files: ${someOf(found)}. ` +
         'If visitors must not read them, move them out of that folder.',

@@ -3,6 +3,7 @@ import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import { matchesIn } from './kind-rules.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
+import { privateFiles } from './private-files.ts';
 import { hasBuildScript, programSigns } from './program-signs.ts';
 import { type Files, filesIn } from './starter/files.ts';
 
@@ -10,6 +11,8 @@ type Served = Pick<Release, 'static'>;
 
 /** The project folder in the image. */
 const projectRoot = '/work';
+
+const maxNamed = 10;
 
 export function servesFolder(release: Served | null | undefined): boolean {
   return Object.values(release?.static ?? {}).includes(projectRoot);
@@ -32,16 +35,19 @@ export async function judgeUnbuiltSite(
   const path = Object.keys(release.static).find((each) => release.static[each] === projectRoot && !listed?.has(each));
   if (path === undefined) return {};
   const files = filesIn(folder);
-  // With `files`, the user has chosen what is public. Otherwise, a file that git ignores shows a program too.
-  const signs = programSigns(files).filter((each) => manifest.keys.files === null || isSent(each));
-  if (signs.length === 0) return {};
+  const signs = programSigns(files);
+  const sent = signs.length === 0 ? [] : privateFiles(files).filter(isSent);
+  // With `files`, the user may have left out the program and its settings. Otherwise, a file that git ignores shows it too.
+  if (signs.length === 0 || (manifest.keys.files !== null && sent.length === 0)) return {};
+  const leftOut = [...(manifest.keys.files ?? []), ...sent.slice(0, maxNamed).map((each) => `!${each}`)];
+  const orWithout = sent.length === 0 || sent.length > maxNamed ? '' : `   or   files: ${JSON.stringify(leftOut)}`;
   const reason =
     signs[0] === 'package.json' && hasBuildScript(files)
       ? 'package.json has a build script, but this project is deployed without a build.'
       : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
   const advice = [
     await howToRun(files, manifest, signs),
-    `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}   or   files: ["!${signs[0]}"]`,
+    `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');
   return servesFolder(serving)

@@ -51,12 +51,20 @@ describe('a folder with index.html', () => {
     ['backend/package.json', '{"dependencies": {"express": "5"}}'],
     ['api/go.mod', 'module api'],
     ['server/main.ts', 'Deno.serve(() => new Response())'],
+    ['api/chat.js', 'export default async function handler(req, res) {}'],
+    ['netlify/functions/mail.js', 'exports.handler = () => {}'],
     ['mix.exs', ''],
     ['Shop.csproj', ''],
     ['Procfile', 'web: ./shop'],
   ])('is refused if %s shows a program that cannot be built', async (name, text) => {
     expect((await opened({ ...page, [name]: text })).kind).toBe('static');
     expect((await judged()).refusal).toMatch(new RegExp(`^${name} shows a program.*static: \\{/: \\.\\}`, 's'));
+  });
+
+  it('is refused while files leaves out the program, but not its settings', async () => {
+    write({ ...page, 'server.js': nodeServer, 'config.json': '', 'stellwerk.yaml': 'files: ["!server.js"]' });
+    const facts = { ...projectAt(folder), isSent: (path: string) => path !== 'server.js' };
+    expect((await judgeUnbuiltSite(facts, whole, undefined)).refusal).toContain('files: ["!server.js","!config.json"]');
   });
 
   it('is published if files leaves out the program', async () => {
@@ -68,6 +76,7 @@ describe('a folder with index.html', () => {
     { 'app.js': 'document.title = "a"; socket.listen()', 'README.md': '' },
     { 'package.json': '{"scripts": {"lint": "prettier ."}, "main": "app.js"}', 'app.js': '' },
     { 'package.json': '{"scripts": {"start": "npx http-server -p 80"}}' },
+    { 'serve.py': 'import http.server' },
     { 'gulpfile.js': nodeServer, 'js/socket.min.js': nodeServer },
     { 'lib/slider/package.json': '{"scripts": {"start": "gulp", "build": "gulp build"}}', 'lib/a/composer.json': '{}' },
     { Gemfile: 'gem "html-proofer"', '_config.yml': '', 'requirements.txt': 'pillow', 'resize.py': 'import PIL' },

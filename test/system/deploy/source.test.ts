@@ -66,7 +66,15 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
       code: 1,
       output: expect.stringMatching(/contact.php shows a program.*Nothing was sent/s),
     });
-  }, 120_000);
+    write('leaky', {
+      'index.html': '',
+      'package.json': { scripts: { build: 'mkdir dist && touch dist/index.html dist/a.php' } },
+    });
+    expect(await run('leaky', 'deploy')).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/source or private files: a.php.*Nothing was sent/s),
+    });
+  }, 600_000);
 
   it('of a workspace is built from the root, as a server and as a site with build.args', async () => {
     const build = 'mkdir dist && echo -n $API > dist/index.html';

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { manifestFile } from '../manifest/manifest.ts';
-import { appFolder, gapOfBuildTool, levelsAbove, loopbackNote, serverNames, sqliteFileNote } from './compiled.ts';
+import { gapOfBuildTool, levelsAbove, loopbackNote, serverNames, sqliteFileNote } from './compiled.ts';
 import { type Files, sourcesIn, workspaceRoots } from './files.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
 import { addUser, cachedRun, cmd, type Gap, type Recipe, storageNotes, workspaceGap } from './recipe.ts';
@@ -87,13 +87,14 @@ export function go(project: Files, procfile: Procfile): Recipe | Gap | null {
       ),
       '',
       'FROM debian:stable-slim',
-      addUser(member !== '.' && appFolder(member)),
+      addUser(),
       'COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/',
       `ENV PORT=8080 ${mod.includes('gin-gonic/gin') ? 'GIN_MODE=release ' : ''}PATH=/app/bin:$PATH`,
-      `WORKDIR ${appFolder(member)}`,
+      // Also for a member of a workspace: version 0.4.0 has built that alone, and its volumes are below this folder.
+      'WORKDIR /app',
       '# For templates and other files that the program reads. Remove this line if it embeds them.',
       `COPY --chown=app:app ${member} .`,
-      `COPY --from=build /out/ ${member === '.' ? '' : '/app/'}bin/`,
+      'COPY --from=build /out/ bin/',
       'USER app',
       cmd(start ?? `/app/bin/${program}`),
     ],

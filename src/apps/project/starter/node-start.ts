@@ -3,7 +3,7 @@ import { developmentServerOf } from '../development-servers.ts';
 import { isServerSource, servesOnlyFiles } from '../program-signs.ts';
 import { programsOf, type StartedProgram } from '../shell-commands.ts';
 import type { Files } from './files.ts';
-import type { NodePackages } from './node-packages.ts';
+import { dependsOn, type NodePackages } from './node-packages.ts';
 
 /** Watchers with their usual arguments, and the command that starts the same server once. */
 const unwatched: readonly (readonly [watching: RegExp, once: string])[] = [
@@ -12,21 +12,24 @@ const unwatched: readonly (readonly [watching: RegExp, once: string])[] = [
     'node',
   ],
   [
-    /\b(?:npx )?(?:nodemon|ts-node-dev|tsnd)(?: --(?:respawn|transpile-only|poll))*(?= [^\s-]\S*\.ts$)/,
-    'ts-node --transpile-only',
+    /\b(?:npx )?nodemon (?:(?:-[ewi]|--(?:ext|watch|ignore)) \S+ )*(?:-x|--exec) (?:"([^"]+)"|'([^']+)'|(\S+))(?!.* -)/,
+    '$1$2$3',
   ],
   [/\btsx watch\b/, 'tsx'],
   [/(?<=\b(?:node|bun|tsx)\b[^;&|]*) --(?:hot|watch(?:-path[= ]\S+|-preserve-output)?)(?= )/g, ''],
 ];
 
+const typeScriptWatcher =
+  /\b(?:npx )?(?:nodemon|ts-node-dev|tsnd)(?: --(?:respawn|transpile-only|poll))*(?= [^\s-]\S*\.ts$)/;
+
 /**
  * Undefined if the script is missing, or if it starts a server for development or for static files. Package managers do
- * not forward the stop signal reliably, so the script runs without them where it can.
+ * not forward the stop signal reliably, so the script runs without them where it can. With `keepsWatcher`, a watcher that
+ * cannot be removed stays, because it runs the real server.
  */
-export function startScript(
-  files: Files,
-  { json: { scripts = {}, main = 'index.js' }, manager }: NodePackages,
-): string | undefined {
+export function startScript(files: Files, packages: NodePackages, keepsWatcher = false): string | undefined {
+  const { json, manager } = packages;
+  const { scripts = {}, main = 'index.js' } = json;
   const first = ['start:prod', 'start'].find((each) => typeof scripts[each] === 'string');
   if (first === undefined) return undefined;
   const names = calledBy(first, scripts);
@@ -34,11 +37,15 @@ export function startScript(
   const written = (scripts[names.at(-1) ?? first] ?? '')
     .trim()
     .replace(/^(?:npm run|(?:pnpm|yarn|bun)(?: run)?) build *&& */, '');
-  const script = unwatched.reduce(
-    (line, [watching, once]) => line.replace(watching, once),
-    written === 'nodemon' ? `node ${main}` : written,
-  );
-  if (developmentServerOf(script, scripts) !== undefined || servesOnlyFiles(script, scripts)) return undefined;
+  const isConfigured = files.has('nodemon.json') || 'nodemonConfig' in json;
+  const plain = written === 'nodemon' && !isConfigured ? `nodemon ${main}` : written;
+  // Only pnpm hides the ts-node that ts-node-dev brings.
+  const hasTsNode = dependsOn(packages, 'ts-node') || (manager !== 'pnpm' && dependsOn(packages, 'ts-node-dev'));
+  const typed = hasTsNode ? plain.replace(typeScriptWatcher, 'ts-node --transpile-only') : plain;
+  const script = unwatched.reduce((line, [watching, once]) => line.replace(watching, once), typed);
+  const kind = developmentServerOf(script, scripts)?.kind;
+  if ((kind !== undefined && !(keepsWatcher && kind === 'watcher')) || servesOnlyFiles(script, scripts))
+    return undefined;
   if (programsOf(script, scripts).some((each) => wrapsDevelopmentServer(files, each))) return undefined;
   const before = names
     .filter((name) => scripts[`pre${name}`] !== undefined && !buildsOnly.test(scripts[`pre${name}`] ?? ''))

@@ -69,7 +69,9 @@ function recipeOf(files: Files, procfile: Procfile, packages: NodePackages): Rec
   const exportsSite =
     /\boutput:\s*["']export["']/.test(configOf(files, 'next')) ||
     /\bssr:\s*false/.test(configOf(files, 'react-router'));
-  const declared = mainCommand(procfile) ?? (exportsSite ? undefined : (startScript(files, packages) ?? usual));
+  const declared =
+    mainCommand(procfile) ??
+    (exportsSite ? undefined : (startScript(files, packages) ?? usual ?? startScript(files, packages, true)));
   if (declared !== undefined) return server(files, procfile, packages, title, declared);
   const { main, module } = packages.json;
   const typed = ['server.ts', 'index.ts', 'src/index.ts', 'src/server.ts'];
@@ -85,7 +87,7 @@ function recipeOf(files: Files, procfile: Procfile, packages: NodePackages): Rec
   const start = (path: string): Recipe =>
     server(files, procfile, packages, title, `${packages.hasBun ? 'bun' : 'node'} ${path}`);
   if (found !== undefined || (hasFramework && entry !== undefined)) return start(found ?? entry ?? '');
-  const built = site(files, packages);
+  const built = site(files, packages, hasFramework || typed.some((path) => isServerSource(files, path)));
   // Beside index.html, a script is probably for the browser. In a workspace, it is probably a library.
   if (built !== null || entry === undefined || files.has('index.html') || packages.workspace) return built;
   return start(entry);
@@ -159,6 +161,7 @@ function server(
     // Next.js loads TypeScript to read such a config.
     files.has('next.config.ts') ||
     prisma?.hasMigrations ||
+    /\bts-node\b/.test(used) ||
     Object.keys(json.devDependencies ?? {}).some((name) =>
       used.split(/[\s=/]/).includes(name.replace(/^@nestjs\/cli$/, 'nest').replace(/-cli$/, '')),
     );

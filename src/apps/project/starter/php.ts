@@ -1,6 +1,8 @@
 // PHP under Apache, with or without Composer.
 import { posix } from 'node:path';
+import { someOf } from '../image/incomplete.ts';
 import { manifestFile } from '../manifest/manifest.ts';
+import { privateFiles } from '../private-files.ts';
 import { developmentNotes } from './development-notes.ts';
 import { codeOf, existing, type Files, jsonOf, sourcesIn } from './files.ts';
 import { nodePackages } from './node-packages.ts';
@@ -104,7 +106,7 @@ export function php(files: Files, procfile: Procfile): Recipe | null {
       ...(app?.recipe.notes ?? [
         'Each restart discards the files that the app has written, such as uploads and sessions. ' +
           'To keep a folder, name it in stellwerk.yaml: "volumes: {/app/uploads: uploads}".',
-        root === '/app' && 'All files of the project are public. To limit this, move index.php into the folder public.',
+        root === '/app' && publicNote(files),
       ]),
     ],
     dockerfile: [
@@ -289,4 +291,11 @@ function laravel(files: Files, procfile: Procfile): Laravel {
       ],
     },
   };
+}
+
+/** Apache runs the PHP files, and sends all others as they are. */
+function publicNote(files: Files): string {
+  const named = privateFiles(files).filter((path) => !/\.php$|(?:^|\/)(?:\.env|\.ht)/.test(path));
+  const among = named.length > 0 ? `, among them ${someOf(named)}` : '';
+  return `All files of the project are public${among}. To limit this, move index.php into the folder public.`;
 }

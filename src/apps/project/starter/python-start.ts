@@ -84,14 +84,15 @@ function servedApp(files: Files, path: string, uses: (name: string) => boolean):
     frameworks.find(({ call }) => assigned(call)) ?? made ?? frameworks.find((each) => uses(each.package));
   const ofDash = assigned('Dash') && /^(\w+) *= *\w+\.server\b/m.exec(code)?.[1];
   const name = ofDash || (framework && (assigned(framework.call) ?? assigned('(?:create|make|get)_app(?:lication)?')));
-  const isFactory = !name && made !== undefined && /^def create_app\(\s*(?:\)|\*|\w+(?::[^=,)]+)? *=)/m.test(code);
+  const isFactory =
+    !name && made !== undefined && /^def create_app\(\s*(?:\)|\*|\w+(?::(?:[^=,)[]|\[[^=]*\])+)? *=)/m.test(code);
   const { title, server } = ofDash ? { title: 'Dash', server: 'gunicorn' } : (framework ?? {});
   if (title === undefined || (!name && !isFactory)) return undefined;
   // Modules below src import each other without that name, unless they say otherwise.
   const isBelowSrc =
     path.startsWith('src/') &&
     !files.has('src/__init__.py') &&
-    !/^(?:from|import) src\b|^from \.\w* import/m.test(
+    !/^(?:from|import) src\b|^from \.[\w.]* import/m.test(
       path.split('/').length > 2 ? code.replace(/^from \..*/gm, '') : code,
     );
   const module = path

@@ -30,21 +30,25 @@ const browserRouters = [
   ...['@solidjs/router', 'preact-router', 'preact-iso', 'svelte-routing'],
 ];
 
-export function site(files: Files, packages: NodePackages): Recipe | Gap | null {
+/** `hasServer`: the project also has the code of a server, which an unknown build may write to the same folder. */
+export function site(files: Files, packages: NodePackages, hasServer: boolean): Recipe | Gap | null {
   const { scripts = {} } = packages.json;
   const script = Object.keys(scripts)
     .filter((name) => /^build(?:$|[:-][\w:-]+$)/.test(name) || /^vitepress build/.test(scripts[name] ?? ''))
     .sort()[0];
-  const hasPage = ['index.html', 'src/index.html', 'public/index.html', 'dist/index.html'].some((path) =>
-    files.has(path),
-  );
+  const page = ['index.html', 'src/index.html', 'public/index.html', 'dist/index.html'].find((path) => files.has(path));
+  const hasPage = page !== undefined;
   // Libraries are also built with Vite and Parcel, and have their manual in VitePress.
   const isUsed = (name: string): boolean =>
     name === 'vitepress'
       ? /vitepress build/.test(scripts[script ?? ''] ?? '')
       : hasPage || !['vite', 'parcel'].includes(name);
   const tool = tools.find(([name]) => dependsOn(packages, name) && isUsed(name));
-  if (script === undefined || (tool === undefined && !hasPage)) return null;
+  if (script === undefined || (tool === undefined && (!hasPage || hasServer))) return null;
+  if (/\boutput:\s*["'](?:server|hybrid)["']/.test(configOf(files, 'astro')))
+    return {
+      gap: 'This Astro project renders on a server, and has no adapter for one of its own. Run:  npx astro add node',
+    };
   const [, title = 'Static site', usual = 'dist'] = tool ?? [];
   const { home, workspace } = packages;
   const output = posix.join(home, configuredOutput(files, title, scripts[script] ?? '') ?? usual).replace(/\/$/, '');
@@ -63,7 +67,12 @@ export function site(files: Files, packages: NodePackages): Recipe | Gap | null 
       ...packages.install,
       `RUN ${packages.manager} run ${script}`,
     ],
-    ignore: [...packages.ignore, inContext(output), title === 'Next.js' && inContext('.next')],
+    // The page in the output may be written by hand.
+    ignore: [
+      ...packages.ignore,
+      (tool !== undefined || page !== 'dist/index.html') && inContext(output),
+      title === 'Next.js' && inContext('.next'),
+    ],
     notes: [
       ...packages.notes,
       tool === undefined &&
@@ -121,7 +130,9 @@ function configuredOutput(files: Files, title: string, script: string): string |
     const setting = (key: string): string | undefined =>
       new RegExp(`\\b${key}:\\s*["']([\\w./-]+)["']`).exec(config)?.[1];
     const named = option ?? setting('outDir');
-    // Vite takes the output relative to its root.
+    const computed = /\boutDir:[^"'\n]*\(.*?["']([\w./-]+)["']/.exec(config)?.[1];
+    if (named === undefined && /\boutDir\b/.test(config)) return computed;
+    // Vite takes a plain path relative to its root.
     return title === 'Vite' ? posix.join(setting('root') ?? '.', named ?? 'dist') : named;
   }
   const [name, project] = Object.entries(jsonOf<AngularJson>(files, 'angular.json').projects ?? {})[0] ?? [];

@@ -1,8 +1,10 @@
 // Derives a Dockerfile, its .dockerignore and a stellwerk.yaml from the source code of a project.
 import { posix } from 'node:path';
+import { developmentServerIn } from '../development-servers.ts';
 import { manifestFile } from '../manifest/manifest.ts';
 import type { ManifestValues } from '../manifest/read.ts';
 import { withBuildVariables } from './build-variables.ts';
+import { developmentNotes } from './development-notes.ts';
 import { existing, type Files } from './files.ts';
 import { chooseRecipe } from './languages.ts';
 import { manifestText } from './manifest-text.ts';
@@ -76,15 +78,31 @@ export function starterFor(files: Files, form: DatabaseForm = 'key', wishes: Wis
     init: recipe.init === true,
     dockerfile: textOf(withBuildVariables(present(recipe.dockerfile), wishes.args ?? [], wishes.secrets ?? [])),
     ignore: textOf([...neverCopied, ...(recipe.site ? ['**/.env*.local'] : envFiles), ...recipe.ignore]),
-    ownIgnore: ownRules,
+    ownIgnore: ownRules && textOf([ownRules, ...namedInputs(present(recipe.dockerfile)).map((path) => `!${path}`)]),
     manifest: manifestText(manifestValues(recipe, procfile, database, wishes)),
     notes: present([
       ...(recipe.notes ?? []).filter((note) => note !== postgresNote || !wishes.hasDatabase),
+      ...runNotes(recipe, wishes),
       database !== null && databaseNotes[database],
       ...generalNotes(files, recipe),
     ]),
     needsPostgres: database !== null,
   };
+}
+
+/** The project's own rules were not written for this Dockerfile, and must not hide a file that it names. */
+function namedInputs(dockerfile: readonly string[]): readonly string[] {
+  return dockerfile
+    .filter((line) => /^COPY (?!--from|<<)/.test(line))
+    .flatMap((line) => line.split(' ').slice(1, -1))
+    .filter((word) => word !== '.' && !word.startsWith('--') && /\.|(?:file|patches|prisma)$/.test(word));
+}
+
+/** A recipe sees the key `run` only if it has no command without it. */
+function runNotes({ notes = [] }: Recipe, { run }: Wishes): Lines {
+  const server = run && developmentServerIn(run.line);
+  if (!run || !server || present(notes).some((note) => note.includes(server))) return [];
+  return developmentNotes({ processes: new Map([[run.process, run.line]]), release: undefined }, undefined);
 }
 
 const neverCopied = ['.git', '.vagga', '.dockerignore', 'Dockerfile', manifestFile];

@@ -26,6 +26,7 @@ describe('a Go workspace', () => {
     expect([context, command]).toEqual(['../..', '/app/bin/api']);
     expect(dockerfile).toMatch(/golang:1\.25 .*WORKDIR \/src\/services\/api\n.*-o \/out\/ \.\n/s);
     expect(dockerfile).toContain('COPY --chown=app:app services/api .');
+    expect(dockerfile.match(/^WORKDIR .*/gm)?.at(-1)).toBe('WORKDIR /app');
   });
 
   it('builds its only app at the root', () => {

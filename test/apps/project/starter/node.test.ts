@@ -56,13 +56,41 @@ describe('a Node.js server', () => {
     [{ build: 'tsc', prestart: 'npm run build', start: 'node dist/app.js' }, 'node dist/app.js'],
     [{ start: 'tsx watch src/app.ts' }, 'tsx src/app.ts'],
     [{ start: 'bun --hot src/app.ts' }, 'bun src/app.ts'],
-    [{ start: 'ts-node-dev --respawn src/app.ts' }, 'ts-node --transpile-only src/app.ts'],
+    [{ start: 'nodemon --watch src --exec ts-node src/app.ts' }, 'ts-node src/app.ts'],
+    [{ start: 'nodemon' }, 'node index.js'],
     [{ start: 'node migrate.js && node app.js' }, 'sh -c node migrate.js && exec node app.js'],
     [{ start: 'node a.js & node b.js' }, 'sh -c node a.js & node b.js'],
     [{ start: 'node app.js --port $PORT' }, 'sh -c exec node app.js --port $PORT'],
     [{ start: 'A=1 node app.js' }, 'sh -c A=1 exec node app.js'],
   ])('starts %j as "%s"', (scripts, command) => {
     expect(starter({ 'package.json': { scripts } }).command).toBe(command);
+  });
+
+  it('keeps the ts-node that replaces ts-node-dev', () => {
+    const json = { scripts: { start: 'ts-node-dev --respawn a.ts' }, devDependencies: { 'ts-node-dev': '2' } };
+    const { command, dockerfile } = starter({ 'package.json': json });
+    expect(command).toBe('ts-node --transpile-only a.ts');
+    expect(dockerfile).not.toContain('prune');
+  });
+
+  it('keeps a watcher whose command it does not know, and says so', () => {
+    const { command, said } = starter({ 'package.json': { scripts: { start: 'nodemon' } }, 'nodemon.json': {} });
+    expect([command, said]).toEqual(['nodemon', expect.stringContaining('only for development')]);
+  });
+
+  it('is no site because it has a page and a build', () => {
+    const json = { scripts: { build: 'tsc' }, dependencies: { express: '5' } };
+    expect(starterFor(filesOf({ 'package.json': json, 'public/index.html': '', 'src/server.ts': '' }))).toBeNull();
+  });
+
+  it('gets the files that its Dockerfile names despite its .dockerignore', () => {
+    const { ownIgnore } = starter({ 'package.json': server, '.npmrc': 'fund=false', '.dockerignore': '.npmrc' });
+    expect(ownIgnore).toBe('.npmrc\n!package.json\n!.npmrc\n');
+  });
+
+  it('warns of a development server in run', () => {
+    const run = { process: 'web', line: 'next dev' };
+    expect(starter({ 'package.json': server }, 'key', { run }).said).toContain('development server: next dev');
   });
 
   it('runs below an init, because Node.js as process 1 does not end at SIGTERM', () => {
@@ -283,6 +311,7 @@ describe('a site with a build script', () => {
       'scripts/start.js': "run('.bin/browser-sync')",
     };
     expect(starter(project).isSite).toBe(true);
+    expect(starter(project).ignored).not.toContain('dist');
   });
 
   it('is not built if its output would contain its sources', () => {
@@ -292,6 +321,11 @@ describe('a site with a build script', () => {
 
   it.each([
     ['/app/out', { next: '16' }, { 'next.config.mjs': "export default { output: 'export' }" }],
+    [
+      '/app/www',
+      { vite: '8' },
+      { 'index.html': '', 'vite.config.js': "root: 'src', outDir: resolve(__dirname, 'www')" },
+    ],
     ['/app/build', { 'react-scripts': '5' }, {}],
     [
       '/app/dist/shop/browser',
