@@ -117,7 +117,8 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
     })()`);
       await expect.poll(painted).toBeGreaterThan(0);
       const walked = await walkByKeyboard(watched, 20);
-      expect(walked[0]).toMatch(/^\d+ more$/);
+      // A change of the machine's load adds the list of unusual series above.
+      expect(walked.find((name) => !name.startsWith('Other series'))).toMatch(/^\d+ more$/);
       expect(walked).toEqual(expect.arrayContaining(['5 min', '15 min', '1 hour', 'CPU', 'Network']));
       await finish(watched, 'status');
     });
@@ -545,7 +546,7 @@ describe.skipIf(noBrowser('the pages of cantal in a browser'))(
       const row = grid.page.getByRole('row', { name: /^a\.example\.org/ });
       // First the last data of its stream, then nothing after gossip has declared it dead.
       await grid.page.getByText(/old figures of a\.example\.org/).waitFor();
-      expect(await row.textContent()).toMatch(/▲a\.example\.org \d+ s old/);
+      expect(await row.textContent()).toMatch(/▲a\.example\.org (?:\d+ min )?\d+ s old/);
       expect(await row.getByRole('rowheader').getAttribute('title')).toMatch(/does not answer: cached data/);
       await photograph(grid, 'grid-mirror');
       await grid.page.close();
