@@ -10,7 +10,11 @@ import type { Finding } from './problem.ts';
 
 const [maxNames, maxLength] = [12, 100];
 
-export function exposureFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
+type Facts = Pick<NodeFacts, 'apps' | 'startedAtMs' | 'peers'>;
+
+export function exposureFindings({ apps, startedAtMs = 0, peers = [] }: Facts): readonly Finding[] {
+  // `upgrade` of these versions would stop at this problem, although the upgrade has not caused it.
+  if (peers.some(({ liveness, version }) => liveness === 'alive' && /^0\.[0-4]\./.test(version))) return [];
   return [...groupBy(apps?.exposures ?? [], ({ app }) => app)].flatMap(([name, all]): readonly Finding[] => {
     const app = apps?.held?.apps[name];
     const spec = app && specOf(app, app.release);
@@ -27,7 +31,7 @@ export function exposureFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Fi
       : 'publishes source or private files';
     return [
       {
-        ...declared('private-files-served', { app: name, isFormer }),
+        ...declared('private-files-served', { app: name, isFormer, isInherited: (app.since ?? 0) < startedAtMs }),
         role: name,
         app: name,
         subject: name,

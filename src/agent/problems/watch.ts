@@ -76,6 +76,8 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     nodeFindings({
       nowMs: nowMs(),
       version,
+      startedAtMs: startMs,
+      peers: cluster?.peerViews(),
       tree,
       verwalter: verwalter?.status() ?? { errors: {}, roles: [], held: null },
       spaces: withVolumes(readSpaces(cantal.moment()), tree.kind === 'answers' ? (tree.disks ?? []) : []),

@@ -14,6 +14,9 @@ export interface Fault {
   readonly isPassing?: true;
 }
 
+/** The work on the hosts causes these itself, or they say nothing about its success. */
+const ignoredKinds = ['version-difference', 'keys-changing', 'job-failing', 'private-files-served'] as const;
+
 const error = (key: string, text: string): Fault => ({ key, text, isWarning: false });
 
 /**
@@ -43,10 +46,7 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
     ),
     // Older agents do not group problems, and a group can change while its members stay.
     ...ungrouped(problems)
-      .filter(
-        (problem) =>
-          !(['version-difference', 'keys-changing', 'job-failing'] as const).some((kind) => isKind(problem, kind)),
-      )
+      .filter((problem) => !ignoredKinds.some((kind) => isKind(problem, kind)))
       .map(({ kind, severity, message, host, sandbox, role }) => ({
         key: [kind, severity, host, sandbox, role].join(' '),
         text: `${host === null ? '' : `${host}: `}${message} (${kind})`,

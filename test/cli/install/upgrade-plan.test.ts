@@ -100,6 +100,10 @@ describe('the health of a cluster', () => {
     expect(newFaults(after, [])).toMatchObject([{ key: 'job shop/report' }]);
   });
 
+  it('does not suffer from the files that an app publishes', () => {
+    expect(faults({ problems: [{ ...problem, kind: 'private-files-served', severity: 'error' }] })).toEqual([]);
+  });
+
   it('does not suffer from different versions', () => {
     expect(faults({ problems: [{ ...problem, kind: 'version-difference' }] })).toEqual([]);
   });

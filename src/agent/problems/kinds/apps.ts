@@ -65,8 +65,14 @@ export const appKinds = {
     advice: seeApp,
     manual: 'the errors of an app have [risen after an update](deploy-scaling.md#errors-after-an-update)',
   }),
-  'private-files-served': kind<OfApp & { readonly isFormer: boolean }>({
+  'private-files-served': kind<OfApp & { readonly isFormer: boolean; readonly isInherited?: boolean }>({
     severity: 'error',
+    // `upgrade` of version 0.4.0 fails on any new problem, and watches the last host for up to 135 seconds.
+    except: {
+      applies: ({ isInherited }) => isInherited === true,
+      afterMs: 180_000,
+      manual: 'after the start of an agent',
+    },
     page: 'app',
     advice({ app, isFormer }) {
       const passwords = 'Change the passwords and keys in these files.';
