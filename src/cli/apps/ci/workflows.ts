@@ -172,7 +172,7 @@ export function forgeSteps(forge: Forge, { app, branch, packageUrl }: Pipeline, 
     ...store,
     ...(packageUrl ? [] : ['Set the variable STELLWERK_DEB_URL of the repository to the URL of the Debian package.']),
     'The runner has no .env or other ignored files. A Compose project keeps the values that serve, so deploy once from a checkout with .env, and again after you change that file.',
-    `Previews get no values of production. If they need secrets or variables of .env, store their NAME=VALUE lines as ${names.values}.`,
+    `Previews get no secrets or sealed values of production, only its variables in keys such as image or ports. If they need more, store their NAME=VALUE lines as ${names.values}.`,
     'The workflow deploys with --strict, so it fails where a terminal would be asked.',
   ];
 }
