@@ -60,6 +60,11 @@ export function ignoredPaths(folder: string): readonly string[] {
     .map((path) => `/${path}`.replace(/(?:\/\.)?\/$/, ''));
 }
 
+/** The file need not exist. */
+export function isIgnored(folder: string, name: string): boolean {
+  return isInRepository(folder) && Buffer.isBuffer(git(folder, 'check-ignore', '-q', '--', name));
+}
+
 export function lastCommit(folder: string): Pick<Release, 'commit' | 'note'> {
   const output = isInRepository(folder) && git(folder, 'log', '-1', '--no-show-signature', '--format=%H%n%s');
   if (!Buffer.isBuffer(output)) return {};

@@ -1,4 +1,6 @@
 // A checkout without the env files of a Compose project, such as that of CI.
+import { execFileSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Release } from '../../../src/apps/model/release.ts';
@@ -31,7 +33,12 @@ async function start(compose: string, ignored: Files, shared: Files = {}) {
   const commit = (text: string): void => {
     for (const name of ['laptop', 'ci']) commands.folder(name, { 'compose.yaml': text });
   };
-  return { ...commands, laptop, ci, serving, commit };
+  /** As if version 0.4.0 had deployed the first release. The state has a copy of it. */
+  const forgetRecord = async (): Promise<void> => {
+    for (const release of [await serving(), commands.model.state!.apps.shop!.specs.r1!])
+      Reflect.deleteProperty(release, 'sourceEnv');
+  };
+  return { ...commands, laptop, ci, serving, commit, forgetRecord };
 }
 
 describe('a checkout without its env files', () => {
@@ -79,12 +86,7 @@ describe('a checkout without its env files', () => {
       composeOf('secrets: [a, b]', 'secrets: {a: {file: a.txt}, b: {environment: MAIL}}'),
       { ...dotEnv, 'a.txt': 'hunter4' },
     ],
-    [
-      'mounted env files',
-      composeOf('volumes: ["./.env:/app/.env:ro", "./conf:/conf:ro"]'),
-      { ...dotEnv, 'conf/site.key': 'hunter4' },
-      { 'conf/site.conf': 'x' },
-    ],
+    ['a mounted env file', composeOf('volumes: ["./.env:/app/.env:ro"]'), dotEnv],
   ])('makes the same release with %s', async (_, compose, ignored, shared) => {
     const { exits, laptop, ci, serving } = await start(compose, ignored, shared);
     await exits(0, 'deploy', laptop);
@@ -139,20 +141,65 @@ describe('a checkout without its env files', () => {
   });
 
   it('keeps the values of a release that has no record of them', async () => {
-    const compose = composeOf('env_file: a.env, environment: {URL: "db://%{ADMIN:-x}@db", B: "%{B:-b}"}');
-    const { exits, laptop, ci, serving, commit } = await start(compose, { ...dotEnv, 'a.env': 'A=hunter4\n' });
+    const compose = composeOf('env_file: a.env, environment: {KEY: "%{ADMIN:-x}", B: "%{B:-b}"}');
+    const { exits, laptop, ci, serving, commit, forgetRecord } = await start(compose, {
+      ...dotEnv,
+      'a.env': 'A=hunter4\n',
+    });
     await exits(0, 'deploy', laptop);
     const { sealed } = (await serving()).processes.web!;
-    Reflect.deleteProperty(await serving(), 'sourceEnv');
+    await forgetRecord();
     for (const image of ['v2', 'v1']) {
       commit(compose.replace('v1', image));
       expect(await exits(0, 'deploy --strict', ci)).not.toContain('warning');
       expect((await serving()).processes.web?.sealed).toEqual(sealed);
     }
   });
+
+  it('doubts the text around a variable until a release has recorded it', async () => {
+    const compose = composeOf('environment: {URL: "db://%{ADMIN}@db/one"}');
+    const { exits, laptop, ci, serving, commit, forgetRecord } = await start(compose, dotEnv);
+    await exits(0, 'deploy', laptop);
+    const { sealed } = (await serving()).processes.web!;
+    await forgetRecord();
+    commit(compose.replace('/one', '/two').replace('v1', 'v2'));
+    expect(await exits(1, 'deploy --strict', ci)).toMatch(/text around the variables in URL of web.*has \.env/);
+    await exits(0, 'deploy --yes', ci);
+    expect((await serving()).processes.web?.sealed).toEqual(sealed);
+    expect((await serving()).sourceEnv).toBeUndefined();
+    await exits(0, 'deploy', laptop);
+    expect((await serving()).processes.web?.sealed).not.toEqual(sealed);
+    expect(await exits(0, 'deploy --strict', ci)).not.toContain('warning');
+  });
+
+  it('keeps the keys of a bound folder only if git ignores them and all are missing', async () => {
+    const { exits, laptop, ci, serving } = await start(
+      composeOf('volumes: ["./keys:/keys:ro"]'),
+      { 'keys/a.key': 'a', 'keys/b.key': 'b', 'keys/leaked.key': 'c' },
+      { 'keys/site.conf': 'x', '.gitignore': '?.key\n' },
+    );
+    for (const { cwd } of [laptop, ci]) execFileSync('git', ['init', '-q'], { cwd });
+    const keysAfter = async (checkout: typeof ci): Promise<readonly string[]> => {
+      await exits(0, 'deploy', checkout);
+      return Object.keys((await serving()).processes.web?.secretFiles ?? {}).sort();
+    };
+    expect(await keysAfter(laptop)).toHaveLength(3);
+    expect(await keysAfter(ci)).toEqual(['/keys/a.key', '/keys/b.key']);
+    for (const name of ['b', 'leaked']) rmSync(join(laptop.cwd, `keys/${name}.key`));
+    expect(await keysAfter(laptop)).toEqual(['/keys/a.key']);
+  });
 });
 
 describe('a variable', () => {
+  it('gives each of its words to another argument', async () => {
+    const { exits, laptop, ci, serving } = await start(composeOf('command: "/server %{ARGS}"'), {
+      '.env': 'ARGS=-a one -a two\n',
+    });
+    await exits(0, 'deploy', laptop);
+    expect(new Set(Object.values((await serving()).processes.web?.sealedWords ?? {})).size).toBe(3);
+    expect(await exits(1, 'deploy', ci)).toContain('command of web needs ARGS');
+  });
+
   it('is removed by an env file that lacks it, after a question', async () => {
     const { exits, laptop, ci, serving, folder, app } = await start(passwords, dotEnv);
     await exits(0, 'deploy', laptop);
@@ -205,6 +252,26 @@ describe('a stage without env files', () => {
 
     await exits(0, 'releases promote qa --strict', ci);
     expect(await exits(0, 'deploy --strict', ci)).not.toContain('warning');
+  });
+});
+
+describe('a promotion', () => {
+  it.each([
+    ['v1', 'TAG=v1\n', 'TAG=v2\n'],
+    ['v1', '', 'TAG=v2\n'],
+    ['v2', 'TAG=v1\n', ''],
+  ])('records the tag of the stage: default %s, production %j, stage %j', async (usual, own, staged) => {
+    const compose = passwords.replace('./v1.tar', `"./\${TAG:-${usual}}.tar"`);
+    const files = { '.env': dotEnv['.env'] + own, 'qa.env': `ADMIN=a\nMAIL=b\n${staged}` };
+    const { exits, laptop, ci, serving } = await start(compose, files);
+    await exits(0, 'deploy', laptop);
+    const before = (await serving()).processes.web!;
+    await exits(0, 'deploy --stage qa --env-file qa.env', laptop);
+    await exits(0, 'releases promote qa', ci);
+    const { image } = (await serving()).processes.web!;
+    expect(image).not.toBe(before.image);
+    await exits(0, 'deploy --strict', ci);
+    expect((await serving()).processes.web).toMatchObject({ image, sealed: before.sealed });
   });
 });
 

@@ -4,7 +4,12 @@ import type { Release, SourceEnv } from '../../../apps/model/release.ts';
 import type { ComposeCandidate } from '../../../apps/project/candidates.ts';
 import { doubtsOf } from '../../../apps/project/compose/doubts.ts';
 import { recordOf } from '../../../apps/project/compose/keep/record.ts';
-import { fallbackDoubts, keptNotes, missingFileAdvice } from '../../../apps/project/compose/keep/remarks.ts';
+import {
+  fallbackDoubts,
+  keptNotes,
+  missingFileAdvice,
+  unverifiedDoubts,
+} from '../../../apps/project/compose/keep/remarks.ts';
 import { restoreVariables } from '../../../apps/project/compose/keep/restore.ts';
 import type { Stored } from '../../../apps/project/compose/keep/restored.ts';
 import { unsealedUses } from '../../../apps/project/compose/keep/uses.ts';
@@ -83,14 +88,20 @@ export async function composeDeployment(session: Session, stack: Stack, stage?: 
     throw new ManifestError([errorOf(problems).message, ...missingFileAdvice(app, restored)].join('\n'));
   for (const note of [...notesOf(conversion, project.manifest), ...keptNotes(conversion.kept)]) report.note(note);
   for (const warning of conversion.warnings) report.warn(warning);
-  const record = recordOf(restored, conversion.kept.forms);
+  const unverified = unverifiedDoubts(conversion.kept);
+  // A record would claim that the kept values were made from the present text.
+  const record = unverified.length > 0 ? undefined : recordOf(restored, conversion.kept.forms);
   const isEssential = [...loaded.trace.uses.keys()].some((name) => unsealedUses(loaded, name).length > 0);
   return {
     project,
     ...(record && { env: { record, isEssential } }),
     nameOrigin: loaded.hasName ? conversion.originOf(['name']) : null,
     planned: (settings) => planSettings(settings, conversion, project.manifest),
-    doubts: (release, old) => [...doubtsOf(loaded, project, release, old), ...fallbackDoubts(app, restored)],
+    doubts: (release, old) => [
+      ...doubtsOf(loaded, project, release, old),
+      ...fallbackDoubts(app, restored),
+      ...unverified,
+    ],
   };
 }
 

@@ -10,7 +10,7 @@ import type { Release } from '../../../apps/model/release.ts';
 import { production } from '../../../apps/model/stages.ts';
 import { appInUnlessBroken } from '../../../apps/project/candidates.ts';
 import { lostVariables } from '../../../apps/project/compose/doubts.ts';
-import { inOrder } from '../../../apps/project/compose/keep/record.ts';
+import { promotedRecord } from '../../../apps/project/compose/keep/promoted.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { packRelease } from '../../../apps/project/image/pack-release.ts';
 import { routeText } from '../../../apps/project/manifest/values.ts';
@@ -107,7 +107,7 @@ async function checkPromotion(
 ): Promise<Checked> {
   const { app, cluster, report } = target;
   const sign = options.plan ? null : await signerOf(target);
-  const { promotion, commit, uncommitted, note } = await storedRelease(source, from);
+  const { promotion, commit, uncommitted, note, sourceEnv: ofStage } = await storedRelease(source, from);
   if (promotion === undefined) throw new Error(`r${from} of ${source.app} was not built by stellwerk deploy --stage`);
   const view = await appView(cluster, app);
   const [old, known] = await Promise.all([servingRelease(target, view), secretsOf(target)]);
@@ -122,6 +122,7 @@ async function checkPromotion(
   // The variables of the stage may have given its volumes other names in Compose.
   const { sourceVolumes: _ofStage, ...shared } = content;
   const sourceVolumes = old === null ? (await keptVolumes(cluster, app)).names : (old.sourceVolumes ?? {});
+  const sourceEnv = promotedRecord(ofStage, old);
   const release: Release = {
     ...shared,
     ...(Object.keys(sourceVolumes).length > 0 && { sourceVolumes }),
@@ -130,8 +131,7 @@ async function checkPromotion(
     ...(commit && { commit }),
     ...(uncommitted && { uncommitted }),
     note: note ? `${origin}: ${note}` : origin,
-    // The target keeps its own values.
-    ...(old?.sourceEnv && { sourceEnv: inOrder(old.sourceEnv) }),
+    ...(sourceEnv && { sourceEnv }),
   };
   const stale = old && stage === production && !options.allowVersionChange ? entriesWithOtherImages(old, release) : [];
   // With another major version, the option would also give the database another volume.

@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { groupBy } from '../../../../base/group-by.ts';
 import { basename, join, relative, withSlashes } from '../../../../base/local-path.ts';
 import { isBelow, normalPath } from '../../../../config/paths.ts';
-import { ignoredPaths } from '../../git.ts';
+import { ignoredPaths, isIgnored } from '../../git.ts';
 import type { Overlay } from '../overlay.ts';
 import {
   inspectPath,
@@ -234,11 +234,11 @@ function addContent(use: MountUse, { source, found, title, isOfProject }: Bound,
   const secrets = readdirSync(source, { withFileTypes: true })
     .filter((each) => each.isFile() && privateFile.test(each.name))
     .map(({ name }) => name);
-  const former = service.conversion.kept.filesIn(service, target).filter((name) => privateFile.test(name));
-  for (const name of [...new Set([...secrets, ...former])].sort()) {
-    const [path, inside] = [join(source, name), join(target, name)];
-    if (secrets.includes(name)) addPrivateFile(use, path, inside);
-    else if (!existsSync(path)) addKeptFile(use, path, inside);
-  }
+  for (const name of secrets.toSorted()) addPrivateFile(use, join(source, name), join(target, name));
+  // A checkout lacks only files that git ignores, and lacks all of them. Any other file was deleted on purpose.
+  const former = secrets.length > 0 ? [] : service.conversion.kept.filesIn(service, target);
+  for (const name of former.toSorted())
+    if (privateFile.test(name) && !existsSync(join(source, name)) && isIgnored(source, name))
+      addKeptFile(use, join(source, name), join(target, name));
   return secrets.map((name) => join(source, name));
 }

@@ -82,8 +82,11 @@ function maskOf(service: Service, text: string, path: ComposePath): string | nul
 /** Returns the word for the manifest, and seals its text if that has the value of a variable. */
 export function wordOf(service: Service, text: string, path: ComposePath): string {
   const masked = maskOf(service, text, path);
-  if (masked !== null) service.sealed.words.set(masked, service.conversion.kept.word(service, text, masked, path));
-  return masked ?? text;
+  if (masked === null) return text;
+  const { kept } = service.conversion;
+  const name = kept.wordName(service, text, masked);
+  service.sealed.words.set(name, kept.word(service, text, masked, path));
+  return name;
 }
 
 export function convertCommand(service: Service): void {

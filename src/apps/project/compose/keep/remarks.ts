@@ -38,6 +38,14 @@ export function missingFileAdvice(app: string, { loaded }: Restored): readonly s
   });
 }
 
+export function unverifiedDoubts(values: KeptValues): readonly string[] {
+  if (values.unverified.size === 0) return [];
+  const files = values.filesOf([...values.names]).join(' and ') || '.env';
+  return [
+    `The serving release does not record the text around the variables in ${listText([...values.unverified])}, so a change of that text has no effect. Deploy this change from a checkout that has ${files}.`,
+  ];
+}
+
 /** Complete sentences about variables that may fall back to their defaults. */
 export function fallbackDoubts(app: string, restored: Restored): readonly string[] {
   const { loaded, record, kept, isGuessed, production, secrets } = restored;

@@ -26,6 +26,10 @@ function formOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 10);
 }
 
+function numbered(masked: string, index: number): string {
+  return index === 0 ? masked : `${masked}#${index + 1}`;
+}
+
 export class KeptValues {
   /** By the text that the build would seal. */
   readonly byText = new Map<string, KeptValue>();
@@ -35,7 +39,10 @@ export class KeptValues {
   readonly names = new Set<string>();
   /** The missing files that keep their content. */
   readonly files = new Set<string>();
+  /** The kept values with text around a variable, of which the serving release does not record that text. */
+  readonly unverified = new Set<string>();
   readonly restored: Restored;
+  readonly #words = new Map<string, string[]>();
   readonly #forms = new Map<string, Map<string, string>>();
 
   constructor(restored: Restored) {
@@ -75,8 +82,16 @@ export class KeptValues {
     const forms = !loaded.trace.files.has(file) || kept.from?.includes(file) ? [form, ...alike] : [form];
     const old = this.#isComplete(value, masked) ? this.#find(service, name, forms, ofVariable) : undefined;
     if (old === undefined && secrets.includes(name)) return { sealed: '' };
-    if (old !== undefined && !secrets.includes(name)) for (const each of names) this.names.add(each);
+    if (old !== undefined && !secrets.includes(name)) this.#keep(service, name, masked, names);
     return { sealed: this.#text(service, path, names, old, name) };
+  }
+
+  /** Returns the name of a sealed argument. One variable can give several arguments, which all have the same mask. */
+  wordName({ process }: Service, text: string, masked: string): string {
+    const key = `${process} ${masked}`;
+    const texts = [...new Set([...(this.#words.get(key) ?? []), text])];
+    this.#words.set(key, texts);
+    return numbered(masked, texts.indexOf(text));
   }
 
   /** Returns the text to seal for an argument. */
@@ -86,7 +101,12 @@ export class KeptValues {
     const { serving, record } = this.restored;
     const own = serving?.processes[service.process]?.sealedWords?.[masked];
     const others = Object.values(serving?.processes ?? {}).map(({ sealedWords }) => sealedWords?.[masked]);
-    const isOld = this.#isComplete(text, masked) && !names.some((each) => this.restored.ofSecrets.includes(each));
+    // A placeholder is one argument, so it cannot stand for several.
+    const wasSplit = Object.values(serving?.processes ?? {}).some(
+      ({ sealedWords = {} }) => numbered(masked, 1) in sealedWords,
+    );
+    const isOld =
+      !wasSplit && this.#isComplete(text, masked) && !names.some((each) => this.restored.ofSecrets.includes(each));
     const old = !isOld
       ? undefined
       : (own ?? agreed(others) ?? (record.forms && this.#find(service, '', [formOf(masked)], ofVariable)));
@@ -100,7 +120,7 @@ export class KeptValues {
     const [form, names] = [this.#note(service, target, masked), placeholdersIn(text)];
     if (names.length === 0) return Buffer.from(text);
     const old = this.#isComplete(text, masked) ? this.#find(service, target, [form], ofFile) : undefined;
-    if (old !== undefined) for (const each of names) this.names.add(each);
+    if (old !== undefined) this.#keep(service, target, masked, names);
     return Buffer.from(this.#text(service, path, names, old));
   }
 
@@ -140,6 +160,11 @@ export class KeptValues {
       const message = `${key === '' ? 'the build' : 'this'} needs the value of ${name}, which the cluster does not have in clear text. ${this.#fix([name])}`;
       return { ...place, key, message, kind: 'required-variable' };
     });
+  }
+
+  #keep(service: Service, key: string, masked: string, names: readonly string[]): void {
+    for (const each of names) this.names.add(each);
+    if (this.restored.isGuessed && !/^\$\{[^}]+\}$/.test(masked)) this.unverified.add(`${key} of ${service.name}`);
   }
 
   #note({ process }: Service, key: string, text: string): string {
