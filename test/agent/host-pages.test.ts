@@ -53,7 +53,8 @@ describe('the relay to other hosts', () => {
     expect(await (await ask('second/status')).json()).toMatchObject({ hostname: 'second' });
     expect(await (await ask('first/status')).json()).toMatchObject({ hostname: 'first' });
     const answer = await ask('second/query', { method: 'POST', body: JSON.stringify({ rules }) });
-    expect(await answer.json()).toHaveProperty('values.up');
+    const body = await answer.json();
+    expect(body, JSON.stringify(body)).toHaveProperty('values.up');
     const refusal = await ask('second/v1/metrics?pattern=(');
     expect([refusal.status, await refusal.text()]).toEqual([400, expect.stringContaining('pattern')]);
   });

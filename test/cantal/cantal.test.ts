@@ -348,15 +348,15 @@ describe('cluster-wide', () => {
         return asked;
       },
     });
-    // The deadline passes when the test says so, after the other host has answered.
+    // The deadline passes when the test says so, after the other host has answered. The request also has it in real time.
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     let isAnswered = false;
-    const answering = remote.queryByHost({ r: requests }, 300).finally(() => {
+    const answering = remote.queryByHost({ r: requests }, 30_000).finally(() => {
       isAnswered = true;
     });
     await until(() => reply);
-    await vi.advanceTimersByTimeAsync(299);
+    await vi.advanceTimersByTimeAsync(29_999);
     expect(isAnswered).toBe(false);
     await vi.advanceTimersByTimeAsync(1);
     expect(isAnswered).toBe(true);

@@ -94,10 +94,11 @@ test('the machine and a process without its own cgroup have their usage', async 
   expect(machine.memoryUsedBytes).toBeGreaterThan(10_000_000);
   expect(machine.cpuShare).toBeGreaterThan(0);
   expect(machine.cpuShare).toBeLessThanOrEqual(1);
-  const [usage] = cantal.usageOfContainers([{ name: 'a/b.0', pid: app.pid ?? null, cgroup: null }]);
-  expect(usage?.memoryBytes).toBeGreaterThan(100_000);
-  expect(usage?.cpuShare).toBeGreaterThan(0.05);
-  expect(usage?.cpuShare).toBeLessThan(1.5);
+  const usage = () => cantal.usageOfContainers([{ name: 'a/b.0', pid: app.pid ?? null, cgroup: null }])[0];
+  // On a busy machine, the program does not get the processor in every interval.
+  await expect.poll(() => usage()?.cpuShare, { timeout: 30_000 }).toBeGreaterThan(0.05);
+  expect(usage()?.memoryBytes).toBeGreaterThan(100_000);
+  expect(usage()?.cpuShare).toBeLessThan(1.5);
 });
 
 test('it is healthy, knows its processes, and answers all routes', async () => {

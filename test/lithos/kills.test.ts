@@ -33,7 +33,7 @@ it('is one problem for each process, in the terms of its configuration', () => {
       kind: 'instance-killed',
       instance: 'app@shop/web-r1-1.0',
       message: 'shop/web did not end within 10 s after its stop signal and was killed (2 instances)',
-      advice: expect.stringContaining('stop-within in stellwerk.yaml'),
+      advice: expect.stringMatching(/init: true.* in stellwerk.yaml.*stop-within/),
     },
     { subject: 'site/cache', sinceMs: 7, advice: expect.stringContaining('kill-timeout in the container config') },
   ]);
