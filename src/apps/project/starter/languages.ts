@@ -78,7 +78,10 @@ export function gapOf(files: Files, run?: Wishes['run']): string | null {
   if (first !== undefined)
     return `${first.file} shows a project in ${first.title}, but nothing shows how to start it. It needs ${first.needs}.${run ? '' : ` ${writeRun('COMMAND')}`}`;
   const folders = ['public', 'dist', 'docs', ...files.list('.').filter((name) => !name.startsWith('.'))];
-  const [page] = existing(files, folders.map((folder) => `${folder}/index.html`));
+  const [page] = existing(
+    files,
+    folders.map((folder) => `${folder}/index.html`),
+  );
   return page === undefined || files.has('index.html')
     ? null
     : `To publish the folder of ${page} as a static site, write into ${manifestFile}:  static: {/: ${page.split('/')[0]}}`;

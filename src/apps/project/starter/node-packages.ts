@@ -46,7 +46,11 @@ export function nodePackages(files: Files, workspace?: WorkspaceRoot, commands: 
     /node-gyp(?!-build)|node-pre-gyp|prebuild-install/.test(locked) ||
     (lock === undefined && /"(?:better-sqlite3|sqlite3|bcrypt|canvas)"/.test(files.text('package.json')));
   const unlocked = Object.keys({ ...json.dependencies, ...json.devDependencies }).find(
-    (each) => lock !== undefined && lock !== 'bun.lockb' && !locked.includes(each) && !members.some((member) => member.json.name === each),
+    (each) =>
+      lock !== undefined &&
+      lock !== 'bun.lockb' &&
+      !locked.includes(each) &&
+      !members.some((member) => member.json.name === each),
   );
   const settings = existing(root, settingFiles);
   const logins = settings.filter((path) =>
