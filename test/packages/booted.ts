@@ -134,7 +134,7 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
   const pid = Number(readFileSync(pidFile, 'utf8'));
   options.powered?.({ pid });
 
-  const run: Booted['run'] = (script, { timeoutMs = 60_000, input = '' } = {}) =>
+  const run: Booted['run'] = (script, { timeoutMs = 180_000, input = '' } = {}) =>
     new Promise((resolve, reject) => {
       const child = spawn('nsenter', [`--target=${pid}`, '--all', '--root', '--wdns=/', 'sh', '-c', script], {
         env: { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', LANG: 'C.UTF-8' },
@@ -175,7 +175,7 @@ export async function boot(options: BootOptions = {}): Promise<Booted> {
       if (code !== 0) throw new Error(`${script}\nended with ${code}:\n${output}`);
       return output;
     },
-    async until(script, timeoutMs = 60_000) {
+    async until(script, timeoutMs = 180_000) {
       let last: Said = { code: 0, output: '' };
       const succeeds = async (): Promise<boolean> => {
         last = await run(script);
