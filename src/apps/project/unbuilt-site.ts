@@ -36,17 +36,19 @@ export async function judgeUnbuiltSite(
   if (path === undefined) return {};
   const files = filesIn(folder);
   const signs = programSigns(files);
-  const sent = signs.length === 0 ? [] : privateFiles(files).filter(isSent);
+  const sent = privateFiles(files).filter(isSent);
   // With `files`, the user may have left out the program and its settings. Otherwise, a file that git ignores shows it too.
-  if (signs.length === 0 || (manifest.keys.files !== null && sent.length === 0)) return {};
+  if (sent.length === 0 && (signs.length === 0 || manifest.keys.files !== null)) return {};
   const leftOut = [...(manifest.keys.files ?? []), ...sent.slice(0, maxNamed).map((each) => `!${each}`)];
   const orWithout = sent.length === 0 || sent.length > maxNamed ? '' : `   or   files: ${JSON.stringify(leftOut)}`;
   const reason =
-    signs[0] === 'package.json' && hasBuildScript(files)
-      ? 'package.json has a build script, but this project is deployed without a build.'
-      : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
+    signs.length === 0
+      ? `The site contains private files: ${someOf(sent)}.`
+      : signs[0] === 'package.json' && hasBuildScript(files)
+        ? 'package.json has a build script, but this project is deployed without a build.'
+        : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
   const advice = [
-    await howToRun(files, manifest, signs),
+    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs)]),
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');

@@ -53,6 +53,9 @@ describe('a folder with index.html', () => {
     ['server/main.ts', 'Deno.serve(() => new Response())'],
     ['api/chat.js', 'export default async function handler(req, res) {}'],
     ['netlify/functions/mail.js', 'exports.handler = () => {}'],
+    ['cgi-bin/form.py', 'import cgi'],
+    ['Server.java', 'HttpServer.create()'],
+    ['wrangler.toml', '[vars]'],
     ['mix.exs', ''],
     ['Shop.csproj', ''],
     ['Procfile', 'web: ./shop'],
@@ -65,6 +68,12 @@ describe('a folder with index.html', () => {
     write({ ...page, 'server.js': nodeServer, 'config.json': '', 'stellwerk.yaml': 'files: ["!server.js"]' });
     const facts = { ...projectAt(folder), isSent: (path: string) => path !== 'server.js' };
     expect((await judgeUnbuiltSite(facts, whole, undefined)).refusal).toContain('files: ["!server.js","!config.json"]');
+  });
+
+  it('is refused with a private key, also without a program', async () => {
+    write({ ...page, id_rsa: '' });
+    const { refusal } = await judgeUnbuiltSite({ ...projectAt(folder), isSent: () => true }, whole, undefined);
+    expect(refusal).toMatch(/^The site contains private files: id_rsa.*files: \["!id_rsa"\]/s);
   });
 
   it('is published if files leaves out the program', async () => {

@@ -109,6 +109,11 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     const problems = async () => (await cluster.run(['status', 'leak', '--app-only'])).output;
     const files = { 'index.html': 'site', '404.html': 'not here', id_rsa: 'key' };
     for (const [name, text] of Object.entries(files)) ensureText(cluster.at(`leak/${name}`), text);
+    expect(await cluster.run(['deploy'], inFolder('leak'))).toMatchObject({ code: 1 });
+    // Only an app that serves its folder already may send a key.
+    rmSync(cluster.at('leak/id_rsa'));
+    await succeed(cluster.run(['deploy'], inFolder('leak')));
+    ensureText(cluster.at('leak/id_rsa'), files.id_rsa);
     await succeed(cluster.run(['deploy'], inFolder('leak')));
     await expect.poll(problems, { timeout: 60_000 }).toContain('leak publishes source or private files: /id_rsa');
     rmSync(cluster.at('leak/id_rsa'));
