@@ -1,4 +1,5 @@
 // Finds a project that would be published as it is, with its source code and its config files.
+import { errorText } from '../../base/error-text.ts';
 import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import { matchesIn } from './kind-rules.ts';
@@ -48,7 +49,7 @@ export async function judgeUnbuiltSite(
         ? 'package.json has a build script, but this project is deployed without a build.'
         : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
   const advice = [
-    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs)]),
+    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs).catch(errorText)]),
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');
