@@ -95,7 +95,10 @@ export function installerOf(files: Files): Installer | null {
       ...pipenv,
       packages,
       scripts: [],
-      ...(needsSources && { install: pipenv.install.slice(0, 2), finish: cached(command) }),
+      ...(needsSources && {
+        install: [...pipenv.install.slice(0, 2), 'RUN python -m venv .venv'],
+        finish: cached(command),
+      }),
     };
   }
   // The dependencies of such a project are known only to its build.

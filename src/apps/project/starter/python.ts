@@ -1,9 +1,9 @@
 // Python. python-packages.ts installs its packages, python-start.ts finds its program, and django.ts adds what Django needs.
 import { posix } from 'node:path';
-import { programsOf } from '../shell-commands.ts';
+import { manifestFile } from '../manifest/manifest.ts';
 import { developmentNotes } from './development-notes.ts';
 import { django } from './django.ts';
-import { below, type Files } from './files.ts';
+import { below, codeOf, type Files } from './files.ts';
 import { mainCommand, type Procfile } from './procfile.ts';
 import { installerOf, pip } from './python-packages.ts';
 import { entryFiles, programOf, usualProgramOf } from './python-start.ts';
@@ -33,6 +33,17 @@ const wrappers = [
   ['opencv(?:-contrib)?-python', 'libgl1 libglib2.0-0'],
 ] as const;
 
+/** Developers run the server of their framework, so the list of packages often lacks the one that a command names. */
+const servers = [
+  ['gunicorn', /\bgunicorn[\s,"']/],
+  ['uvicorn', /\buvicorn(?:[\s,"']|\.workers)/],
+  ['uvicorn-worker', /\buvicorn_worker\./],
+  ['hypercorn', /\bhypercorn[\s,"']/],
+  ['daphne', /\bdaphne[\s,"']/],
+  ['granian', /\bgranian[\s,"']/],
+  ['waitress', /\bwaitress-serve\b/],
+] as const;
+
 export function python(files: Files, procfile: Procfile): Recipe | Gap | null {
   const installer = installerOf(files);
   if (installer === null)
@@ -58,9 +69,8 @@ export function python(files: Files, procfile: Procfile): Recipe | Gap | null {
     return {
       gap: `No file shows how to start this Python project. ${writeRun(`python ${files.list('.').find((name) => /^(?!setup)\w+\.py$/.test(name)) ?? '-m PACKAGE'}`)}`,
     };
-  const server = ['gunicorn', 'uvicorn'].find(
-    (name) => programsOf(start).some(({ program }) => program === name) && !uses(name),
-  );
+  const commands = [start, ...procfile.processes.values(), codeOf(files, manifestFile)].join('\n');
+  const missing = servers.flatMap(([name, sign]) => (sign.test(commands) && !uses(name) ? name : []));
   const version = versionOf(files, installer.packages);
   const toCompile = present([
     ...compiled.map(([name, packages]) => names(all, name) && packages),
@@ -90,7 +100,7 @@ export function python(files: Files, procfile: Procfile): Recipe | Gap | null {
       uses('gradio') && 'ENV GRADIO_SERVER_NAME=0.0.0.0',
       'WORKDIR /app',
       ...installer.install,
-      server !== undefined && pip(`${installer.usesVenv ? '--python .venv ' : ''}install ${server}`),
+      missing.length > 0 && pip(`${installer.usesVenv ? '--python .venv ' : ''}install ${missing.join(' ')}`),
       uses('playwright') && 'ENV PLAYWRIGHT_BROWSERS_PATH=/opt/playwright',
       uses('playwright') && 'RUN playwright install --with-deps chromium',
       'COPY --chown=app:app . .',

@@ -19,6 +19,27 @@ describe('Python', () => {
     expect(command).toBe('sh -c exec gunicorn --bind 0.0.0.0:$PORT --threads 4 app:app');
   });
 
+  it.each([
+    ['run: uvicorn app:app', 'gunicorn uvicorn'],
+    ['run: [waitress-serve, "app:app"]', 'gunicorn waitress'],
+    ['processes:\n  api:\n    run: |\n      gunicorn -k uvicorn.workers.UvicornWorker app:app', 'gunicorn uvicorn'],
+    ['# run: uvicorn app:app\nname: uvicorn-demo', 'gunicorn'],
+  ])('adds the servers that stellwerk.yaml names: %j', (manifest, names) => {
+    const { dockerfile } = starter({ ...flask, 'requirements.txt': 'flask', 'stellwerk.yaml': manifest });
+    expect(dockerfile).toContain(`pip install ${names}\n`);
+  });
+
+  it('adds gunicorn for `run`, although it would start the script itself', () => {
+    const project = { 'main.py': '', 'stellwerk.yaml': 'run: gunicorn main:api' };
+    expect(starter({ ...project, 'requirements.txt': '' }).dockerfile).toContain('pip install gunicorn');
+    expect(starter({ ...project, 'requirements.txt': 'gunicorn==23' }).dockerfile).not.toContain('install gunicorn');
+  });
+
+  it('has an environment for the server before Pipenv installs local packages', () => {
+    const { dockerfile } = starter({ ...flask, Pipfile: '[packages]\nshop = {path = "./shop"}' });
+    expect(dockerfile).toMatch(/venv \.venv\n.*--python \.venv install gunicorn\nCOPY --chown.*\n.*pipenv install/);
+  });
+
   it('follows uv.lock and requires-python, and does not count on a server for development', () => {
     const { title, dockerfile } = starter({
       'pyproject.toml': '[project]\nrequires-python = ">=3.13"\n[dependency-groups]\ndev = ["uvicorn"]',
