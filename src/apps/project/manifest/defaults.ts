@@ -49,11 +49,12 @@ function completed(process: Declared, base: Declared): Declared {
   };
 }
 
-/** Mappings, such as `environ`, are joined. */
+/** Mappings, such as `environ` and `update`, are joined. */
 function merged<T extends object>(usual: T, own: T): T {
   const entries = Object.entries(own).flatMap(([name, value]) => {
     const other = usual[name as keyof T];
     if (value === null) return other === undefined ? [[name, null]] : [];
+    if (name === 'update' && other) return [[name, merged(other, value)]];
     return [[name, value instanceof Map && other instanceof Map ? new Map([...other, ...value]) : value]];
   });
   return { ...usual, ...Object.fromEntries(entries) };

@@ -61,6 +61,8 @@ export function java(project: Files, procfile: Procfile): Recipe | Gap | null {
   return {
     title: `${framework?.name ?? (/kotlin/.test(text) ? 'Kotlin' : 'Java')} with ${build.tool}`,
     context,
+    // Spring Boot needs more than a minute on a small host that is busy.
+    readyWithin: '3min',
     dockerfile: [
       ...build.setup(first),
       'WORKDIR /app',

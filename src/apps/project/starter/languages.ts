@@ -1,6 +1,7 @@
 // Tries the languages of a project in the order of the rules, and explains why none has a recipe.
 import { kindRules, type LanguageName, matchesIn } from '../kind-rules.ts';
 import { manifestFile } from '../manifest/manifest.ts';
+import { bareScriptGap } from './bare-scripts.ts';
 import { existing, type Files } from './files.ts';
 import { go } from './go.ts';
 import { java } from './java.ts';
@@ -82,6 +83,8 @@ export function gapOf(files: Files, run?: Wishes['run']): string | null {
     files,
     folders.map((folder) => `${folder}/index.html`),
   );
+  const ofScript = bareScriptGap(files, page !== undefined || files.has('index.html'));
+  if (ofScript !== undefined) return ofScript;
   return page === undefined || files.has('index.html')
     ? null
     : `To publish the folder of ${page} as a static site, write into ${manifestFile}:  static: {/: ${page.split('/')[0]}}`;

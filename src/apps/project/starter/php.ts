@@ -1,11 +1,10 @@
 // PHP under Apache, with or without Composer.
 import { posix } from 'node:path';
-import { someOf } from '../image/incomplete.ts';
 import { manifestFile } from '../manifest/manifest.ts';
-import { privateFiles } from '../private-files.ts';
 import { developmentNotes } from './development-notes.ts';
 import { codeOf, existing, type Files, jsonOf, sourcesIn } from './files.ts';
 import { nodePackages } from './node-packages.ts';
+import { denials, publicNote } from './php-private.ts';
 import type { Procfile } from './procfile.ts';
 import { aptInstall, cachedRun, cmd, type Lines, present, type Recipe } from './recipe.ts';
 import { pinnedVersion, seriesIn } from './versions.ts';
@@ -178,6 +177,7 @@ function apache(root: string, hasFrontController: boolean): Lines {
     '  Require all granted',
     hasFrontController && '  FallbackResource /index.php',
     '</Directory>',
+    ...(root === '/app' ? denials : []),
     'EOF',
     `RUN a2enmod rewrite && echo 'Listen \${PORT}' > /etc/apache2/ports.conf \\`,
     '    && cp "$PHP_INI_DIR/php.ini-production" "$PHP_INI_DIR/php.ini" \\',
@@ -291,11 +291,4 @@ function laravel(files: Files, procfile: Procfile): Laravel {
       ],
     },
   };
-}
-
-/** Apache runs the PHP files, and sends all others as they are. */
-function publicNote(files: Files): string {
-  const named = privateFiles(files).filter((path) => !/\.php$|(?:^|\/)(?:\.env|\.ht)/.test(path));
-  const among = named.length > 0 ? `, among them ${someOf(named)}` : '';
-  return `All files of the project are public${among}. To limit this, move index.php into the folder public.`;
 }

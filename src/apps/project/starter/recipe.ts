@@ -18,6 +18,8 @@ export interface Recipe {
   /** The `release` line of a Procfile replaces it. */
   readonly prepare?: string | undefined;
   readonly check?: string | undefined;
+  /** For a program that starts too slowly for the default of `update.ready-within`. */
+  readonly readyWithin?: string;
   readonly secrets?: readonly string[];
   /** Names by mount point. All processes of the project get them. */
   readonly volumes?: Readonly<Record<string, string>>;

@@ -148,6 +148,7 @@ function manifestValues(
   const secrets = [...(recipe.secrets ?? []), ...(database ? databaseSecrets[database] : [])];
   const shared = {
     ...(recipe.init && { init: true }),
+    ...(recipe.readyWithin !== undefined && { update: { 'ready-within': recipe.readyWithin } }),
     ...(Object.keys(volumes).length > 0 && { volumes }),
     ...(postgres && { after: ['db'] }),
   };

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { withDefaults } from '../../../../src/apps/project/manifest/defaults.ts';
 import { readManifest } from '../../../../src/apps/project/manifest/read.ts';
+import { gapOf } from '../../../../src/apps/project/starter/languages.ts';
 import { seriesIn } from '../../../../src/apps/project/starter/versions.ts';
-import { starter } from './project.ts';
+import { filesOf, starter } from './project.ts';
 
 describe('Go', () => {
   it('builds all programs with the toolchain of go.mod, and starts the server', () => {
@@ -137,7 +138,25 @@ describe('PHP', () => {
   });
 
   it('warns of public sources and of discarded files', () => {
-    expect(starter({ 'index.php': '' }).said).toMatch(/restart discards[\s\S]*All files of the project are public/);
+    expect(starter({ 'index.php': '' }).said).toMatch(
+      /restart discards[\s\S]*All other files of the project are public/,
+    );
+  });
+
+  it('lets Apache refuse private files beside index.php, and names those that stay public', () => {
+    const { dockerfile, said } = starter({ 'index.php': '', 'backup.sql': '', 'passwords.txt': '' });
+    const patterns = [...dockerfile.matchAll(/<FilesMatch "\(\?i\)(.*)">/g)].map(
+      ([, each = '']) => new RegExp(each, 'i'),
+    );
+    const isDenied = (name: string): boolean => patterns.some((pattern) => pattern.test(name));
+    const denied =
+      '.user.ini prod.env db.ini config.json Backup.SQL dump.sql.gz app.sqlite-wal error.log.1 error_log composer.lock composer.json config.php.bak index.php~ db.inc page.phtml';
+    const served =
+      'index.php config.php app.js style.css manifest.json openapi.yaml robots.txt sitemap.xml app.log.js a.zip';
+    expect(denied.split(' ').filter((name) => !isDenied(name))).toEqual([]);
+    expect(served.split(' ').filter(isDenied)).toEqual([]);
+    expect(said).toContain('public, among them passwords.txt.');
+    expect(starter({ 'public/index.php': '' }).dockerfile).not.toContain('FilesMatch');
   });
 
   it('installs the extensions that the code of the project uses', () => {
@@ -221,6 +240,33 @@ describe('Laravel', () => {
 });
 
 describe('a project in any language', () => {
+  it.each([
+    ['', { readyWithin: 180_000 }],
+    ['update: {watch: 1s}', { readyWithin: 180_000, watch: 1_000 }],
+    ['update: {ready-within: 20s}', { readyWithin: 20_000 }],
+  ])('gives the JVM more time to start, beside the keys %j', (own, update) => {
+    const { manifest } = starter({ 'pom.xml': '', 'src/main/java/App.java': 'void main() {}' });
+    const { processes } = withDefaults(readManifest(Buffer.from(own)), manifest, 'Java');
+    expect(processes[0]?.keys.update).toMatchObject(update);
+  });
+
+  it.each([
+    [{ 'bot.py': '' }, /^bot\.py is a program in Python.*: {2}touch requirements\.txt$/],
+    [{ 'tool.py': '' }, /touch requirements\.txt\n.*run: python tool\.py$/],
+    [{ 'server.js': "require('http').createServer()", 'public/index.html': '' }, /npm init -y$/],
+    [{ 'main.go': 'package main' }, /go mod init app/],
+    [{ 'app.rb': '' }, /bundle init/],
+    [
+      { 'start.sh': '#!/bin/bash', 'build.sh': '' },
+      /FROM debian:stable-slim\n {2}WORKDIR.*CMD \["bash", "start.sh"\]$/s,
+    ],
+    [{ 'start.sh': '#!/usr/bin/env zsh' }, /apt-get install -y zsh.*CMD \["zsh", "start.sh"\]$/s],
+    [{ 'deploy.sh': '', 'public/index.html': '' }, /static: \{\/: public\}$/],
+    [{ 'app.js': '', 'index.html': '' }, /^$/],
+  ])('names what the bare script in %j lacks', (project, advice) => {
+    expect(gapOf(filesOf(project)) ?? '').toMatch(advice);
+  });
+
   const mixed = { 'package.json': {}, 'requirements.txt': '' };
 
   it('has the language that its Procfile starts', () => {
