@@ -110,6 +110,7 @@ describe('the decision', () => {
     [{ Containerfile: '' }, 'Deploying a Dockerfile project, because of Containerfile.'],
     [greeter, 'as Node.js with npm, because of package.json.\nIt starts with:  node server.js\n'],
     [{ 'package.json': '{}', 'stellwerk.yaml': 'run: [node, a b.js]' }, "It starts with:  node 'a b.js'\n"],
+    [{ 'index.php': '' }, 'as PHP, because of index.php.\nIt starts with:  apache2-foreground\n'],
     [vite, 'as Vite with npm, because of package.json.\nThe result is a static site.'],
   ])('names the kind, the file and the command (%#)', async (files, text) => {
     expect(decisionText(decisionOf(await opened(files), folder)!)).toContain(text);

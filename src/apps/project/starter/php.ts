@@ -124,7 +124,7 @@ export function php(files: Files, procfile: Procfile): Recipe | null {
       // The image stops with SIGWINCH, which only Apache obeys.
       [...procfile.processes.values()].some((line) => !/heroku-php-|apache2-foreground/.test(line)) &&
         'STOPSIGNAL SIGTERM',
-      web !== undefined && !script && cmd(web),
+      cmd(web === undefined || script ? 'apache2-foreground' : web),
       ...(assets && buildsAssets
         ? [
             '',

@@ -152,7 +152,8 @@ function nginx(fallback: string | undefined): Lines {
     '  root /site;',
     '  absolute_redirect off;',
     '  add_header Cache-Control no-cache;',
-    '  error_page 404 /404.html;',
+    // nginx answers 403 for a folder without index.html.
+    '  error_page 403 404 =404 /404.html;',
     `  try_files $uri $uri.html $uri/ ${fallback ?? '=404'};`,
     fallback !== undefined && '  location ~ \\.[A-Za-z0-9]+$ { try_files $uri =404; }',
     '}',

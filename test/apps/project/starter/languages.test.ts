@@ -120,7 +120,7 @@ describe('PHP', () => {
     expect(lines).toEqual(
       expect.arrayContaining(['FROM php:8.2-apache', 'DocumentRoot /app/www', 'RUN docker-php-ext-install gd intl']),
     );
-    expect(command).toBe('');
+    expect(command).toBe('apache2-foreground');
   });
 
   it('stops other programs than Apache with SIGTERM', () => {

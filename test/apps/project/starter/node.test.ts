@@ -288,7 +288,9 @@ describe('a site with a build script', () => {
   it('gets a server with its own page for 404 only if the manifest has keys for a process', () => {
     const project = { 'package.json': vite, 'index.html': '' };
     expect(starter({ ...project, 'stellwerk.yaml': 'name: shop' })).toEqual(starter(project));
-    expect(starter(project, 'key', { needsServer: true }).dockerfile).toMatch(/FROM nginx.*error_page 404 \/404.html/s);
+    expect(starter(project, 'key', { needsServer: true }).dockerfile).toMatch(
+      /FROM nginx.*error_page 403 404 =404 \/404.html/s,
+    );
   });
 
   it.each([
