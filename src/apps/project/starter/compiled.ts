@@ -15,6 +15,7 @@ export function gapOfBuildTool({ processes, release }: Procfile, tools: RegExp, 
     const tool = programsOf(line).find(({ program }) => tools.test(program))?.program;
     if (tool !== undefined)
       return {
+        isServer: true,
         gap:
           `The command of ${name} needs ${tool}, but the image has only the built programs. ` +
           `Replace "${line}" with a command such as "${instead}".`,

@@ -79,12 +79,17 @@ export function existing(files: Files, paths: readonly string[]): readonly strin
 const maxSources = 2_000;
 
 /** The source files below a folder whose paths match, without packages and tests. The upper folders come first. */
-export function sourcesIn(files: Files, folder: string, pattern: RegExp): readonly string[] {
+export function sourcesIn(
+  files: Files,
+  folder: string,
+  pattern: RegExp,
+  skipped = /(?:^|\/)(?:\.[^/]*|vendor|node_modules|tests?)$/,
+): readonly string[] {
   const found: string[] = [];
   const paths = files.list(folder).map((name) => posix.join(folder, name));
   for (let index = 0; index < Math.min(paths.length, 10 * maxSources) && found.length < maxSources; index++) {
     const path = paths[index] ?? '';
-    if (/(?:^|\/)(?:\.[^/]*|vendor|node_modules|tests?)$/.test(path)) continue;
+    if (skipped.test(path)) continue;
     paths.push(...files.list(path).map((name) => `${path}/${name}`));
     if (pattern.test(path)) found.push(path);
   }

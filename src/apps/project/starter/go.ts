@@ -16,6 +16,8 @@ interface Module {
   readonly name: string;
   /** Folders, relative to the project, by the names of their programs. */
   readonly programs: ReadonlyMap<string, string>;
+  /** The folders of programs that would get the same name. */
+  readonly twins: readonly string[];
 }
 
 export function go(project: Files, procfile: Procfile): Recipe | Gap | null {
@@ -32,6 +34,13 @@ export function go(project: Files, procfile: Procfile): Recipe | Gap | null {
   if (app === undefined)
     return {
       gap: 'No folder has a Go program. Add a file with "package main", or run "stellwerk deploy" in the folder of a program.',
+    };
+  if (app.twins.length > 0)
+    return {
+      isServer: true,
+      gap:
+        `The programs in ${app.twins.join(' and ')} would have the same name. Move each into a folder such as cmd/NAME, ` +
+        `or write a Dockerfile with the step "RUN go build -o /app/server ./${app.twins[0]}".`,
     };
   const program = [app.name, ...serverNames].find((each) => app.programs.has(each)) ?? [...app.programs.keys()][0];
   const refused =
@@ -155,10 +164,15 @@ function moduleOf(files: Files, folder: string): Module {
         ) && isProgram(each),
     );
   const folders = path === undefined ? [] : usual().length > 0 ? usual() : elsewhere();
+  const nameOf = (each: string): string => (each === folder ? name : posix.basename(each));
   return {
     folder,
     name,
-    programs: new Map(folders.map((each) => [each === folder ? name : posix.basename(each), each])),
+    programs: new Map(folders.map((each) => [nameOf(each), each])),
+    twins: folders.filter(
+      (each) =>
+        each !== folder && folders.some((other) => ![each, folder].includes(other) && nameOf(other) === nameOf(each)),
+    ),
   };
 }
 
@@ -178,6 +192,7 @@ function missingEmbed(files: Files, path: string): Gap | undefined {
   return missing === undefined
     ? undefined
     : {
+        isServer: true,
         gap: `${path} embeds ${missing}, which does not exist. Build it before you deploy, such as with "npm run build".`,
       };
 }

@@ -20,6 +20,8 @@ const images: Readonly<Record<number, readonly number[]>> = {
   7: [8, 11, 17],
   8: [8, 11, 17, 21],
 };
+/** These major versions have no tag of their own. */
+const oldTags: Readonly<Record<number, string>> = { 4: '4.10', 5: '5.6' };
 const newestImages = [17, 21, 25];
 /** Builds without a wrapper are rarely kept up to date, and Gradle 9 has removed much that they use. */
 const defaultMajor = 8;
@@ -113,7 +115,7 @@ export function gradleBuild(files: Files): JavaBuild | null {
       const needed = toolchainOf(module) ?? Math.max(namedRelease(module) ?? 0, runsOn(module));
       const isOther = needed !== runsOn(module);
       return [
-        `FROM gradle:${majorOf(module)}-jdk${runsOn(module)} AS build`,
+        `FROM gradle:${oldTags[majorOf(module)] ?? majorOf(module)}-jdk${runsOn(module)} AS build`,
         // Gradle looks for toolchains in this folder.
         isOther && `COPY --from=eclipse-temurin:${needed}-jdk /opt/java/openjdk /usr/lib/jvm/${needed}`,
         isOther && toolchainOf(module) === undefined && `ENV JAVA_HOME=/usr/lib/jvm/${needed}`,
@@ -153,11 +155,18 @@ function projectsIn(settings: string): readonly (readonly [string, string])[] {
 function packagingOf(script: string, properties: string): Packaging {
   const text = script.replace(/^.*apply\W+false.*/gm, '');
   if (/["']io\.quarkus["']|plugins\.quarkus/.test(text)) return properties.includes('uber-jar') ? 'jar' : 'quarkus';
-  if (springPlugin.test(text) && !/bootJar\W[^}]*enabled\W+false/.test(text)) return 'jar';
+  // The module's own script comes first.
+  if (springPlugin.test(text) && /bootJar\W[^}]*?enabled\W+(true|false)/.exec(text)?.[1] !== 'false') return 'jar';
+  if (isVerticle(text)) return 'jar';
   const application =
     /^\s*`?application`?\s*(?:\{|$)|(?:id|plugin)\W+application["']|micronaut[.\w]*\.application|io\.ktor\.plugin|plugins\.ktor/m;
   if (application.test(text)) return 'script';
   return isWar(text) ? 'war' : 'classes';
+}
+
+/** The launcher of Vert.x finds the app only in the manifest of the archive that the plugin Shadow makes. */
+function isVerticle(script: string): boolean {
+  return script.includes('Main-Verticle') && /shadow/i.test(script);
 }
 
 function isWar(script: string): boolean {
@@ -167,7 +176,7 @@ function isWar(script: string): boolean {
 function tasksOf({ packaging, text }: JavaModule): readonly string[] {
   if (packaging === 'jar' && springPlugin.test(text)) return [isWar(text) ? 'bootWar' : 'bootJar'];
   const tasks = {
-    jar: ['quarkusBuild'],
+    jar: [isVerticle(text) ? 'shadowJar' : 'quarkusBuild'],
     quarkus: ['quarkusBuild'],
     script: ['installDist'],
     classes: ['jar', 'copyJars'],

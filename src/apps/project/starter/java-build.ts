@@ -69,9 +69,12 @@ export interface MainClass {
   readonly isSpring: boolean;
 }
 
-export function mainClassesOf(files: Files, { folder }: JavaModule): readonly MainClass[] {
+/** Below src/main, `test` and `vendor` are ordinary names of packages. */
+const hiddenNames = /\/\./;
+
+export function mainClassesOf(files: Files, { folder }: Pick<JavaModule, 'folder'>): readonly MainClass[] {
   return ['java', 'kotlin']
-    .flatMap((language) => sourcesIn(files, posix.join(folder, 'src/main', language), /\.(?:java|kt)$/))
+    .flatMap((language) => sourcesIn(files, posix.join(folder, 'src/main', language), /\.(?:java|kt)$/, hiddenNames))
     .flatMap((path) => {
       const code = files.text(path).replace(/^\s*(?:\/\/|\/?\*).*/gm, '');
       const isFunction = /^(?:suspend )?fun main\(/m.test(code);

@@ -23,7 +23,10 @@ export function java(project: Files, procfile: Procfile): Recipe | Gap | null {
   const found = buildOf(project);
   if (found === null) return null;
   const { build, files, member, context } = found;
-  if (/com\.android\.|plugins\.android/.test(build.shared) && member === '.' && build.modules.length === 1)
+  const withCode = build.modules.filter(
+    ({ folder }) => build.modules.length === 1 || files.has(posix.join(folder, 'src')),
+  );
+  if (withCode.length > 0 && withCode.every(isForAndroid))
     return { gap: 'This is an app for Android. Deploy the folder of a server instead.' };
   const start = mainCommand(procfile);
   // The key `run` may also name a file that the build makes.
@@ -129,10 +132,14 @@ function buildOf(project: Files): Found | null {
   return above.at(-1) ?? { build: own, files: project, member: '.' };
 }
 
+function isForAndroid({ text }: JavaModule): boolean {
+  return /com\.android\.|plugins\.android/.test(text);
+}
+
 /** Libraries often have a main class for trials, which counts only if no module is packed as an app. */
 function appsAmong(files: Files, modules: readonly JavaModule[]): readonly JavaModule[] {
   const candidates = modules
-    .filter(({ text }) => !/com\.android\.|plugins\.android/.test(text))
+    .filter((module) => !isForAndroid(module))
     .map((module) => ({ module, mains: mainClassesOf(files, module) }));
   const packed = candidates.filter(({ module, mains }) =>
     // Libraries also apply the plugin of Spring Boot.
@@ -177,6 +184,7 @@ function launchOf(files: Files, { tool }: JavaBuild, module: JavaModule): Launch
   if (module.packaging === 'war')
     return /(?:jakartaee|javaee)(?:-web)?-api|microprofile/.test(module.text)
       ? {
+          isServer: true,
           gap: 'This WAR needs a server for Jakarta EE. Write a Dockerfile that begins with the image of that server, such as "FROM quay.io/wildfly/wildfly".',
         }
       : { collect: `cp ${largest('*.war')} /out/app.war`, command: tomcat };
@@ -192,7 +200,10 @@ function launchOf(files: Files, { tool }: JavaBuild, module: JavaModule): Launch
     tool === 'Maven'
       ? `"<exec.mainClass>${name}</exec.mainClass>" to the properties in pom.xml`
       : `the plugin application and 'application { mainClass = "${name}" }' to the build file`;
-  return { gap: `${problem}. Name the one that starts the app: add ${line}.` };
+  return {
+    gap: `${problem}. Name the one that starts the app: add ${line}.`,
+    ...(names.length > 0 && { isServer: true }),
+  };
 }
 
 /** Tomcat 10 has replaced the packages `javax` with `jakarta`. */

@@ -37,13 +37,17 @@ function withRun(procfile: Procfile, run: Wishes['run']): Procfile {
 /** A site is often only the front end of a program in another language, so any program wins. */
 function firstRecipe(files: Files, procfile: Procfile): ChosenRecipe | null {
   let site: ChosenRecipe | null = null;
+  let hasServer = false;
   for (const { language, file } of languagesIn(files, procfile)) {
     const recipe = languages[language](files, procfile);
-    if (recipe === null || 'gap' in recipe) continue;
+    if (recipe === null || 'gap' in recipe) {
+      hasServer ||= recipe?.isServer === true;
+      continue;
+    }
     if (!recipe.site) return { recipe, file };
     site ??= { recipe, file };
   }
-  return site;
+  return hasServer ? null : site;
 }
 
 function languagesIn(files: Files, procfile: Procfile) {

@@ -6,6 +6,7 @@ import {
   isWithin,
   type JavaBuild,
   type JavaModule,
+  mainClassesOf,
   type Packaging,
   pinnedRelease,
   releaseIn,
@@ -40,6 +41,8 @@ export function mavenBuild(files: Files): JavaBuild | null {
       text: pomOf(folder),
       packaging: packagingOf(
         pomOf(folder),
+        // Libraries inherit the same plugins.
+        folder !== '.' && mainClassesOf(files, { folder }).length > 0 ? inherited(folder) : pomOf(folder),
         files.text(posix.join(folder, 'src/main/resources/application.properties')),
       ),
       mainClass: ['mainClass', 'Main-Class', 'exec.mainClass', 'start-class']
@@ -106,13 +109,18 @@ function valuesOf(xml: string, tag: string): readonly string[] {
     .flatMap((rest) => /^\s*([^<]*?)\s*<\//.exec(rest)?.[1] ?? []);
 }
 
-function packagingOf(pom: string, properties: string): Packaging {
-  const plugins = pom.replace(/<pluginManagement>.*?<\/pluginManagement>/gs, '').match(/<plugin>.*?<\/plugin>/gs) ?? [];
-  const plugin = (name: string): string | undefined => plugins.find((each) => each.includes(`>${name}<`));
-  if (plugin('quarkus-maven-plugin')) return /uber-jar/.test(pom + properties) ? 'jar' : 'quarkus';
+function pluginIn(pom: string, name: string): string | undefined {
+  const plugins = pom.replace(/<pluginManagement>.*?<\/pluginManagement>/gs, '').match(/<plugin>.*?<\/plugin>/gs);
+  return plugins?.find((each) => each.includes(`>${name}<`));
+}
+
+function packagingOf(pom: string, withParents: string, properties: string): Packaging {
+  if (pluginIn(pom, 'quarkus-maven-plugin')) return /uber-jar/.test(pom + properties) ? 'jar' : 'quarkus';
   // Without Spring's parent, the plugin does nothing unless the project binds it.
-  const repacks = plugin('spring-boot-maven-plugin') && /spring-boot-starter-parent|<goal>repackage</.test(pom);
-  const shades = /<mainClass>|<Main-Class>/.test(pom) && plugin('maven-shade-plugin')?.includes('<goal>shade<');
-  if (repacks || shades || pom.includes('>micronaut-parent<')) return 'jar';
+  const repacks =
+    pluginIn(withParents, 'spring-boot-maven-plugin') &&
+    /spring-boot-starter-parent|<goal>repackage</.test(withParents);
+  const shades = /<mainClass>|<Main-Class>/.test(pom) && pluginIn(pom, 'maven-shade-plugin')?.includes('<goal>shade<');
+  if (repacks || shades || withParents.includes('>micronaut-parent<')) return 'jar';
   return valuesOf(pom, 'packaging')[0] === 'war' ? 'war' : 'classes';
 }

@@ -47,6 +47,9 @@ export function startScript(files: Files, packages: NodePackages, keepsWatcher =
   if ((kind !== undefined && !(keepsWatcher && kind === 'watcher')) || servesOnlyFiles(script, scripts))
     return undefined;
   if (programsOf(script, scripts).some((each) => wrapsDevelopmentServer(files, each))) return undefined;
+  // The project is in another language, and the image of Node.js lacks its tools.
+  if (programsOf(script, scripts).some(({ program }) => /^(?:cargo|mvnw?|gradlew?|java|go)$/.test(program)))
+    return undefined;
   const before = names
     .filter((name) => scripts[`pre${name}`] !== undefined && !buildsOnly.test(scripts[`pre${name}`] ?? ''))
     .map((name) => `${manager} run pre${name}`);

@@ -35,6 +35,8 @@ export interface Recipe {
 export interface Gap {
   /** Complete sentences, with the line that the user must write. */
   readonly gap: string;
+  /** The project has a server, so a site in another language is only its front end, and must not replace it. */
+  readonly isServer?: true;
 }
 
 /** Null: the project is not in this language, or the general advice fits. */

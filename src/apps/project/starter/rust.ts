@@ -41,7 +41,7 @@ const libraries = [
 const otherTools = [
   [/^\[+(?:package|workspace)\.metadata\.leptos/m, 'cargo leptos build --release'],
   [/^dioxus\b/m, 'dx bundle --release'],
-  [/^yew\b(?!.*ssr)/m, 'trunk build --release'],
+  [/^yew\b(?!.*ssr)|\bdata-trunk\b/m, 'trunk build --release'],
 ] as const;
 
 /** The images of earlier releases link to OpenSSL 1, which Debian no longer has. */
@@ -74,13 +74,14 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
     crates.map(({ folder }) => folder),
   );
   const own = crates.map(({ folder }) => manifestOf(files, folder)).join('\n');
-  const tool = otherTools.find(([sign]) => sign.test(own))?.[1];
+  const tool = otherTools.find(([sign]) => sign.test(`${own}\n${project.text('index.html')}`))?.[1];
   if (tool !== undefined)
     return { gap: `This app needs more than Cargo. Write a Dockerfile with the step "RUN ${tool}".` };
   const direct = dependenciesIn(used.map((folder) => manifestOf(files, folder)).join('\n'));
   const uses = (name: string): boolean => direct.includes(name);
   if (uses('shuttle-runtime'))
     return {
+      isServer: true,
       gap: 'This app starts only on Shuttle. Replace #[shuttle_runtime::main] with a main function that listens on 0.0.0.0.',
     };
   const lock = posix.join(workspace, 'Cargo.lock');
@@ -99,6 +100,7 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
     sources.find((path) => /\bquery(?:_as|_scalar|_file\w*)?!\(/.test(project.text(path)));
   if (query)
     return {
+      isServer: true,
       gap: `${query} checks its queries against a database, which the build lacks. Run "cargo sqlx prepare", and keep the folder .sqlx.`,
     };
   const folder = appFolder(member);

@@ -67,6 +67,11 @@ describe('a Go module', () => {
     );
   });
 
+  it('does not choose among programs with the same name', () => {
+    const project = { ...module, 'services/api/cmd/main.go': main, 'services/mailer/cmd/main.go': main };
+    expect(gap(project)).toContain('services/api/cmd and services/mailer/cmd would have the same name');
+  });
+
   it('names an embedded front end that is not built', () => {
     const project = { ...module, 'main.go': main, 'ui/ui.go': 'package ui\n//go:embed all:dist/*' };
     expect(gap(project)).toContain('ui/ui.go embeds ui/dist');

@@ -106,6 +106,20 @@ describe('Maven', () => {
       expect(result.dockerfile).toMatch(/temurin-17 .*--projects apps\/web --also-make.*cd apps\/web\/target/s);
     });
 
+    it.each([
+      [bootParent, plugin('spring-boot-maven-plugin')],
+      [boot, ''],
+    ])('knows that a module inherits the packing of Spring Boot (%#)', (root, web) => {
+      const { command, dockerfile } = recipe({
+        'pom.xml': `${root}<packaging>pom</packaging><module>lib</module><module>web</module>`,
+        'lib/pom.xml': '',
+        'web/pom.xml': web,
+        'web/src/main/java/shop/App.java': main,
+      });
+      expect(command).toMatch(/ java -jar app.jar$/);
+      expect(dockerfile).toContain('--projects web ');
+    });
+
     it('builds a module alone that needs no other', () => {
       expect(recipe({ ...modules, 'apps/web/pom.xml': boot }, 'apps/web').context).toBeUndefined();
     });
@@ -131,6 +145,12 @@ describe('Gradle', () => {
       ':quarkusBuild',
       'env QUARKUS_HTTP_PORT=$PORT java -jar quarkus-app/quarkus-run.jar',
     ],
+    [
+      "id 'org.springframework.boot'\nbootJar.enabled = true\njar.enabled = false",
+      ':bootJar',
+      'env SERVER_PORT=$PORT java -jar app.jar',
+    ],
+    ['application\ntasks.withType<ShadowJar> { "Main-Verticle" to name }', ':shadowJar', 'java -jar app.jar'],
     ["// id 'application'\napply plugin: 'java'", ':jar :copyJars', "java -cp 'app.jar:dependency/*' shop.App"],
   ])('builds %s', (script, tasks, command) => {
     const result = recipe({ ...source, 'build.gradle': script });
@@ -148,6 +168,15 @@ describe('Gradle', () => {
     expect(dockerfile).toContain(' :web:bootJar\n');
   });
 
+  it('finds a main class in a package named test', () => {
+    expect(recipe({ 'build.gradle': '', 'src/main/java/test/App.java': main }).command).toContain('shop.App');
+  });
+
+  it('recognises an app for Android in its module', () => {
+    const app = { 'app/build.gradle': "id 'com.android.application'", 'app/src/main/java/A.java': '' };
+    expect(gap({ 'settings.gradle': "include ':app'", ...app })).toContain('for Android');
+  });
+
   it('finds the main function of Kotlin', () => {
     const project = { 'build.gradle.kts': 'kotlin("jvm")', 'src/main/kotlin/main.kt': 'package shop\nfun main() {}' };
     expect(recipe(project)).toMatchObject({
@@ -157,6 +186,7 @@ describe('Gradle', () => {
   });
 
   it.each([
+    [{ ...wrapper('5.6.4') }, /gradle:5.6-jdk11 /],
     [{ ...wrapper('7.6') }, /gradle:7-jdk17 .*:17-jre/s],
     [
       { ...wrapper('8.13'), 'build.gradle': 'sourceCompatibility = JavaVersion.VERSION_1_8' },

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { withDefaults } from '../../../../src/apps/project/manifest/defaults.ts';
 import { readManifest } from '../../../../src/apps/project/manifest/read.ts';
 import { gapOf } from '../../../../src/apps/project/starter/languages.ts';
+import { starterFor } from '../../../../src/apps/project/starter/starter.ts';
 import { seriesIn } from '../../../../src/apps/project/starter/versions.ts';
 import { filesOf, starter } from './project.ts';
 
@@ -240,6 +241,22 @@ describe('Laravel', () => {
 });
 
 describe('a project in any language', () => {
+  it('does not become the site that its server lacks', () => {
+    const files = filesOf({
+      'go.mod': 'module shop',
+      'main.go': 'package main\n//go:embed all:dist',
+      'index.html': '',
+      'package.json': { scripts: { build: 'vite build' }, devDependencies: { vite: '7' } },
+    });
+    expect(starterFor(files)).toBeNull();
+    expect(gapOf(files)).toContain('main.go embeds dist');
+  });
+
+  it('is no Node.js app because a script starts the tool of its language', () => {
+    const crate = { 'Cargo.toml': '[package]\nname = "shop"', 'src/main.rs': '' };
+    expect(starter({ ...crate, 'package.json': { scripts: { start: 'cargo run' } } }).title).toBe('Rust');
+  });
+
   it.each([
     ['', { readyWithin: 180_000 }],
     ['update: {watch: 1s}', { readyWithin: 180_000, watch: 1_000 }],

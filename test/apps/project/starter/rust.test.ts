@@ -38,6 +38,7 @@ describe('Rust', () => {
     [{ 'Cargo.toml': manifest('shop'), 'src/lib.rs': '' }, /no program/],
     [{ ...crate(), Procfile: 'web: cargo run --release' }, /such as "shop"/],
     [{ ...crate('[dependencies]\nsqlx = "0.8"'), 'src/db.rs': 'sqlx::query!("")' }, /src\/db.rs.*cargo sqlx prepare/],
+    [{ ...crate(''), 'index.html': '<link data-trunk rel="rust">' }, /trunk build/],
     [crate('[package.metadata.leptos]'), /cargo leptos build/],
   ])('says what %j lacks', (project, message) => {
     expect(gap(project)).toMatch(message);
