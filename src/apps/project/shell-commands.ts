@@ -102,7 +102,7 @@ export function programsOf(commandLine: string, scripts: Scripts = {}): readonly
       if (/^(?:exec|dlx|x)$/.test(first)) next(withoutOptions(rest));
       else if (!script(name, more) && program !== 'npm') next([name, ...more]);
     } else if (/^(?:run-[ps]|npm-run-all2?)$/.test(program)) args.forEach(matching);
-    else if (program === 'concurrently')
+    else if (program === 'concurrently' || program === 'mprocs')
       for (const arg of args) {
         const name = /^(?:npm|pnpm|yarn|bun):(.+)/.exec(arg)?.[1];
         if (name === undefined) readLine(arg, all, depth);

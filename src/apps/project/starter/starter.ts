@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { developmentServerIn } from '../development-servers.ts';
 import { manifestFile } from '../manifest/manifest.ts';
 import type { ManifestValues } from '../manifest/read.ts';
+import { assetNote } from './asset-note.ts';
 import { withBuildVariables } from './build-variables.ts';
 import { developmentNotes } from './development-notes.ts';
 import { existing, type Files } from './files.ts';
@@ -173,6 +174,7 @@ function generalNotes(files: Files, recipe: Recipe): Lines {
   const found = recipe.site ? [] : existing(files, ['.env.production', '.env', '.env.local']);
   const envFile = found.find((path) => !isOnlyForBuild(files.text(path)));
   return [
+    assetNote(files, recipe),
     envFile !== undefined &&
       `${envFile} is not copied into the image. Set the values for the cluster with "stellwerk secrets set".`,
   ];

@@ -241,6 +241,19 @@ describe('Laravel', () => {
 });
 
 describe('a project in any language', () => {
+  it.each([
+    [
+      { watch: 'mprocs "air" "tailwindcss -i a.css -o ./build/a.css --watch"' },
+      'build/a.css',
+      '"npx tailwindcss -i a.css -o ./build/a.css"',
+    ],
+    [{ build: 'webpack' }, 'node_modules/a', '"npm run build"'],
+  ])('names the assets that its image lacks: %j', (scripts, result, command) => {
+    const project = { 'go.mod': 'module shop', 'main.go': 'package main', 'package.json': { scripts } };
+    expect(starter(project).said).toContain(command);
+    expect(starter({ ...project, [result]: '' }).said).toBe('');
+  });
+
   it('does not become the site that its server lacks', () => {
     const files = filesOf({
       'go.mod': 'module shop',
