@@ -113,7 +113,11 @@ export function go(project: Files, procfile: Procfile): Recipe | Gap | null {
         app.programs.size > 1 &&
         `The module has several programs, and ${program} is started. To start another one, add "run: NAME" to ${manifestFile}.`,
       loopbackNote(project, sources, /(?:Listen\w*|\.Run|\.Start|Addr:).*"(?:127\.0\.0\.1|localhost):/),
-      ...storageNotes({ sqlite: /sqlite/.test(mod), uploads: false, postgres: /jackc\/pgx|lib\/pq/.test(mod) }),
+      ...storageNotes({
+        sqlite: /sqlite/.test(mod),
+        uploads: false,
+        postgres: /(?:jackc\/pgx|lib\/pq|driver\/postgres)(?!.*\/\/ indirect)/.test(mod),
+      }),
       /sqlite/.test(mod) && sqliteFileNote(project, sources),
     ],
   };

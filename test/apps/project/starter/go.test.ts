@@ -72,6 +72,15 @@ describe('a Go module', () => {
     expect(gap(project)).toContain('services/api/cmd and services/mailer/cmd would have the same name');
   });
 
+  it.each([
+    ['github.com/lib/pq v1.10.0', true],
+    ['gorm.io/driver/postgres v1.5.0', true],
+    ['github.com/lib/pq v1.10.0 // indirect', false],
+  ])('with %s gets advice on PostgreSQL: %s', (line, isAdvised) => {
+    const { said } = recipe({ 'go.mod': `module shop\nrequire ${line}`, 'main.go': main });
+    expect(said.includes('PostgreSQL')).toBe(isAdvised);
+  });
+
   it('names an embedded front end that is not built', () => {
     const project = { ...module, 'main.go': main, 'ui/ui.go': 'package ui\n//go:embed all:dist/*' };
     expect(gap(project)).toContain('ui/ui.go embeds ui/dist');
