@@ -145,6 +145,10 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
     ignore: [...new Set([workspace, ...used])].map((each) => posix.join(each, 'target')),
     notes: [
       !files.has(lock) && 'There is no lock file, so builds may get different packages. Run "cargo generate-lockfile".',
+      // Rust 1.64 has changed the layout of socket addresses, on which the network crates of that time relied.
+      /^name = "socket2"\nversion = "0\.3\.(?:\d|1[0-5])"|^name = "net2"\nversion = "0\.2\.3[0-5]"/m.test(
+        files.text(lock),
+      ) && 'Cargo.lock has network crates that do not work with Rust 1.64 or later. Run "cargo update".',
       loopbackNote(
         project,
         sources,

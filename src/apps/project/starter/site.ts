@@ -1,6 +1,7 @@
 // Projects whose build script makes static files.
 import { posix } from 'node:path';
-import { type Files, jsonOf } from './files.ts';
+import { manifestFile } from '../manifest/manifest.ts';
+import { codeOf, type Files, jsonOf } from './files.ts';
 import { configOf, dependsOn, type NodePackages } from './node-packages.ts';
 import type { Gap, Lines, Recipe } from './recipe.ts';
 
@@ -75,6 +76,7 @@ export function site(files: Files, packages: NodePackages, hasServer: boolean): 
     ],
     notes: [
       ...packages.notes,
+      proxyNote(files, packages),
       tool === undefined &&
         `The script ${script} must write the site to ${posix.basename(output)}. ` +
           'For another folder, run "stellwerk init", and change the last line of the Dockerfile.',
@@ -86,6 +88,18 @@ export function site(files: Files, packages: NodePackages, hasServer: boolean): 
       ...(dependsOn(packages, ...browserRouters) && { fallback: '/index.html' }),
     },
   };
+}
+
+/** The pages would load, but their requests to the API would get 404. */
+function proxyNote(files: Files, { json }: NodePackages): string | false {
+  const config = ['vite', 'vue', 'rsbuild'].map((name) => configOf(files, name)).join('\n');
+  const path = /\bproxy:\s*\{\s*["']\^?(\/[\w-]+)/.exec(config)?.[1] ?? '/api';
+  return (
+    (/\bproxy:/.test(config) || 'proxy' in json) &&
+    !/\bhttp:/.test(codeOf(files, manifestFile)) &&
+    'The server for development forwards requests to an API, but the built site does not. Deploy the API as its own app, ' +
+      `and give it that path on the domain of this site in its ${manifestFile}:  http: DOMAIN${path}`
+  );
 }
 
 /** Adds the last stage to the recipe of a site. */

@@ -285,6 +285,13 @@ describe('a site with a build script', () => {
     expect(starter(project, 'key', { needsServer: true }).dockerfile).toMatch(/\$uri\/ \/index.html;\n.*\$uri =404/);
   });
 
+  it('says how the API behind the proxy for development is reached', () => {
+    const project = { 'package.json': vite, 'index.html': '' };
+    const config = "export default { server: { proxy: {\n '/v1': 'http://localhost:3000' } } }";
+    expect(starter({ ...project, 'vite.config.ts': config }).said).toMatch(/http: DOMAIN\/v1$/);
+    expect(starter(project).said).not.toContain('API');
+  });
+
   it('gets a server with its own page for 404 only if the manifest has keys for a process', () => {
     const project = { 'package.json': vite, 'index.html': '' };
     expect(starter({ ...project, 'stellwerk.yaml': 'name: shop' })).toEqual(starter(project));

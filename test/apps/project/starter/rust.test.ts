@@ -15,6 +15,14 @@ describe('Rust', () => {
   });
 
   it.each([
+    ['0.3.12', true],
+    ['0.3.19', false],
+  ])('with socket2 %s advises an update of the lock file: %s', (version, isAdvised) => {
+    const lock = `[[package]]\nname = "socket2"\nversion = "${version}"`;
+    expect(recipe({ ...crate(), 'Cargo.lock': lock }).said.includes('cargo update')).toBe(isAdvised);
+  });
+
+  it.each([
     [{ 'rust-toolchain.toml': '[toolchain]\nchannel = "1.85.0"' }, /rust:1\.85\.0 .*\n.*=\$RUST_VERSION/],
     [{ 'rust-toolchain': 'nightly-2025-01-01\n' }, /rust:1 .*\n.*install nightly-2025-01-01 /],
     [{ 'rust-toolchain': '1.59.0' }, /rust:1 .*\n.*install 1\.59\.0 /],
