@@ -183,7 +183,7 @@ async function addPrograms(
   if (site !== null || main === null) uses.push({ program: null, source: mainDraft.source });
   const choose = chooser(appKeys, keys, originOf, settings);
   choose('files');
-  const routing = routingOf(context, mainDraft, site, settings);
+  const routing = await routingOf(context, mainDraft, site, settings);
   choose('prepare');
   const prepareTime = prepareTimeOf(context, settings);
   refuseNewKeys(context);

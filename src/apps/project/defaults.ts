@@ -65,11 +65,7 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
   const starter = starterFor(files, usual.needsPostgres ? await formOf() : 'key', wishes) ?? usual;
   return {
     ...project,
-    starter: {
-      ...starter,
-      build: build ?? usualBuild,
-      isServed: Object.values(serving?.static ?? {}).includes('/site'),
-    },
+    starter: { ...starter, build: build ?? usualBuild },
     manifest: withDefaults(manifest, starter.manifest, starter.title),
   };
 }

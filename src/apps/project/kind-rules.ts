@@ -119,6 +119,8 @@ export const kindRules: readonly KindRule[] = [
   { kind: 'static', title: 'static site', marks: ['index.html'] },
 ];
 
+export const starterRules = kindRules.filter((rule) => rule.kind === 'starter');
+
 /** All rules that fit, in their order. */
 export function matchesIn(files: Files): readonly KindMatch[] {
   const names = files.list('.');

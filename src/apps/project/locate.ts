@@ -30,7 +30,7 @@ export interface Project {
   readonly manifest: Manifest;
   readonly kind: ProjectKind | null;
   /** Stands for the Dockerfile that the project lacks. */
-  readonly starter?: Starter & { readonly build: Build; readonly isServed: boolean };
+  readonly starter?: Starter & { readonly build: Build };
   /** Set if the manifest is converted from Compose files. */
   readonly compose?: ComposeSource;
   /** Set if the manifest is that of a stage. */

@@ -3,16 +3,22 @@ import { posix } from 'node:path';
 import { programSigns } from './program-signs.ts';
 import type { Files } from './starter/files.ts';
 
+/**
+ * Those of the paths in a folder of the image that visitors cannot read yet. Null: the app does not serve that folder. An app
+ * that is public already must stay deployable, but must not publish more.
+ */
+export type Unpublished = (folder: string, paths: readonly string[]) => Promise<readonly string[] | null>;
+
 /** No site needs these. */
 const secret =
-  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519))$/;
+  /(?<!example|sample|template)\.env$|(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519))$/;
 const keyFile = /\.(?:pem|key)$/i;
 /** A site may have these for its scripts or as downloads, so they count only beside a program. */
 const suspects = [
   /(?:^|[/._-])(?:config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account)(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$/i,
   /(?:^|\/)(?:config|secrets?)\/[^/]+\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js)$/i,
   /(?:^|\/)(?:(?:docker-)?compose[^/]*\.ya?ml|\.npmrc)$/,
-  /\.(?:env|ini|conf|cfg|properties|p12|pfx|jks|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
+  /\.(?:ini|conf|cfg|properties|p12|pfx|jks|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
 ];
 
 /** Limits the search in a large site. */

@@ -13,28 +13,29 @@ import type { Files } from './starter/files.ts';
 const maxTextBytes = 256 * 1024;
 
 /** A release without such a folder lacks the field, and so stays the same as in version 0.4.0. */
-export function publicFoldersOf(
-  { project, warn }: BuildContext,
+export async function publicFoldersOf(
+  { project: { starter, manifest }, warn, unpublished }: BuildContext,
   tree: Tree,
   folders: Release['static'],
-): Pick<Release, 'publicFolders'> {
-  const publicFolders = Object.entries(folders).flatMap(([path, folder]) => {
-    const found = project.manifest.keys.static?.has(path) ? privateFiles(filesOf(tree, folder)) : [];
-    if (found.length === 0) return [];
-    const { starter, manifest } = project;
+): Promise<Pick<Release, 'publicFolders'>> {
+  const publicFolders: string[] = [];
+  for (const [path, folder] of Object.entries(folders)) {
+    const found = manifest.keys.static?.has(path) ? privateFiles(filesOf(tree, folder)) : [];
+    if (found.length === 0) continue;
     if (starter?.isSite && manifest.originOf(`static.${path}`) === starter.title) {
-      // Nobody has chosen this folder. An app that is public already must stay deployable.
-      const text = `The built site contains source or private files: ${someOf(found)}. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path}: ${folder}}`;
-      if (!starter.isServed) throw new Error(`${text}\nNothing was sent.`);
+      // Nobody has chosen this folder.
+      const added = (await unpublished?.(folder, found)) ?? found;
+      const text = `The built site contains source or private files: ${someOf(added.length > 0 ? added : found)}. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path}: ${folder}}`;
+      if (added.length > 0) throw new Error(`${text}\nNothing was sent.`);
       warn(text);
-      return [];
+      continue;
     }
     warn(
       `static.${path} publishes source or private files: ${someOf(found)}. ` +
         'If visitors must not read them, move them out of that folder.',
     );
-    return path;
-  });
+    publicFolders.push(path);
+  }
   return publicFolders.length === 0 ? {} : { publicFolders };
 }
 

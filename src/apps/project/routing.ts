@@ -17,7 +17,12 @@ import type { BuildContext } from './sources/source.ts';
 export type Routing = Pick<Release, 'routes' | 'redirects' | 'static' | 'publicFolders' | 'limits' | 'tls' | 'router'>;
 
 /** The part of a release that concerns the router. `site` is `web` if it consists of static files. */
-export function routingOf(context: BuildContext, main: Draft, site: Declared | null, settings: Settings): Routing {
+export async function routingOf(
+  context: BuildContext,
+  main: Draft,
+  site: Declared | null,
+  settings: Settings,
+): Promise<Routing> {
   const { keys, processes, originOf, errorAt } = context.project.manifest;
   const choose = chooser(appKeys, keys, originOf, settings);
   const routes = processes.flatMap((process): readonly ReleaseRoute[] =>
@@ -48,7 +53,7 @@ export function routingOf(context: BuildContext, main: Draft, site: Declared | n
     routes,
     redirects,
     static: files,
-    ...publicFoldersOf(context, main.tree, files),
+    ...(await publicFoldersOf(context, main.tree, files)),
     limits: { bodyBytes: choose('limits.body'), timeMs: choose('limits.time') },
     tls: choose('tls'),
     ...routerOptionsOf(context, main.tree, { routes, static: files }, settings),

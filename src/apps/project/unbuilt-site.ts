@@ -4,7 +4,7 @@ import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import { matchesIn } from './kind-rules.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
-import { privateFiles } from './private-files.ts';
+import { privateFiles, type Unpublished } from './private-files.ts';
 import { hasBuildScript, programSigns } from './program-signs.ts';
 import { type Files, filesIn } from './starter/files.ts';
 
@@ -26,11 +26,10 @@ export interface SiteFacts {
   isSent(path: string): boolean;
 }
 
-/** `serving` is the release that the app has now. An app that is public already must stay deployable. */
 export async function judgeUnbuiltSite(
   { folder, manifest, isSent }: SiteFacts,
   release: Served,
-  serving: Served | undefined,
+  unpublished: Unpublished,
 ): Promise<{ readonly refusal?: string; readonly warning?: string }> {
   const listed = manifest.keys.static;
   const path = Object.keys(release.static).find((each) => release.static[each] === projectRoot && !listed?.has(each));
@@ -53,9 +52,11 @@ export async function judgeUnbuiltSite(
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');
-  return servesFolder(serving)
+  const added = await unpublished(projectRoot, sent);
+  if (added === null) return { refusal: `${reason} The whole folder would be public, with its sources.\n${advice}` };
+  return added.length === 0
     ? { warning: `${reason} The whole folder is public, with its sources.\n${advice}` }
-    : { refusal: `${reason} The whole folder would be public, with its sources.\n${advice}` };
+    : { refusal: `${reason} This deployment would publish ${someOf(added)}.\n${advice}` };
 }
 
 async function howToRun(files: Files, manifest: Manifest, signs: readonly string[]): Promise<string> {

@@ -2,7 +2,7 @@ import { statSync, writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { composeCandidate } from '../../apps/project/candidates.ts';
 import { ManifestError } from '../../apps/project/failure.ts';
-import { kindRules } from '../../apps/project/kind-rules.ts';
+import { starterRules } from '../../apps/project/kind-rules.ts';
 import { projectAt } from '../../apps/project/locate.ts';
 import { manifestFile } from '../../apps/project/manifest/manifest.ts';
 import { hasProgramSign } from '../../apps/project/program-signs.ts';
@@ -17,7 +17,7 @@ import { attempt, exits, UsageError } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { dockerfileIn } from '../../vagga/dockerfile/read.ts';
 
-const languages = kindRules.flatMap(({ kind, title }) => (kind === 'starter' ? title : []));
+const languages = starterRules.map(({ title }) => title);
 
 type NewFile = readonly [name: string, text: string];
 

@@ -25,7 +25,9 @@ function opened(files: Record<string, string>, facts = newApp) {
 }
 
 const judged = (serving?: typeof whole) =>
-  judgeUnbuiltSite({ ...projectAt(folder), isSent: (path) => path === 'index.html' }, whole, serving);
+  judgeUnbuiltSite({ ...projectAt(folder), isSent: (path) => path === 'index.html' }, whole, async () =>
+    serving ? [] : null,
+  );
 
 describe('a folder with index.html', () => {
   it.each([
@@ -67,13 +69,17 @@ describe('a folder with index.html', () => {
   it('is refused while files leaves out the program, but not its settings', async () => {
     write({ ...page, 'server.js': nodeServer, 'config.json': '', 'stellwerk.yaml': 'files: ["!server.js"]' });
     const facts = { ...projectAt(folder), isSent: (path: string) => path !== 'server.js' };
-    expect((await judgeUnbuiltSite(facts, whole, undefined)).refusal).toContain('files: ["!server.js","!config.json"]');
+    expect((await judgeUnbuiltSite(facts, whole, async () => null)).refusal).toContain(
+      'files: ["!server.js","!config.json"]',
+    );
   });
 
-  it('is refused with a private key, also without a program', async () => {
-    write({ ...page, id_rsa: '' });
-    const { refusal } = await judgeUnbuiltSite({ ...projectAt(folder), isSent: () => true }, whole, undefined);
-    expect(refusal).toMatch(/^The site contains private files: id_rsa.*files: \["!id_rsa"\]/s);
+  it.each(['id_rsa', 'prod.env'])('is refused with %s, also without a program', async (name) => {
+    write({ ...page, [name]: '', 'example.env': '' });
+    const { refusal } = await judgeUnbuiltSite({ ...projectAt(folder), isSent: () => true }, whole, async () => null);
+    expect(refusal).toMatch(
+      new RegExp(`^The site contains private files: ${name}\\.\\s.*files: \\["!${name}"\\]`, 's'),
+    );
   });
 
   it('is published if files leaves out the program', async () => {

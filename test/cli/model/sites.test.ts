@@ -80,6 +80,20 @@ it('a folder with private files is accepted with a warning if the manifest names
   expect(model.state.apps.site?.specs.r2).not.toHaveProperty('publicFolders');
 });
 
+describe('an app that serves its folder', () => {
+  it.each(['id_rsa', 'contact.php'])('is refused if %s would become public', async (name) => {
+    const { deploy, model } = await site({});
+    await expect(deploy({ [name]: '' })).rejects.toThrow(`This deployment would publish ${name}.`);
+    expect(model.state.apps.site?.release).toBe(1);
+  });
+
+  it('stays deployable with the private files that are public, but gets no further ones', async () => {
+    const { deploy } = await site({ 'büro.php': '', 'stellwerk.yaml': 'static: {/: .}\n' });
+    expect(await deploy({ 'stellwerk.yaml': '' })).toContain('The whole folder is public');
+    await expect(deploy({ 'config.json': '' })).rejects.toThrow('This deployment would publish config.json.');
+  });
+});
+
 it('a rollback names the release that serves', async () => {
   const { deploy, exits } = await site({});
   await deploy({ 'index.html': 'two' });

@@ -3,6 +3,7 @@ import type { ImageOrigin, Release } from '../../model/release.ts';
 import type { BuildCache } from '../cache.ts';
 import type { Items } from '../image/tree.ts';
 import type { Project } from '../locate.ts';
+import type { Unpublished } from '../private-files.ts';
 
 /** The copy of the project in which `build-command` has run. */
 export interface BuildOutput {
@@ -22,6 +23,8 @@ export interface BuildContext {
   readonly earlierHosts?: readonly string[];
   /** The release that serves. */
   readonly serving?: Release;
+  /** Absent: nothing is public. */
+  readonly unpublished?: Unpublished;
   /** Resolves all tags, also with `pull: missing`. */
   readonly pull?: boolean;
   /** The database whose tag is resolved. The others keep their image, also with `pull`. */

@@ -4,7 +4,7 @@ import { isToolFile } from '../image/project-files.ts';
 import { readFolder } from '../image/read-folder.ts';
 import type { Items } from '../image/tree.ts';
 import { lithosConfigs } from '../kind.ts';
-import { kindRules } from '../kind-rules.ts';
+import { starterRules } from '../kind-rules.ts';
 import { buildKey } from '../manifest/build.ts';
 import { type Declared, hasOwnImage } from '../manifest/manifest.ts';
 import { filesIn } from '../starter/files.ts';
@@ -20,7 +20,7 @@ export async function nothingToDeploy(folder: string, run?: Wishes['run']): Prom
   const { gapOf } = await import('../starter/languages.ts');
   const gap = gapOf(filesIn(folder), run);
   if (gap !== null) return new ManifestError(`found no program to build in ${folder}.\n${gap}`);
-  const languages = kindRules.flatMap(({ kind, title }) => (kind === 'starter' ? title : []));
+  const languages = starterRules.map(({ title }) => title);
   return new ManifestError(`found no program in ${folder}. Expected one of:
   "image" in stellwerk.yaml   an OCI image
   vagga.yaml                  with a command "run"

@@ -1,5 +1,5 @@
 // Tries the languages of a project in the order of the rules, and explains why none has a recipe.
-import { kindRules, type LanguageName, matchesIn } from '../kind-rules.ts';
+import { type LanguageName, matchesIn, starterRules } from '../kind-rules.ts';
 import { manifestFile } from '../manifest/manifest.ts';
 import { bareScriptGap } from './bare-scripts.ts';
 import { existing, type Files } from './files.ts';
@@ -96,7 +96,6 @@ export function gapOf(files: Files, run?: Wishes['run']): string | null {
 
 /** One line for each language, with what it needs. */
 export function needsText(): string {
-  const rules = kindRules.flatMap((rule) => (rule.kind === 'starter' ? [rule] : []));
-  const width = Math.max(...rules.map(({ title }) => title.length));
-  return rules.map(({ title, needs }) => `  ${title.padEnd(width)}  ${needs}`).join('\n');
+  const width = Math.max(...starterRules.map(({ title }) => title.length));
+  return starterRules.map(({ title, needs }) => `  ${title.padEnd(width)}  ${needs}`).join('\n');
 }

@@ -20,6 +20,7 @@ import type { ComposeDeployment } from './compose.ts';
 import { type Passwords, withPasswords } from './databases.ts';
 import { hostsForBuild } from './hosts.ts';
 import { keptValue, lackingValues, withSourceEnv } from './kept-values.ts';
+import { unpublishedIn } from './published.ts';
 import { chooseSecrets, seal } from './release-secrets.ts';
 import { signerOf } from './send.ts';
 import { type Session, secretsOf, servingRelease } from './session.ts';
@@ -74,6 +75,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
     ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },
     tell: (text) => report.progress('build', text),
     warn: (text) => report.warn(adviceInStage(text, stageOf(app)?.stage)),
+    unpublished: unpublishedIn(session, hosts.serving),
     secretNames: Object.keys(sealed),
     // A process keeps running only if its unchanged values are sealed as before.
     seal: (text) => keptValue(project, text) ?? seal(session, known, text, true),

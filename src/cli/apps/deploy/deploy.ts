@@ -29,6 +29,7 @@ import { httpsWarnings } from './https-warnings.ts';
 import { confirmName } from './name-doubt.ts';
 import { type OpenedProject, openProject } from './open-project.ts';
 import { decisionLines, type ShownPlan, settingsLines, takeLines } from './plan-text.ts';
+import { unpublishedIn } from './published.ts';
 import { type Consent, requireConsent } from './questions.ts';
 import { send } from './send.ts';
 import {
@@ -182,7 +183,7 @@ async function checkProject(
   const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
   const isSent = (path: string): boolean => built.files.some(([each]) => each === toBytes(`/${path}`));
-  const site = await judgeUnbuiltSite({ ...project, isSent }, release, old);
+  const site = await judgeUnbuiltSite({ ...project, isSent }, release, unpublishedIn(session, old));
   for (const text of variableWarnings(project, release)) warn(text);
   if (site.warning !== undefined) warn(site.warning);
   const standby = await standbyWish(session, project.manifest.keys.standby, view);

@@ -277,10 +277,8 @@ describe('a front end with a build script', () => {
     write({ 'stellwerk.yaml': manifest });
     // As if no Dockerfile could be generated for it.
     const { content } = await build(manifest, [], [], { project: { ...projectAt(folder), kind: 'static' } });
-    return judgeUnbuiltSite(
-      { ...projectAt(folder), isSent: () => true },
-      content,
-      served === undefined ? served : { static: { '/': served } },
+    return judgeUnbuiltSite({ ...projectAt(folder), isSent: () => true }, content, async (folder) =>
+      folder === served ? [] : null,
     );
   }
 
