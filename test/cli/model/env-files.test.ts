@@ -200,6 +200,18 @@ describe('a variable', () => {
     expect(await exits(1, 'deploy', ci)).toContain('command of web needs ARGS');
   });
 
+  it.each(['--x=%{ARGS}', '%{ARGS}.txt'])('with two words in %s is not kept in part', async (words) => {
+    const { exits, laptop, ci } = await start(composeOf(`command: "/server ${words}"`), { '.env': 'ARGS=one two\n' });
+    await exits(0, 'deploy', laptop);
+    expect(await exits(1, 'deploy', ci)).toContain('command of web needs ARGS');
+  });
+
+  it('with one word is kept both as an argument and within one', async () => {
+    const { exits, laptop, ci } = await start(composeOf('command: "/server --x=%{A} %{A}"'), { '.env': 'A=one\n' });
+    await exits(0, 'deploy', laptop);
+    await exits(0, 'deploy', ci);
+  });
+
   it('is removed by an env file that lacks it, after a question', async () => {
     const { exits, laptop, ci, serving, folder, app } = await start(passwords, dotEnv);
     await exits(0, 'deploy', laptop);

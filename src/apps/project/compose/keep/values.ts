@@ -106,12 +106,24 @@ export class KeptValues {
       ({ sealedWords = {} }) => numbered(masked, 1) in sealedWords,
     );
     const isOld =
-      !wasSplit && this.#isComplete(text, masked) && !names.some((each) => this.restored.ofSecrets.includes(each));
+      !wasSplit &&
+      !names.some((each) => this.#hasLostWord(service, each)) &&
+      this.#isComplete(text, masked) &&
+      !names.some((each) => this.restored.ofSecrets.includes(each));
     const old = !isOld
       ? undefined
       : (own ?? agreed(others) ?? (record.forms && this.#find(service, '', [formOf(masked)], ofVariable)));
     if (old !== undefined) for (const each of names) this.names.add(each);
     return this.#text(service, path, names, old);
+  }
+
+  /** With two words in A, `--x=${A}` has given a further argument, which the placeholder does not give. */
+  #hasLostWord({ name, process }: Service, variable: string): boolean {
+    const { serving, loaded } = this.restored;
+    const bare = `\${${variable}}`;
+    if (serving?.processes[process]?.sealedWords?.[bare] === undefined) return false;
+    const { entrypoint, command, healthcheck } = loaded.model.services[name] ?? {};
+    return ![entrypoint, command, healthcheck?.test].flat().includes(placeholderOf(variable));
   }
 
   /** Returns the bytes to seal for a file whose content the Compose files state. */
