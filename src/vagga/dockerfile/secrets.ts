@@ -27,9 +27,13 @@ export function buildSecrets(
   return new Map(
     [...sources].map(([id, source]) => {
       const given = env[source.env ?? ''];
-      const ofVariable = given === undefined ? 'the variable is not set' : Buffer.from(given);
-      const value = source.file === null ? ofVariable : readRegularFile(secretFile(project, source.file));
-      if (typeof value === 'string') throw new Error(`the build secret ${id}: ${source.file ?? source.env}: ${value}`);
+      if (source.file === null) {
+        if (given === undefined)
+          throw new Error(`the build secret ${id} needs the variable ${source.env}, which is not set`);
+        return [id, Buffer.from(given)];
+      }
+      const value = readRegularFile(secretFile(project, source.file));
+      if (typeof value === 'string') throw new Error(`the build secret ${id}: ${source.file}: ${value}`);
       return [id, value];
     }),
   );

@@ -62,7 +62,8 @@ export async function send(
       last = { sentBytes, states };
       report.progress(
         'send',
-        [`${formatBytes(sent)} of ${formatBytes(total)}`, ...outcome.others.slice(0, 2)].join('; '),
+        // The sent bytes include the indexes, and what is sent again after a lost connection.
+        [`${formatBytes(Math.min(sent, total))} of ${formatBytes(total)}`, ...outcome.others.slice(0, 2)].join('; '),
       );
       const unable = nodes.filter(({ state }) => state === 'waits: disk' || state === 'refused');
       for (const node of unable) report.warn(`${node.host} does not take the release (${stateText(node)}).`);

@@ -118,7 +118,7 @@ describe.skipIf(skipped(process.getuid?.() === 0, 'releases of Dockerfiles', 'ne
 
   it.each([
     ['build: {file: missing}', /stellwerk.yaml:1:1: build: missing: /],
-    ['build: {secrets: {key: {env: NOT_SET_HERE}}}', /the build secret key: NOT_SET_HERE: the variable is not set/],
+    ['build: {secrets: {key: {env: NOT_SET_HERE}}}', /the build secret key needs the variable NOT_SET_HERE, which/],
     ['build: .\nimage: busybox', /image selects another source/],
   ])('with %j is refused', (manifest, message) => {
     write(files);
