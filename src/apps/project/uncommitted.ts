@@ -2,35 +2,26 @@
 import { realpathSync } from 'node:fs';
 import { relative, resolve, withSlashes } from '../../base/local-path.ts';
 import { readIgnore } from '../../vagga/dockerfile/language/ignore.ts';
-import { readDockerfile } from '../../vagga/dockerfile/read.ts';
+import type { DockerfileInput } from '../../vagga/dockerfile/read.ts';
 import type { Built } from './build.ts';
 import { changedFiles } from './git.ts';
 import type { Project } from './locate.ts';
 import { usualBuild } from './manifest/build.ts';
 import { manifestFile } from './manifest/manifest.ts';
+import { dockerfileOf } from './sources/dockerfile-input.ts';
 
-interface Context {
-  readonly context: string;
-  readonly ignore: string;
-  /** The Dockerfile. */
-  readonly file?: string;
-}
-
-function contextsOf({ folder, kind, manifest, starter }: Project): readonly Context[] {
+function contextsOf(project: Project): readonly DockerfileInput[] {
+  const { kind, manifest, starter } = project;
   const builds = [...manifest.processes, ...manifest.jobs].flatMap(({ keys }) => keys.build ?? []);
-  return [
-    ...(starter === undefined
-      ? []
-      : [{ context: resolve(folder, starter.context), ignore: `${starter.ownIgnore}\n${starter.ignore}` }]),
-    ...[...builds, ...(kind === 'dockerfile' && builds.length === 0 ? [usualBuild] : [])].flatMap((build) => {
-      // The build has reported the mistakes of those that are in use.
-      try {
-        return readDockerfile(folder, build.file, build.context, build.text);
-      } catch {
-        return [];
-      }
-    }),
-  ];
+  const hasUsual = starter !== undefined || (kind === 'dockerfile' && builds.length === 0);
+  return [...builds, ...(hasUsual ? [usualBuild] : [])].flatMap((build) => {
+    // The build has reported the mistakes of those that are in use.
+    try {
+      return dockerfileOf(project, build);
+    } catch {
+      return [];
+    }
+  });
 }
 
 /** Null: the path is outside. */
@@ -50,12 +41,7 @@ export function uncommittedFiles(project: Project, { hasFile }: Pick<Built, 'has
   const folder = real(project.folder);
   const contexts = contextsOf(project);
   const builds = contexts.map(({ context, ignore }) => ({ top: real(context), ignore: readIgnore(ignore) }));
-  const settings = [
-    manifestFile,
-    'vagga.yaml',
-    ...(project.compose?.files ?? []),
-    ...contexts.flatMap(({ file }) => file ?? []),
-  ];
+  const settings = [manifestFile, 'vagga.yaml', ...(project.compose?.files ?? []), ...contexts.map(({ file }) => file)];
   return changed
     .map(({ path, isTracked }) => ({ path, isTracked, name: relative(folder, path) }))
     .filter(

@@ -1,16 +1,14 @@
 // Builds the Dockerfile of a program.
 import { errorText } from '../../../base/error-text.ts';
-import { resolve } from '../../../base/local-path.ts';
 import { hasAddon } from '../../../native/load.ts';
 import { machinePlatform } from '../../../oci/platform.ts';
-import { type DockerfileInput, readDockerfile } from '../../../vagga/dockerfile/read.ts';
 import type { BuildRequest, ImageEntry } from '../../../vagga/dockerfile/request.ts';
 import { buildSecrets, privateIgnore } from '../../../vagga/dockerfile/secrets.ts';
 import { warnOfIncompleteFiles } from '../image/incomplete.ts';
 import type { Item } from '../image/tree.ts';
 import { type Build, usualBuild } from '../manifest/build.ts';
 import type { Declared } from '../manifest/manifest.ts';
-import { isGenerated } from '../starter/wishes.ts';
+import { dockerfileOf } from './dockerfile-input.ts';
 import { buildProgress } from './dockerfile-progress.ts';
 import type { Unpacked } from './oci-unpack.ts';
 import { architecturesToTry } from './platform.ts';
@@ -51,18 +49,10 @@ function requestOf(
   program: Declared,
   build: Build,
 ): DockerfileRequest {
-  const { folder, manifest, starter } = project;
+  const { folder, manifest } = project;
   const [architecture] = architecturesToTry(hostArchitectures, machinePlatform().architecture);
   try {
-    const input: DockerfileInput =
-      starter === undefined || !isGenerated(folder, build)
-        ? readDockerfile(folder, build.file, build.context, build.text)
-        : {
-            context: resolve(folder, starter.context),
-            file: `generated Dockerfile for ${starter.title}`,
-            text: starter.dockerfile,
-            ignore: `${starter.ownIgnore}\n${starter.ignore}`,
-          };
+    const input = dockerfileOf(project, build);
     return {
       ...input,
       ignore: privateIgnore(folder, input, build.secrets),
