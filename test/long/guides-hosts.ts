@@ -67,7 +67,7 @@ export class GuideHosts {
       ln -sf /opt/client/usr/bin/stellwerk /usr/local/bin/`);
   }
 
-  /** Boots a server without Stellwerk. With `diskSize`, it gets a file system that a test can fill. */
+  /** Boots a server without Stellwerk. With `diskSize`, its data gets a disk that a test can fill. */
   async addServer(name: Name, diskSize?: string): Promise<void> {
     const server = await this.#create(name, diskSize);
     const input = await this.machine('laptop').must('cat ~anna/.ssh/id_ed25519.pub');
@@ -101,16 +101,19 @@ export class GuideHosts {
     rmSync(this.#folder, { recursive: true });
   }
 
+  /** On the disk of this machine, the hosts would report the space that other programs take. */
+  #addDisk(size = '20G'): string {
+    const disk = mkdtempSync(join(this.#folder, 'disk-'));
+    execFileSync('mke2fs', ['-q', '-t', 'ext4', '-m', '0', `${disk}.img`, size]);
+    execFileSync('mount', ['-o', 'loop', `${disk}.img`, disk]);
+    this.#mounts.push(disk);
+    return disk;
+  }
+
   async #create(name: Name, diskSize?: string): Promise<Booted> {
-    const folder = mkdtempSync(join(this.#folder, `${name}-`));
-    const [disk, upper] = [join(folder, 'disk'), join(folder, 'upper')];
-    for (const each of [disk, upper]) mkdirSync(each);
-    if (diskSize !== undefined) {
-      execFileSync('mke2fs', ['-q', '-t', 'ext4', '-m', '0', `${disk}.img`, diskSize]);
-      execFileSync('mount', ['-o', 'loop', `${disk}.img`, disk]);
-      this.#mounts.push(disk);
-    }
-    const machine = await this.#powerOn(name, disk, upper);
+    const upper = join(this.#addDisk(), 'upper');
+    mkdirSync(upper);
+    const machine = await this.#powerOn(name, this.#addDisk(diskSize), upper);
     await machine.must(
       'rm -f /etc/machine-id /var/lib/dbus/machine-id /etc/apt/sources.list; systemd-machine-id-setup; cat > /etc/hosts',
       { input: hostsFile(addressOf('web1')) },

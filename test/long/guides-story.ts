@@ -204,9 +204,16 @@ export const story: Readonly<Record<Guide, Readonly<Record<string, Scene>>>> = {
       async before(hosts) {
         await aside(hosts, place('shop/db-17', 'web1'));
         // Of the host's folders, only those of Stellwerk and Docker are on the small disk.
-        await hosts.machine('web1').must(`set -e; mount --bind /var/lib/docker /var/backups
-          fallocate -l 10G /var/backups/old-server.tar 2>&1 | grep "No space left"`);
-        await waitFor(hosts, 'stellwerk status --json | grep disk-full');
+        const web1 = hosts.machine('web1');
+        const fill = () => web1.must('fallocate -l 10G /var/backups/old-server.tar 2>&1 | grep "No space left"');
+        await web1.must('mount --bind /var/lib/docker /var/backups');
+        await fill();
+        // The pool then gives its unused space back, which is enough to end the shortage.
+        await untilPasses(() => web1.must('[ $(df -m --output=avail /var/backups | tail -1) -gt 100 ]'), patiently);
+        await untilPasses(async () => {
+          await fill();
+          await aside(hosts, 'stellwerk status --json | grep disk-full');
+        }, patiently);
       },
       after: orders(103, 'add'),
     },

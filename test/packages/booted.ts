@@ -89,7 +89,8 @@ async function untilPoolIsDetached(disk: string): Promise<void> {
 /** Boots a machine and returns after systemd has started everything. */
 export async function boot(options: BootOptions = {}): Promise<Booted> {
   const { root = debianRoot('bookworm'), layers = [], cgroups = 'all' } = options;
-  const work = mkdtempSync(join(tmpdir(), 'booted-'));
+  // overlayfs needs its work folder on the file system of `upper`.
+  const work = mkdtempSync(join(options.upper === undefined ? tmpdir() : dirname(options.upper), 'booted-'));
   const name = basename(work).toLowerCase();
   const { disk = join(work, 'disk') } = options;
   if (options.upper !== undefined) symlinkSync(options.upper, join(work, 'upper'));
