@@ -156,6 +156,23 @@ describe('a checkout without its env files', () => {
     }
   });
 
+  it('doubts an unrecorded file that may have overridden a tracked one', async () => {
+    const compose = composeOf('env_file: [usual.env, {path: .env, required: false}]');
+    const { exits, laptop, ci, forgetRecord } = await start(compose, dotEnv, { 'usual.env': 'ADMIN=a\nMAIL=b\n' });
+    await exits(0, 'deploy', laptop);
+    await forgetRecord();
+    expect(await exits(1, 'deploy --strict', ci)).toContain('which of its values came from .env');
+  });
+
+  it('doubts the defaults of a renamed service if the release has no record', async () => {
+    const compose = composeOf('environment: {KEY: "%{ADMIN:-changeme}"}');
+    const { exits, laptop, ci, commit, forgetRecord } = await start(compose, dotEnv);
+    await exits(0, 'deploy', laptop);
+    await forgetRecord();
+    commit(compose.replace('web:', 'api:'));
+    expect(await exits(1, 'deploy --strict', ci)).toContain('which of its values came from .env');
+  });
+
   it('doubts the text around a variable until a release has recorded it', async () => {
     const compose = composeOf('environment: {URL: "db://%{ADMIN}@db/one"}');
     const { exits, laptop, ci, serving, commit, forgetRecord } = await start(compose, dotEnv);
@@ -222,6 +239,23 @@ describe('a variable', () => {
     await exits(0, 'deploy --strict --yes', laptop);
     expect(Object.keys((await serving()).processes.web?.sealed ?? {})).toEqual(['MAIL']);
     expect(await exits(0, 'deploy --strict', ci)).toContain('Nothing has changed');
+  });
+
+  it.each(['command: [/server, "%{KEY:-changeme}"]', 'environment: {URL: "db://%{TAG}:%{KEY:-changeme}@db"}'])(
+    'does not silently fall back to its default in %s',
+    async (web) => {
+      const { exits, laptop, ci, folder } = await start(composeOf(web), { '.env': 'KEY=hunter2\nTAG=1\n' });
+      await exits(0, 'deploy', laptop);
+      folder('ci', { '.env': 'TAG=1\n' });
+      expect(await exits(1, 'deploy --strict', ci)).toMatch(/serving release got KEY from.*--strict stops/s);
+    },
+  );
+
+  it('from the environment is not silently replaced by a tracked .env', async () => {
+    const { exits, laptop, ci } = await start(passwords, {}, { '.env': 'ADMIN=changeme\nMAIL=a\n' });
+
+    await exits(0, 'deploy', { ...laptop, env: { ADMIN: 'hunter2' } });
+    expect(await exits(1, 'deploy --strict', ci)).toMatch(/serving release got ADMIN from.*--strict stops/s);
   });
 
   it('comes from an imported secret without a warning', async () => {

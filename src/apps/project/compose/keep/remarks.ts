@@ -1,5 +1,6 @@
 // What `deploy` tells the user about variables that this machine lacks.
 import { listText } from '../../../changes/settings.ts';
+import { processNameOf } from '../convert/conversion.ts';
 import { importableFile } from './restore.ts';
 import { projectVariables, type Restored } from './restored.ts';
 import { unsealedUses } from './uses.ts';
@@ -46,6 +47,29 @@ export function unverifiedDoubts(values: KeptValues): readonly string[] {
   ];
 }
 
+/** The variables in use that have lost their source. Those that the shell has set may now come from a tracked file. */
+function replacedVariables({ loaded: { trace }, record, kept, secrets }: Restored): readonly string[] {
+  const isKept = (name: string): boolean => projectVariables(kept).some((each) => each.name === name);
+  const ofShell = (record.shell ?? []).filter(({ name, value }) => value === undefined && !trace.shell.has(name));
+  const unset = projectVariables(record).filter(({ name, value }) => value !== '' && trace.unset.has(name));
+  const names = [...ofShell, ...unset].map(({ name }) => name);
+  return [...new Set(names)].filter((name) => trace.uses.has(name) && !isKept(name) && !secrets.includes(name));
+}
+
+/** Missing env files whose values the guess cannot have kept: they may have overridden another file, or a service is new. */
+function unexplainedFiles({ loaded: { trace, model }, serving }: Restored): readonly string[] {
+  const processes = Object.entries(serving?.processes ?? {}).filter(([, { sealed }]) => sealed !== undefined);
+  const hasSealed = (service: string): boolean => processes.some(([name]) => name === processNameOf(service));
+  const isShared = (service: string): boolean =>
+    trace.filesWith('service', 'read').some((file) => trace.file(file).services.has(service));
+  const overriding = trace
+    .filesWith('service', 'missing', 'replaced')
+    .filter((file) => [...trace.file(file).services].some((service) => hasSealed(service) && isShared(service)));
+  const present = Object.keys(model.services).map(processNameOf);
+  const isRenamed = trace.unset.size > 0 && processes.some(([name]) => !present.includes(name));
+  return [...overriding, ...(isRenamed ? trace.filesWith('project', 'missing', 'replaced') : [])];
+}
+
 /** Complete sentences about variables that may fall back to their defaults. */
 export function fallbackDoubts(app: string, restored: Restored): readonly string[] {
   const { loaded, record, kept, isGuessed, production, secrets } = restored;
@@ -58,7 +82,13 @@ export function fallbackDoubts(app: string, restored: Restored): readonly string
   const lacking = projectVariables(production ?? {})
     .filter(({ name, value }) => value === undefined && trace.unset.has(name) && !secrets.includes(name))
     .map(({ name }) => name);
+  const replaced = replacedVariables(restored);
+  const unexplained = isGuessed ? unexplainedFiles(restored) : [];
   return [
+    replaced.length > 0 &&
+      `The serving release got ${listText(replaced)} from an env file or the environment, and would now get other values or defaults. To keep them, set them in the environment.`,
+    unexplained.length > 0 &&
+      `The serving release does not record which of its values came from ${unexplained.join(' or ')}. Deploy once from a checkout that has this file.`,
     isOther && `The app got its variables from ${before.join(' and ')}, and now from ${now.join(' and ')}.`,
     unknown.length > 0 &&
       `The serving release does not record whether ${before.join(' or ')} has set ${listText(unknown)}. Deploy once from a checkout that has this file.`,
