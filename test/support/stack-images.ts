@@ -99,7 +99,6 @@ export function nodeImage(version: string): Promise<OneLayerImage> {
   return image('node:22-alpine', { Cmd: ['node'] }, programs);
 }
 
-/** `version`: that of the installed PostgreSQL. */
 /** The base of a generated Dockerfile, with the npm of this machine. */
 export function npmImage(): Promise<OneLayerImage> {
   const folder = dirname(dirname(realpathSync(findProgram('npm') ?? 'npm')));
@@ -115,6 +114,7 @@ export function npmImage(): Promise<OneLayerImage> {
   return image('node:24-slim', config, [process.execPath], [...files, npm]);
 }
 
+/** `version`: that of the installed PostgreSQL. */
 export function psqlImage(version: string): Promise<OneLayerImage> {
   return image('psql:17', { Cmd: ['psql'] }, [`/usr/lib/postgresql/${version}/bin/psql`]);
 }
@@ -153,4 +153,19 @@ export function postgresImage(version: string, tools: readonly string[] = []): P
     ...[data.slice(1), 'usr/share/zoneinfo'].map((name) => ({ name, type: 'directory', mode: 0o755 }) as const),
   ];
   return image('postgres:17', config, ['setpriv'], more);
+}
+
+/** Like the official image, it fills in the variables of its template at each start. */
+export function nginxImage(): Promise<OneLayerImage> {
+  const start = `sed "s/\\\${PORT}/$PORT/" /etc/nginx/templates/default.conf.template > /tmp/site.conf
+exec nginx -e stderr -c /etc/nginx/nginx.conf`;
+  const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path /tmp/${name};`);
+  const content = `daemon off; user node; pid /tmp/nginx.pid; events {}
+http { access_log off; ${folders.join(' ')} include /tmp/site.conf; }`;
+  return image(
+    'nginx:stable-alpine',
+    { Cmd: ['sh', '-ec', start] },
+    ['nginx'],
+    [{ name: 'etc/nginx/nginx.conf', content }],
+  );
 }

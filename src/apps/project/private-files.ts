@@ -9,6 +9,9 @@ import type { Files } from './starter/files.ts';
  */
 export type Unpublished = (folder: string, paths: readonly string[]) => Promise<readonly string[] | null>;
 
+/** The image of a generated site has its files here. */
+export const siteFolder = '/site';
+
 /** No site needs these. */
 const secret =
   /(?<!example|sample|template)\.env$|(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519))$/;

@@ -30,13 +30,13 @@ const serverSources: readonly (readonly [extension: RegExp, isServer: (text: str
   [
     /\.py$/,
     (text) =>
-      /^\s*(?:from|import) (?:flask|django|fastapi|starlette|aiohttp|tornado|bottle|sanic|quart|cherrypy|falcon|streamlit|gradio|websockets)\b|^\s+def do_[A-Z]+\(self|\bCGIHTTPRequestHandler\b|^import cgi\b/m.test(
+      /^[ \t]*(?:from|import) (?:flask|django|fastapi|starlette|aiohttp|tornado|bottle|sanic|quart|cherrypy|falcon|streamlit|gradio|websockets)\b|^[ \t]+def do_[A-Z]+\(self|\bCGIHTTPRequestHandler\b|^import cgi\b/m.test(
         text,
       ),
   ],
-  [/\.(?:rb|ru)$/, (text) => /^\s*require\s+["'](?:sinatra|rack|roda|webrick|rails)\b|^run\s+\w/m.test(text)],
+  [/\.(?:rb|ru)$/, (text) => /^[ \t]*require\s+["'](?:sinatra|rack|roda|webrick|rails)\b|^run\s+\w/m.test(text)],
   [/\.(?:java|kt)$/, (text) => /\b(?:HttpServer|ServerSocket|embeddedServer)\b/.test(text)],
-  [/(?:^|\/)wrangler\.(?:toml|jsonc?)$/, (text) => /^\s*(?:"?main"?\s*[=:]|\[vars\]|"vars")/m.test(text)],
+  [/(?:^|\/)wrangler\.(?:toml|jsonc?)$/, (text) => /^[ \t]*(?:"?main"?\s*[=:]|\[vars\]|"vars")/m.test(text)],
   [/\.go$/, (text) => /^package main\b/m.test(text)],
 ];
 

@@ -6,7 +6,7 @@ import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import type { Tree } from './image/tree.ts';
 import { manifestFile } from './manifest/manifest.ts';
-import { privateFiles } from './private-files.ts';
+import { privateFiles, siteFolder } from './private-files.ts';
 import type { BuildContext } from './sources/source.ts';
 import type { Files } from './starter/files.ts';
 
@@ -19,13 +19,16 @@ export async function publicFoldersOf(
   folders: Release['static'],
 ): Promise<Pick<Release, 'publicFolders'>> {
   const publicFolders: string[] = [];
-  for (const [path, folder] of Object.entries(folders)) {
-    const found = manifest.keys.static?.has(path) ? privateFiles(filesOf(tree, folder)) : [];
+  const listed = Object.entries(folders).filter(([path]) => manifest.keys.static?.has(path));
+  const ofNginx =
+    starter?.isSite && !listed.some(([, folder]) => folder === siteFolder) ? ([[null, siteFolder]] as const) : [];
+  for (const [path, folder] of [...listed, ...ofNginx]) {
+    const found = privateFiles(filesOf(tree, folder));
     if (found.length === 0) continue;
-    if (starter?.isSite && manifest.originOf(`static.${path}`) === starter.title) {
+    if (path === null || (starter?.isSite && manifest.originOf(`static.${path}`) === starter.title)) {
       // Nobody has chosen this folder.
       const added = (await unpublished?.(folder, found)) ?? found;
-      const text = `The built site contains source or private files: ${someOf(added.length > 0 ? added : found)}. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path}: ${folder}}`;
+      const text = `The built site contains source or private files: ${someOf(added.length > 0 ? added : found)}. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path ?? '/'}: ${folder}}`;
       if (added.length > 0) throw new Error(`${text}\nNothing was sent.`);
       warn(text);
       continue;

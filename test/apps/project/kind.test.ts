@@ -110,6 +110,10 @@ describe('a folder with index.html', () => {
   );
 });
 
+it.each(['a.py', 'a.rb', 'wrangler.toml'])('the search for a program ends on many blank lines in %s', (name) => {
+  expect(programSigns(filesOf({ ...page, [name]: '\n'.repeat(250_000) }))).toEqual([]);
+});
+
 describe('the decision', () => {
   it.each([
     [page, 'Deploying a static site, because of index.html.'],

@@ -5,7 +5,7 @@ import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-clu
 import { serveImages } from '../../support/cluster/registry.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
-import { npmImage } from '../../support/stack-images.ts';
+import { nginxImage, npmImage } from '../../support/stack-images.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('docker-registry');
 const quick = 'memory: 64Mi\nupdate: {watch: 0s, drain: 0s}\n';
@@ -36,7 +36,7 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
   beforeAll(async () => {
     cluster = new DeployCluster(1);
     await cluster.start();
-    env = await serveImages(cluster, [await npmImage()]);
+    env = await serveImages(cluster, [await npmImage(), await nginxImage()]);
   }, 240_000);
   afterAll(() => cluster?.stop());
 
@@ -73,6 +73,24 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
     expect(await run('leaky', 'deploy')).toMatchObject({
       code: 1,
       output: expect.stringMatching(/source or private files: a.php.*Nothing was sent/s),
+    });
+  }, 600_000);
+
+  it('of a site with a process is served by nginx, and gets no private file later', async () => {
+    write('pages', {
+      'package.json': { scripts: { build: 'cp -r public dist' } },
+      'public/index.html': 'home',
+      'public/about.html': 'about',
+      'public/404.html': 'missing',
+      'stellwerk.yaml': quick,
+    });
+    await output('pages', 'deploy');
+    await untilAnswer('pages', '/about', 'about');
+    await untilAnswer('pages', '/package.json', 'missing');
+    write('pages', { 'public/id_rsa': '' });
+    expect(await run('pages', 'deploy')).toMatchObject({
+      code: 1,
+      output: expect.stringMatching(/source or private files: id_rsa.*Nothing was sent/s),
     });
   }, 600_000);
 

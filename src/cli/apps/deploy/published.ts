@@ -1,7 +1,7 @@
 // Asks the cluster which files visitors can already read.
 import { posix } from 'node:path';
 import type { Release } from '../../../apps/model/release.ts';
-import type { Unpublished } from '../../../apps/project/private-files.ts';
+import { siteFolder, type Unpublished } from '../../../apps/project/private-files.ts';
 import { toBytes } from '../../../base/byte-text.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
 import { appView } from '../requests.ts';
@@ -10,7 +10,8 @@ import type { Session } from './session.ts';
 
 export function unpublishedIn({ cluster, app }: Session, serving: Release | undefined): Unpublished {
   return async (folder, paths) => {
-    if (serving === undefined || !Object.values(serving.static).includes(folder)) return null;
+    // The nginx of a generated site serves its folder without `static`.
+    if (serving === undefined || ![siteFolder, ...Object.values(serving.static)].includes(folder)) return null;
     const number = (await appView(cluster, app, ''))?.release;
     if (number == null) return null;
     const images = await imageReader(cluster, { number, release: serving }, [], [serving.image]);
