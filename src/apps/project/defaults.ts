@@ -7,6 +7,7 @@ import type { Project } from './locate.ts';
 import { usualBuild } from './manifest/build.ts';
 import { withDefaults } from './manifest/defaults.ts';
 import { hasOwnImage, manifestFile } from './manifest/manifest.ts';
+import { siteFolder } from './private-files.ts';
 import { filesIn } from './starter/files.ts';
 import type { DatabaseForm } from './starter/starter.ts';
 import { wishesOf, withoutGeneratedBuild } from './starter/wishes.ts';
@@ -42,21 +43,23 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
     return text === null ? project : { ...project, manifest: withDefaults(manifest, text, 'Procfile') };
   }
   const { starterFor } = await import('./starter/starter.ts');
-  const own = wishesOf(folder, manifest, build);
+  const serving = await facts.serving();
+  const bases = (serving?.origins ?? []).filter(({ kind }) => kind === 'base');
+  const hasNginxBase = bases.some(({ name }) => /(?:^|\/)nginx:/.test(name));
+  const servesSite = hasNginxBase || Object.values(serving?.static ?? {}).includes(siteFolder);
+  const own = { ...wishesOf(folder, manifest, build), servesSite };
   const usual = starterFor(files, 'key', own);
   if (usual === null) return { ...asBefore, manifest };
   const formOf = async (): Promise<DatabaseForm> => {
     if (manifest.processes.some(({ name }) => name === 'db')) return 'process';
     return replacesDerivedDatabase(manifest) ? 'own' : facts.databaseForm();
   };
-  const serving = await facts.serving();
   // Unlike the router, nginx answers /about with about.html, so a site that has it keeps it.
-  const hasNginx = (serving?.origins ?? []).some(({ kind, name }) =>
+  const hasNginx =
+    hasNginxBase ||
     // Docker and Podman do not name the base.
-    kind === 'engine'
-      ? name.endsWith(usual.title) && Object.keys(serving?.static ?? {}).length === 0
-      : kind === 'base' && /(?:^|\/)nginx:/.test(name),
-  );
+    (Object.keys(serving?.static ?? {}).length === 0 &&
+      (serving?.origins ?? []).some(({ kind, name }) => kind === 'engine' && name.endsWith(usual.title)));
   const wishes = {
     ...own,
     needsServer: own.needsServer === true || (hasNginx && !manifest.keys.static),

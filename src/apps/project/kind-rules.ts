@@ -46,13 +46,15 @@ const generator = (title: string, command: string, output: string, marks: KindRu
   marks,
 });
 
+export const vaggaFiles = ['vagga.yaml', '.vagga/vagga.yaml'];
+
 /**
  * The kinds of version 0.2.0 come first, so that a project keeps its source. Projects in all languages have a package.json
  * for their assets, so Node.js follows the languages that preceded it in version 0.4.0. A folder is published last, because
  * a wrong guess would make its source code public.
  */
 export const kindRules: readonly KindRule[] = [
-  { kind: 'vagga', title: 'vagga project', marks: ['vagga.yaml', '.vagga/vagga.yaml'] },
+  { kind: 'vagga', title: 'vagga project', marks: vaggaFiles },
   { kind: 'lithos', title: 'lithos image', marks: (files) => lithosConfigFiles(files)[0] },
   { kind: 'compose', title: 'Compose project', marks: composeFileNames },
   { kind: 'dockerfile', title: 'Dockerfile project', marks: ['Dockerfile', 'Containerfile', 'dockerfile'] },

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { isBelow } from '../../config/paths.ts';
-import { lithosConfigFiles, matchesIn } from './kind-rules.ts';
+import { lithosConfigFiles, matchesIn, vaggaFiles } from './kind-rules.ts';
 import { namesOf } from './manifest/declaration.ts';
 import { processKeys } from './manifest/keys.ts';
 import { type Declared, has, type Manifest } from './manifest/manifest.ts';
@@ -37,7 +37,7 @@ export function processKeyOf({ keys }: Pick<Declared, 'keys'>): string | undefin
 }
 
 export function hasVagga(folder: string): boolean {
-  return ['vagga.yaml', '.vagga/vagga.yaml'].some((file) => existsSync(join(folder, file)));
+  return vaggaFiles.some((file) => existsSync(join(folder, file)));
 }
 
 /** Names of the container configs in config/. */

@@ -6,10 +6,10 @@ import { starterRules } from '../../apps/project/kind-rules.ts';
 import { projectAt } from '../../apps/project/locate.ts';
 import { manifestFile } from '../../apps/project/manifest/manifest.ts';
 import { hasProgramSign } from '../../apps/project/program-signs.ts';
-import { existing, filesIn } from '../../apps/project/starter/files.ts';
+import { filesIn } from '../../apps/project/starter/files.ts';
 import { gapOf, needsText } from '../../apps/project/starter/languages.ts';
 import { procfileManifest } from '../../apps/project/starter/procfile.ts';
-import { type Starter, starterFor } from '../../apps/project/starter/starter.ts';
+import { envFilesIn, envNote, type Starter, starterFor } from '../../apps/project/starter/starter.ts';
 import { wishesOf, withoutGeneratedBuild } from '../../apps/project/starter/wishes.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { join, resolve } from '../../base/local-path.ts';
@@ -96,7 +96,7 @@ async function init(folder: string, prints: boolean): Promise<readonly string[]>
   // With a Dockerfile in the folder, deploy no longer adds these keys, among which are the volumes.
   const keys = manifestOf(starter);
   const lacksKeys = files.has(manifestFile) && !files.text(manifestFile).includes(keys);
-  const [envFile] = starter.isSite ? [] : existing(files, ['.env.production', '.env', '.env.local']);
+  const [envFile] = starter.isSite ? [] : envFilesIn(files);
   const copiesEnv =
     envFile !== undefined &&
     starter.context === '.' &&
@@ -104,7 +104,7 @@ async function init(folder: string, prints: boolean): Promise<readonly string[]>
     !starter.ownIgnore.includes('.env');
   const notes = copiesEnv
     ? [
-        ...starter.notes.filter((note) => !note.startsWith(envFile)),
+        ...starter.notes.filter((note) => note !== envNote(envFile)),
         `Your .dockerignore does not exclude ${envFile}. Add it there to keep its values out of the image.`,
       ]
     : starter.notes;

@@ -80,6 +80,7 @@ export function go(project: Files, procfile: Procfile): Recipe | Gap | null {
     );
   return {
     title: 'Go',
+    isTentative: start === undefined && !folders.some((each) => /^(?:\.|cmd(?:\/[^/]+)?)$/.test(each)),
     context,
     dockerfile: [
       `FROM golang:${version} AS build`,

@@ -14,7 +14,22 @@ import { ruby } from './ruby.ts';
 import { rust } from './rust.ts';
 import type { Wishes } from './wishes.ts';
 
-const languages: Readonly<Record<LanguageName, Language>> = { ruby, php, python, go, node, java, rust };
+const languages: Readonly<Record<LanguageName, Language>> = {
+  ruby,
+  php,
+  python,
+  go,
+  node,
+  java: tentative(java),
+  rust: tentative(rust),
+};
+
+function tentative(language: Language): Language {
+  return (files, procfile) => {
+    const recipe = language(files, procfile);
+    return recipe === null || 'gap' in recipe ? recipe : { ...recipe, isTentative: true };
+  };
+}
 
 export interface ChosenRecipe {
   readonly recipe: Recipe;
@@ -23,10 +38,10 @@ export interface ChosenRecipe {
 }
 
 /** The recipe does not depend on `run` unless it must, so that a change of that key builds nothing. */
-export function chooseRecipe(files: Files, procfile: Procfile, run: Wishes['run']): ChosenRecipe | null {
-  const usual = firstRecipe(files, procfile);
+export function chooseRecipe(files: Files, procfile: Procfile, { run, servesSite }: Wishes): ChosenRecipe | null {
+  const usual = firstRecipe(files, procfile, servesSite === true);
   if (run === undefined || (usual !== null && !usual.recipe.site)) return usual;
-  return firstRecipe(files, withRun(procfile, run)) ?? usual;
+  return firstRecipe(files, withRun(procfile, run), false) ?? usual;
 }
 
 function withRun(procfile: Procfile, run: Wishes['run']): Procfile {
@@ -34,20 +49,26 @@ function withRun(procfile: Procfile, run: Wishes['run']): Procfile {
   return { ...procfile, processes: new Map([...procfile.processes, [run.process, run.line]]) };
 }
 
-/** A site is often only the front end of a program in another language, so any program wins. */
-function firstRecipe(files: Files, procfile: Procfile): ChosenRecipe | null {
-  let site: ChosenRecipe | null = null;
+/** A site is often only the front end of a program in another language, so a program wins. A tentative one replaces no site that serves. */
+function firstRecipe(files: Files, procfile: Procfile, servesSite: boolean): ChosenRecipe | null {
+  const others: ChosenRecipe[] = [];
   let hasServer = false;
   for (const { language, file } of languagesIn(files, procfile)) {
     const recipe = languages[language](files, procfile);
-    if (recipe === null || 'gap' in recipe) {
-      hasServer ||= recipe?.isServer === true;
-      continue;
-    }
-    if (!recipe.site) return { recipe, file };
-    site ??= { recipe, file };
+    if (recipe === null || 'gap' in recipe) hasServer ||= recipe?.isServer === true;
+    else if (recipe.site || recipe.isTentative) others.push({ recipe, file });
+    else return withLoser({ recipe, file }, others);
   }
-  return hasServer ? null : site;
+  const [site, program] = [others.find(({ recipe }) => recipe.site), others.find(({ recipe }) => !recipe.site)];
+  if (site !== undefined && servesSite) return withLoser(site, others);
+  return program ?? (hasServer ? null : (site ?? null));
+}
+
+function withLoser({ recipe, file }: ChosenRecipe, others: readonly ChosenRecipe[]): ChosenRecipe {
+  const loser = others.find((each) => each.recipe.isTentative);
+  if (loser === undefined) return { recipe, file };
+  const note = `${loser.file} shows a further program (${loser.recipe.title}), which is not deployed. If the app needs it, write a Dockerfile, or deploy it as its own app.`;
+  return { recipe: { ...recipe, notes: [note, ...(recipe.notes ?? [])] }, file };
 }
 
 function languagesIn(files: Files, procfile: Procfile) {

@@ -81,13 +81,15 @@ function recipeOf(files: Files, procfile: Procfile, packages: NodePackages): Rec
     'src/server.js',
     ...(packages.hasBun ? [module ?? 'index.ts', ...typed] : []),
   ]);
-  const found = [...named, ...further].find((path) => isServerSource(files, path));
+  const isServer = (path: string): boolean => isServerSource(files, path);
+  // In the sources of Create React App, a server is a mock. That tool compiles the whole folder for the browser.
+  const found = [...named, ...(dependsOn(packages, 'react-scripts') ? [] : further)].find(isServer);
   const hasFramework = dependsOn(packages, 'express', 'fastify', 'koa', 'hono', 'elysia');
   const entry = named[0] ?? (packages.hasBun ? further[0] : undefined);
   const start = (path: string): Recipe =>
     server(files, procfile, packages, title, `${packages.hasBun ? 'bun' : 'node'} ${path}`);
   if (found !== undefined || (hasFramework && entry !== undefined)) return start(found ?? entry ?? '');
-  const built = site(files, packages, hasFramework || typed.some((path) => isServerSource(files, path)));
+  const built = site(files, packages, hasFramework || typed.some(isServer));
   // Beside index.html, a script is probably for the browser. In a workspace, it is probably a library.
   if (built !== null || entry === undefined || files.has('index.html') || packages.workspace) return built;
   return start(entry);

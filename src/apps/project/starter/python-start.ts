@@ -54,18 +54,38 @@ export function programOf(
   const served = (path: string) => servedApp(files, path, uses);
   // A script that is no web server may still have one in a module, such as a bot with a page for its health.
   const launchesApp = script === undefined || /\b(?:app|application|uvicorn)\.run\(/.test(codeOf(files, script));
+  const ofModule = (): PythonProgram | undefined => {
+    const found = first(others, served);
+    return found && script !== undefined ? throughScript(files, script, found) : found;
+  };
   return (
     first(usual, served) ??
     (uses('streamlit')
       ? first([...existing(files, ['streamlit_app.py']), ...usual, ...others], (path) => streamlit(files, path))
       : undefined) ??
-    (launchesApp && (script !== undefined || commands.length !== 1) ? first(others, served) : undefined) ??
+    (launchesApp && (script !== undefined || commands.length !== 1) ? ofModule() : undefined) ??
     (script !== undefined
       ? plainScript(files, script)
       : commands.length === 1
         ? { title: 'Python', start: commands[0] ?? '' }
         : undefined)
   );
+}
+
+/** A script that runs an imported app may also import its routes, so the server must load the script. */
+function throughScript(files: Files, script: string, app: PythonProgram): PythonProgram | undefined {
+  const code = codeOf(files, script);
+  const name = /\b(app|application)\.run\(/.exec(code)?.[1];
+  const own = [...code.matchAll(/^(?:from|import) (\w+).*/gm)].filter(
+    ([, module = '']) => files.has(module) || files.has(`${module}.py`),
+  );
+  const addsRoutes = /^@/m.test(code) || own.some(([line]) => !line.trimEnd().endsWith(` import ${name}`));
+  if (name === undefined || !addsRoutes) return app;
+  const isLoadable =
+    new RegExp(String.raw`^(?:from .* import .*\b${name}\b|${name} *=)`, 'm').test(code) &&
+    /^if __name__ *==/m.test(code);
+  const start = app.start.replace(/(?:--factory )?\S+$/, `${script.replace(/\.py$/, '')}:${name}`);
+  return isLoadable ? { ...app, start } : undefined;
 }
 
 /** Looks only at the usual names. */

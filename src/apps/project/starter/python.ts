@@ -91,6 +91,7 @@ export function python(files: Files, procfile: Procfile): Recipe | Gap | null {
   return {
     ...framework?.recipe,
     notes: [...developmentNotes(procfile, app?.start), ...notes],
+    isTentative: command === undefined && !(framework ? site === '.' : usualProgramOf(files, uses)),
     title: `${app?.title ?? 'Python'} with ${installer.name}`,
     dockerfile: [
       `FROM python:${version}${isFull ? '' : '-slim'}`,

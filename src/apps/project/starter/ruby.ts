@@ -68,6 +68,7 @@ export function ruby(files: Files, procfile: Procfile): Recipe | Gap | null {
   const install = cachedRun(['/root/.bundle/cache'], 'BUNDLE_GLOBAL_GEM_CACHE=1 bundle install');
   return {
     title: app ? 'Rails' : 'Ruby',
+    isTentative: mainCommand(procfile) === undefined && !files.has('config.ru'),
     ...app?.recipe,
     notes: [
       ...developmentNotes(procfile, app?.start),

@@ -63,7 +63,7 @@ export function databaseFormFor({ hasEntry, secretNames, isSupported }: Database
 /** Null if the language is unknown, or if nothing shows how to start the app. Throws a ManifestError. */
 export function starterFor(files: Files, form: DatabaseForm = 'key', wishes: Wishes = {}): Starter | null {
   const procfile = procfileOf(files);
-  const chosen = chooseRecipe(files, procfile, wishes.run);
+  const chosen = chooseRecipe(files, procfile, wishes);
   if (chosen === null) return null;
   const { file } = chosen;
   const recipe = withServer(chosen.recipe, wishes.needsServer === true);
@@ -171,13 +171,16 @@ function manifestValues(
 }
 
 function generalNotes(files: Files, recipe: Recipe): Lines {
-  const found = recipe.site ? [] : existing(files, ['.env.production', '.env', '.env.local']);
-  const envFile = found.find((path) => !isOnlyForBuild(files.text(path)));
-  return [
-    assetNote(files, recipe),
-    envFile !== undefined &&
-      `${envFile} is not copied into the image. Set the values for the cluster with "stellwerk secrets set".`,
-  ];
+  const envFile = recipe.site ? undefined : envFilesIn(files).find((path) => !isOnlyForBuild(files.text(path)));
+  return [assetNote(files, recipe), envFile !== undefined && envNote(envFile)];
+}
+
+export function envFilesIn(files: Files): readonly string[] {
+  return existing(files, ['.env.production', '.env', '.env.local']);
+}
+
+export function envNote(file: string): string {
+  return `${file} is not copied into the image. Set the values for the cluster with "stellwerk secrets set".`;
 }
 
 /** Next.js reads these variables during the build, which gets no secrets. They have a note of their own. */

@@ -57,7 +57,7 @@ export function deployCommand(): Command {
   return withNotes(withRelease(command), {
     ...releaseNotes,
     text: [
-      'The program comes from the first of: "image" or "build" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, a Compose file, a Dockerfile, source code for which "stellwerk init" can write one, index.html of a static site. A folder that shows a program is never published as files, unless "static" names it.',
+      'The program comes from the first of: "image" or "build" in stellwerk.yaml, the command "run" of vagga.yaml, config/NAME.yaml of a lithos image, a Compose file, a Dockerfile, source code for which "stellwerk init" can write one, index.html of a static site. A folder that shows a program is not published as files, unless "static" names it or the app serves it already.',
       'Settings are keys of stellwerk.yaml, such as "http: shop.example.com", "environ: {MODE: live}", "memory: 1Gi", "instances: {min: 1, max: 5, requests: 50/s}" and "volumes: {/data: data}". A worker is an entry of "processes", with "run" or "image". A database is one line: "databases: {db: postgres:17}".',
       'With "sites: [fra, ams]", an app without volumes goes to these data centres in turn. The command stops at the first failure, and exits with 4 if an earlier site has the release.',
       'A release that does not start or causes errors is rolled back. Once the cluster has accepted a release, interrupting this command does not stop the update.',

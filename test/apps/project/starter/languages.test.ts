@@ -370,3 +370,59 @@ it.each([
 ])('chooses for the range %s of minor versions %s', (range, series) => {
   expect(seriesIn(range, ['3.12', '3.13', '3.11'])).toBe(series);
 });
+
+describe('a project in two languages', () => {
+  const server = { 'package.json': { scripts: { start: 'node s.js' } }, 's.js': '' };
+  const next = { 'package.json': { scripts: { build: 'next build' }, dependencies: { next: '15' } } };
+  const vite = {
+    'index.html': '',
+    'package.json': { scripts: { build: 'vite build' }, devDependencies: { vite: '8' } },
+  };
+  const flask = (path: string) => ({ 'requirements.txt': 'flask', [path]: 'app = Flask(__name__)' });
+
+  it.each([
+    ['requirements.txt', { ...next, ...flask('api/index.py') }],
+    ['go.mod', { ...server, 'go.mod': 'module shop', 'worker/main.go': 'package main' }],
+    ['Gemfile', { ...server, Gemfile: '', 'main.rb': '' }],
+  ])('keeps its Node.js server, and names the further program of %s', (file, project) => {
+    expect(starterFor(filesOf(project))).toMatchObject({
+      file: 'package.json',
+      notes: expect.arrayContaining([expect.stringMatching(`^${file} shows a further program`)]),
+    });
+  });
+
+  it.each([flask('backend/app.py'), { 'Cargo.toml': '[package]\nname = "shop"', 'src/main.rs': '' }])(
+    'runs its program, unless its site serves already (%#)',
+    (program) => {
+      const files = filesOf({ ...vite, ...program });
+      expect([false, true].map((servesSite) => starterFor(files, 'key', { servesSite })?.isSite)).toEqual([
+        false,
+        true,
+      ]);
+    },
+  );
+
+  it('replaces its site with a program in the usual place', () => {
+    expect(starterFor(filesOf({ ...vite, ...flask('app.py') }), 'key', { servesSite: true })?.isSite).toBe(false);
+  });
+});
+
+it('a mock server in the sources of Create React App is not started', () => {
+  const json = { scripts: { build: 'react-scripts build' }, dependencies: { 'react-scripts': '5' } };
+  const mock = "require('http').createServer().listen(1)";
+  expect(starterFor(filesOf({ 'package.json': json, 'src/server.js': mock }))?.isSite).toBe(true);
+});
+
+it.each([
+  ['if __name__ == "__main__":\n  app.run()', /gunicorn .* main:app$/],
+  ['app.run(host="0.0.0.0")', /^python main\.py$/],
+])('a Flask app keeps the routes that its script imports (%#)', (end, command) => {
+  const script = `from core import app\nimport routes\n${end}`;
+  const project = {
+    'requirements.txt': 'flask',
+    'core.py': 'app = Flask(__name__)',
+    'routes.py': '',
+    'main.py': script,
+  };
+  expect(starter(project).command).toMatch(command);
+});
