@@ -40,8 +40,11 @@ export interface ChosenRecipe {
 /** The recipe does not depend on `run` unless it must, so that a change of that key builds nothing. */
 export function chooseRecipe(files: Files, procfile: Procfile, { run, servesSite }: Wishes): ChosenRecipe | null {
   const usual = firstRecipe(files, procfile, servesSite === true);
-  if (run === undefined || (usual !== null && !usual.recipe.site)) return usual;
-  return firstRecipe(files, withRun(procfile, run), false) ?? usual;
+  if (run === undefined) return usual;
+  const forRun = firstRecipe(files, withRun(procfile, run), false);
+  if (usual === null || usual.recipe.site) return forRun ?? usual;
+  // The usual image cannot run a command such as `go run .`.
+  return forRun === null ? null : usual;
 }
 
 function withRun(procfile: Procfile, run: Wishes['run']): Procfile {

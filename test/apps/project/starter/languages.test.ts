@@ -254,6 +254,14 @@ describe('a project in any language', () => {
     expect(starter({ ...project, [result]: '' }).said).toBe('');
   });
 
+  it('refuses a `run` that needs the compiler, and builds the same image for any other', () => {
+    const files = filesOf({ 'go.mod': 'module shop', 'main.go': 'package main' });
+    const run = { process: 'web', line: 'go run .' };
+    expect(starterFor(files, 'key', { run })).toBeNull();
+    expect(gapOf(files, run)).toContain('Replace "go run ." with a command such as "shop"');
+    expect(starterFor(files, 'key', { run: { ...run, line: 'shop -v' } })).toEqual(starterFor(files));
+  });
+
   it('does not become the site that its server lacks', () => {
     const files = filesOf({
       'go.mod': 'module shop',
