@@ -45,7 +45,8 @@ export function installerOf(files: Files): Installer | null {
     packages: withoutGroups(project),
     scripts,
     install: [
-      pip(`install ${name.toLowerCase()}`),
+      // The newest releases of its own dependencies can break PDM.
+      pip(`install ${name === 'PDM' ? "'pdm[locked]'" : name.toLowerCase()}`),
       `ENV ${environ}`,
       `COPY ${existing(files, inputs).join(' ')} ./`,
       cached(command),

@@ -108,6 +108,7 @@ describe('the packages of a Python project', () => {
     [{ 'pyproject.toml': '[tool.poetry.dependencies]\nlib = { path = "lib" }' }, '--no-root --no-directory'],
     [{ 'pyproject.toml': '[tool.poetry.dependencies]\nlib = { path = "lib" }' }, 'COPY lib lib'],
     [{ 'pyproject.toml': project, 'pdm.lock': '' }, 'pdm sync'],
+    [{ 'pyproject.toml': project, 'pdm.lock': '' }, "pip install 'pdm[locked]'"],
     [{ Pipfile: '[packages]' }, 'pipenv install'],
   ])('of %j are installed before the sources are copied', (files, command) => {
     expect(starter({ ...flask, ...files }).dockerfile.split('COPY --chown')[0]).toContain(command);
