@@ -26,7 +26,7 @@ export function gapOfBuildTool({ processes, release }: Procfile, tools: RegExp, 
 
 /** The first place at which a server binds to an address that the router cannot reach. */
 export function loopbackNote(files: Files, sources: readonly string[], pattern: RegExp): string | false {
-  if (sources.some((path) => /0\.0\.0\.0|\[0, 0, 0, 0\]|UNSPECIFIED/.test(files.text(path)))) return false;
+  if (sources.some((path) => /0\.0\.0\.0|[[(]0, ?0, ?0, ?0[)\]]|UNSPECIFIED/.test(files.text(path)))) return false;
   const [place] = sources.flatMap((path) => placesOf(files, path, pattern));
   return place !== undefined && `${place} seems to listen only on the loopback address. Write 0.0.0.0 there.`;
 }

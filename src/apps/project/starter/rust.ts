@@ -152,7 +152,7 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
       loopbackNote(
         project,
         sources,
-        /(?:bind|SocketAddr|\.run\(|addr\w* *=).*(?:"(?:127\.0\.0\.1|localhost)|\[127, 0, 0, 1\]|::LOCALHOST)/,
+        /(?:bind|SocketAddr|\.run\(|addr\w* *=).*(?:"(?:127\.0\.0\.1|localhost)|[[(]127, ?0, ?0, ?1[)\]]|::LOCALHOST)/,
       ),
       ...storageNotes({ sqlite: /sqlite/.test(own), uploads: false, postgres: /postgres/.test(own) }),
       /sqlite/.test(own) && sqliteFileNote(project, sources),

@@ -75,11 +75,12 @@ describe('Rust', () => {
     );
   });
 
-  it('is told where it listens on the loopback address', () => {
-    expect(recipe({ ...crate(), 'src/main.rs': '\nTcpListener::bind("127.0.0.1:3000")' }).said).toContain(
-      'src/main.rs:2',
-    );
-  });
+  it.each(['TcpListener::bind("127.0.0.1:3000")', 'SocketAddr::new(Ipv4Addr::new(127, 0, 0, 1).into(), port)'])(
+    'is told where it listens on the loopback address: %s',
+    (line) => {
+      expect(recipe({ ...crate(), 'src/main.rs': `\n${line}` }).said).toContain('src/main.rs:2');
+    },
+  );
 });
 
 describe('a Cargo workspace', () => {
