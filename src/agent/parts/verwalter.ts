@@ -54,7 +54,7 @@ export function startScheduling(
     roundIntervalMs: options.roundInterval,
     version,
     maxShrink: options.maxShrink / 100,
-    drained: () => drainedNodes(node.records),
+    drained: () => drainedNodes(node.records, node.cluster),
     images: () => sync.summary.ready,
     hosts: () => apps().hosts(),
     machine: (role) => apps().machine(role),

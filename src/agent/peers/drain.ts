@@ -2,6 +2,7 @@ import { isObject } from '../../base/json.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { RecordStore } from '../records/store.ts';
+import { removedKind } from '../removal/follow.ts';
 
 /** Kind of the shared records for drained nodes: `drained/MACHINE-ID` = `{hostname, reason, at, by}`. */
 export const drainedKind = 'drained';
@@ -14,11 +15,25 @@ export interface DrainOptions {
   readonly nowMs: () => number;
 }
 
-/** Hostname and reason of the nodes that schedulers must give no work. */
-export function drainedNodes(records: Pick<RecordStore, 'all'>): Readonly<Record<string, string>> {
-  const found = [...records.all(drainedKind).values()].flatMap((value) => {
+/**
+ * Hostname and reason of the nodes that schedulers must give no work. A drain belongs to a machine: it follows a rename, ends
+ * with the removal, and does not pass to another machine that has taken the name.
+ */
+export function drainedNodes(
+  records: DrainOptions['records'],
+  peers: DrainOptions['peers'],
+): Readonly<Record<string, string>> {
+  const drains = records.all(drainedKind);
+  if (drains.size === 0) return {};
+  const [removed, members] = [records.all(removedKind), peers.members()];
+  const living = [peers.self, ...members.filter(({ liveness }) => liveness !== 'dead')];
+  const found = [...drains].flatMap(([id, value]) => {
     const { hostname, reason } = isObject(value) ? value : {};
-    return typeof hostname === 'string' ? [[hostname, typeof reason === 'string' ? reason : ''] as const] : [];
+    const name = [peers.self, ...members].find((each) => each.id === id)?.hostname ?? hostname;
+    const named = living.filter((each) => each.hostname === name);
+    const isTaken = named.length > 0 && !named.some((each) => each.id === id);
+    if (typeof name !== 'string' || removed.has(id) || isTaken) return [];
+    return [[name, typeof reason === 'string' ? reason : ''] as const];
   });
   return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
@@ -31,7 +46,7 @@ export function drainRoutes({ records, peers, scheduled = () => [], nowMs }: Dra
       path: '/v1/drained',
       access: 'read',
       summary: 'The hosts that get no work: {HOSTNAME: reason}',
-      handle: () => json(drainedNodes(records)),
+      handle: () => json(drainedNodes(records, peers)),
     },
     {
       method: 'POST',
@@ -54,7 +69,7 @@ export function drainRoutes({ records, peers, scheduled = () => [], nowMs }: Dra
         }
         const { id, hostname } = found;
         // Draining a drained node again keeps its reason.
-        const why = reason ?? drainedNodes(records)[hostname] ?? '';
+        const why = reason ?? drainedNodes(records, peers)[hostname] ?? '';
         const value = undo === true ? null : { hostname, reason: why, at: nowMs(), by: principal };
         const untold = await records.set({ [`${drainedKind}/${id}`]: value });
         return json({ node: hostname, drained: value !== null, untold });
