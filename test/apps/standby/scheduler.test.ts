@@ -52,6 +52,21 @@ describe('a standby', () => {
       expect(await pair.tick(ams, { action })).toMatchObject(refusal('is the standby'));
   });
 
+  it.each([
+    [{ domain: 'shop.test' }, { addresses: ['10.0.0.1'], http: 80, https: 443 }],
+    [{}, undefined],
+  ])('gets the visitors of the default domain only if the release states it (%j)', async (route, forward) => {
+    const pair = await start();
+    const { fra } = pair;
+    fra.routers = { addresses: ['10.0.0.1'], http: 80, https: 443, domain: 'other.example' };
+    await pair.tick(fra, { role: 'hosts', action: 'domain', name: 'test' });
+    expect(fra.state.domain).toBe('test');
+    await pair.tick(fra, fra.upload({ ...release('b'), routes: [{ ...route, path: '/', process: 'web' }] }));
+    await pair.settle();
+    expect(routerOf(fra).sites['shop.test']?.locations['/']).toMatchObject({ app: 'shop' });
+    expect(routerOf(fra).sites['shop.test']?.locations['/']?.forward).toEqual(forward);
+  });
+
   it('takes no domain of an app of its own site, and keeps its last release', async () => {
     const pair = await start();
     const { fra, ams } = pair;

@@ -22,6 +22,8 @@ export class Site extends Shop {
   readonly skewMs = new Map<string, number>();
   /** What its leader has in memory. */
   memory = { told: null as SiteReport | null, heardMs: 0, sinceMs: this.nowMs, files: {} as Record<string, string> };
+  /** Those of the other site. */
+  routers: Knowledge['routers'];
   #epoch = 1;
   #lastInput = '';
 
@@ -150,7 +152,7 @@ export class Site extends Shop {
     const { told, heardMs, sinceMs, files } = this.memory;
     const isCurrent = this.nowMs - heardMs < 13_000;
     return {
-      ...{ told, isCurrent, silence: 'It is silent.', routers: undefined, files: { shop: files } },
+      ...{ told, isCurrent, silence: 'It is silent.', routers: this.routers, files: { shop: files } },
       here: this.name,
       answers: isCurrent || this.nowMs - sinceMs < 15_000,
       hasWaited: this.nowMs - sinceMs >= 30_000,

@@ -42,18 +42,22 @@ end
 local function addresses_only(spec)
   local options = spec.router or {}
   local guards = { basicAuth = options.basicAuth, allow = options.allow }
-  return { tls = spec.tls, limits = spec.limits, router = next(guards) and guards or nil, processes = {}, static = {} }
+  return { tls = spec.tls, limits = spec.limits, routes = spec.routes, router = next(guards) and guards or nil, processes = {}, static = {} }
 end
 
 --- Both sites of a pair have the way to the other one, so that a switch needs no reload of nginx.
 ---@param round table
 ---@param app table
+---@param spec Release
 ---@param domain string
 ---@return table?
-local function forward_of(round, app, domain)
+local function forward_of(round, app, spec, domain)
   local routers = app.standby and app.standby.routers
-  -- The other site does not know a name below the domain of this cluster.
+  -- The other site does not know a name below the domain of this cluster, unless the release states it.
   local is_local = routers and routers.domain ~= round.state.domain and domain == domain_of(round, app, {})
+  for _, route in ipairs(spec.routes) do
+    if route.domain == domain then is_local = false end
+  end
   return routers and routers.addresses[1] and not is_local and { addresses = routers.addresses, http = routers.http, https = routers.https } or nil
 end
 
@@ -69,7 +73,7 @@ function router.role(round)
       if claim.path and not site.redirect then
         local process = target_of(round, app, claim, specs[2])
         site.locations[claim.path] = location_of(app, process, specs[1])
-        site.locations[claim.path].forward = forward_of(round, app, claim.domain)
+        site.locations[claim.path].forward = forward_of(round, app, specs[1], claim.domain)
         if claim.path == '/' then site.tls = specs[1].tls end
       end
     end
