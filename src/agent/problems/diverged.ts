@@ -13,13 +13,17 @@ export function divergedFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Fi
     const lack = volumes.length === 1 ? 'lacks. The volume' : 'lack. The volumes';
     const snapshot = fork.snapshot === 'none' ? 'without them' : 'from a restored snapshot';
     const source = fork.upToMs === undefined ? snapshot : `from a copy of ${utcText(fork.upToMs)}`;
+    const [names, time] = [volumes.join(' and '), utcText(fork.atMs)];
+    const isStandby = apps.held?.apps[app]?.standby?.role === 'standby';
     return {
-      ...declared('volume-diverged', { parts, isStandby: apps.held?.apps[app]?.standby?.role === 'standby' }),
+      ...declared('volume-diverged', { parts, isStandby, isReset: fork.isReset === true }),
       role: app,
       app,
       subject: `${app} ${fork.atMs}`,
       sinceMs: keptAtMs,
-      message: `${host} has writes, set aside at ${utcText(keptAtMs)}, that ${volumes.join(' and ')} ${lack} continued ${source} at ${utcText(fork.atMs)}`,
+      message: fork.isReset
+        ? `${names} went back to an earlier state, as after a reset of the host to a snapshot of its disk. ${host} has the lost writes up to ${time}`
+        : `${host} has writes, set aside at ${utcText(keptAtMs)}, that ${names} ${lack} continued ${source} at ${time}`,
     };
   });
 }

@@ -8,6 +8,7 @@ import {
   type SnapshotMeta,
   type SnapshotReason,
 } from '../../../src/apps/storage/pool/api.ts';
+import { nextLineage } from '../../../src/apps/storage/pool/lineage.ts';
 import { expendable, expired } from '../../../src/apps/storage/pool/retention.ts';
 import { marked } from '../../../src/apps/storage/pool/take.ts';
 import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
@@ -18,6 +19,7 @@ interface Folder {
   readonly identity: VolumeIdentity;
   readonly writes: number[];
   last: string | null;
+  taken?: Snapshot;
 }
 
 export class Disk {
@@ -29,6 +31,8 @@ export class Disk {
   readonly #wallMs: () => number;
   readonly hasPool: boolean;
   isFull = false;
+  /** That of the keeper that runs. */
+  branch = 'first';
 
   constructor(world: World, wallMs: () => number, hasPool: boolean) {
     this.#world = world;
@@ -93,7 +97,7 @@ export class Disk {
   take(volume: string, reason: SnapshotReason, owner: string | undefined): Snapshot {
     const folder = this.#folder(volume);
     this.needRoom();
-    const { id } = this.#unchanged(volume, folder) ?? this.add(volume, this.freeze(volume, reason));
+    const { id } = this.#unchanged(volume, folder) ?? this.#addOwn(volume, folder, reason);
     folder.last = id;
     const held = this.snapshots(volume).flatMap((each) => (owner && each.holds.includes(owner) ? each.id : []));
     if (owner !== undefined) this.hold(volume, owner, [...held, id]);
@@ -157,6 +161,12 @@ export class Disk {
     this.needRoom();
     this.add(volume, this.freeze(volume, keepAs));
     this.folders.delete(volume);
+  }
+
+  #addOwn(volume: string, folder: Folder, reason: SnapshotReason): Snapshot {
+    const lineage = nextLineage(folder.identity, folder.taken ? [folder.taken] : [], this.branch);
+    folder.taken = this.add(volume, { ...this.freeze(volume, reason), lineage });
+    return folder.taken;
   }
 
   #folder(volume: string): Folder {

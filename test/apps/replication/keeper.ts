@@ -48,7 +48,8 @@ export class KeeperProcess {
     promote: (volume, request) => this.#call(() => this.#disk.promote(volume, request)).then(() => ({ kept: null })),
     retire: (volume, { generation, keepAs }) =>
       this.#call(() => this.#disk.retire(volume, generation, keepAs)).then(() => ({ kept: null })),
-    markDiverged: () => Promise.reject(new Error('only the host of a standby marks a copy')),
+    markDiverged: async (volume, id) =>
+      this.#world.check('no copy diverges without a reset', false, `${id} of ${volume}`),
     hold: (volume, owner, ids) => this.#call(() => this.#disk.hold(volume, owner, ids)),
     release: (volume, owner) => this.#call(() => this.#disk.hold(volume, owner, [])),
     verify: (volume, id) => this.#call(() => this.#disk.get(volume, id).damaged ?? []),
@@ -63,6 +64,7 @@ export class KeeperProcess {
   stop(): void {
     this.#isUp = false;
     this.#life += 1;
+    this.#disk.branch = `keeper-${this.#life}`;
   }
 
   start(): void {

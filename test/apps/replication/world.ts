@@ -12,6 +12,7 @@ export type Invariant =
   | 'a stream that ends is complete'
   | 'a target keeps a complete copy'
   | 'a move loses no write'
+  | 'no copy diverges without a reset'
   | 'copies catch up'
   | 'the time of a copy advances'
   | 'the holder gets its leases'

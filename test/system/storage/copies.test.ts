@@ -1,12 +1,13 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { stringify } from 'yaml';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { damageOn } from '../../../src/apps/storage/model/damage-view.ts';
+import { mountPool, poolFileOf } from '../../../src/apps/storage/pool/pool.ts';
 import { bootClockMs } from '../../../src/lithos/tree/leases.ts';
 import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
@@ -184,6 +185,31 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect((await snapshotsOn(lost)).snapshots.flatMap(({ marks }) => marks.map(({ reason }) => reason))).toContain(
         'diverged',
       );
+    });
+
+    step('keeps the newer copy when its host is reset to an earlier disk, and returns to it', async () => {
+      await copied();
+      const host = await home();
+      const root = host.path('data/volumes');
+      const [pool, image] = [poolFileOf(root), host.path('pool.img')];
+      const save = 'fsfreeze -f "$1"; cp --sparse=always "$2" "$3"; code=$?; fsfreeze -u "$1"; exit $code';
+      execFileSync('sh', ['-c', save, 'sh', root, pool, image]);
+      await copied();
+      await host.switchOff();
+      host.detachPool();
+      await cluster.until('the end of the pool', () => `${execFileSync('losetup', ['--associated', pool])}` === '');
+      renameSync(image, pool);
+      await mountPool(root);
+      await host.switchOn();
+
+      const status = async () => (await cluster.run(['status', '--all'], { to: [cluster.host('web3').addr] })).output;
+      const report = /error .* went back to an earlier state.*?stellwerk (volumes restore ledger\/data --at [\w-]+)/s;
+      const [, restore = ''] = await cluster.until('the report', async () => report.exec(await status()));
+      await cluster.until('a copy of the old files', async () => (await volume()).copies[0]?.state === 'current');
+      await run(restore);
+      expect(await lostWrites()).toEqual([]);
+      await expect.poll(status, patiently).not.toContain('went back');
+      await copied();
     });
 
     step('is stopped by its knot when its lease ends, without an agent and a tree', async () => {

@@ -3,8 +3,13 @@ import { type Advice, advice, stellwerk } from '../../../base/advice.ts';
 import { kind } from './declaration.ts';
 
 export const divergedKinds = {
-  'volume-diverged': kind<{ readonly parts: readonly DivergedPart[]; readonly isStandby?: boolean }>({
+  'volume-diverged': kind<{
+    readonly parts: readonly DivergedPart[];
+    readonly isStandby?: boolean;
+    readonly isReset?: boolean;
+  }>({
     severity: 'warning',
+    except: { applies: ({ isReset }) => isReset === true, severity: 'error', manual: 'after the reset of a host' },
     page: 'host',
     advice({ parts, isStandby }) {
       const forEach = (words: (part: DivergedPart) => readonly string[]): Advice =>
@@ -18,6 +23,6 @@ export const divergedKinds = {
       const first = isStandby ? 'switch the app to this site, and then run ' : '';
       return advice`That data stays until you decide. To look at it: ${save}. To go back to it, which sets the newer writes aside: ${first}${back}. To discard it: ${discard}`;
     },
-    manual: 'a former host of a volume has [writes that the volume lacks](copies.md#diverged-data)',
+    manual: 'a former host or a copy of a volume has [writes that the volume lacks](copies.md#diverged-data)',
   }),
 };

@@ -3,6 +3,7 @@
 import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import type { VolumeIdentity, VolumeRecord } from '../../../lithos/volumes/record.ts';
+import type { Lineage } from './lineage.ts';
 
 /** It lies beside `tree.sock`, and the same users may use it. */
 export function keeperSocketOf(treeSocket: string): string {
@@ -46,6 +47,7 @@ export interface SnapshotMeta {
   readonly firstId: number;
   /** Absent if it was taken alone, or by version 0.3.0. */
   readonly set?: SnapshotSet;
+  readonly lineage?: Lineage;
 }
 
 /** The snapshots of an app's other volumes that show the same moment. That of an idle volume is an earlier one. */
@@ -74,6 +76,8 @@ export interface ForkPoint {
   readonly atMs: number;
   /** The time of the copy. Absent for a restore. */
   readonly upToMs?: number;
+  /** The disk of the volume has gone back to an earlier state. `atMs` is then the time of the copy that has the mark. */
+  readonly isReset?: true;
 }
 
 export interface Snapshot extends SnapshotMeta {

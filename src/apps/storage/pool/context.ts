@@ -1,4 +1,5 @@
 // What the operations of a keeper share.
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { formatBytes } from '../../../base/quantities.ts';
 import { KeeperError, type SuspendRequest } from './api.ts';
@@ -33,6 +34,8 @@ export function appOf(volume: string): string {
 export class Context {
   readonly host: KeeperHost;
   readonly store: Store;
+  /** Names this process in the lineage of snapshots. A host that boots from an earlier disk cannot repeat it. */
+  readonly branch = randomBytes(4).toString('hex');
   /** By volume. A signal aborts when its suspension ends. */
   readonly suspensions = new Map<string, AbortSignal>();
   readonly #queues = new Map<string, Promise<unknown>>();

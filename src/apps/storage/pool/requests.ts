@@ -3,6 +3,7 @@ import { type Check, fields, flag, list, nullable, oneOf, optional, text, whole 
 import { volumeIdPattern } from '../../../lithos/volumes/record.ts';
 import { appIdCount } from '../../model/app-sandbox.ts';
 import { type Keeper, KeeperError, type SnapshotMeta, snapshotIdPattern, snapshotReasons } from './api.ts';
+import { maxBranches } from './lineage.ts';
 import { isVolumeName } from './store.ts';
 
 const volume: Check = (value) => typeof value === 'string' && isVolumeName(value);
@@ -23,9 +24,10 @@ const meta = fields({
   content: fields({ owner: optional(owner), hadRoot: flag, former: optional(list(owner)), fresh: flag }),
   firstId: whole(0, 2 ** 32 - appIdCount),
   set: optional(fields({ others: list(id), isLoose: flag })),
+  lineage: optional(fields({ number: whole(1), branches: list(fields({ id, from: whole(1) })) })),
 });
 const scope = optional(fields({ id: optional(identity.id), untilMs: time, others: list(identity.id) }));
-const forkPoint = fields({ snapshot: id, atMs: time, upToMs: optional(time) });
+const forkPoint = fields({ snapshot: id, atMs: time, upToMs: optional(time), isReset: flag });
 const fork = optional(forkPoint);
 const transfer = { parent: optional(id), offset: optional(whole(0)) };
 
@@ -78,13 +80,19 @@ export function checkCall(method: string, values: unknown): asserts method is ke
 
 /** Leaves out all other fields, so that a sender cannot hold a snapshot or add keys to a record. */
 export function metaFields(given: SnapshotMeta): SnapshotMeta {
-  const { id, atMs, reason, release, volume, origin, usedAtMs, firstId, set } = given;
+  const { id, atMs, reason, release, volume, origin, usedAtMs, firstId, set, lineage } = given;
   const { owner, hadRoot, former, fresh } = given.content;
   return {
     ...{ id, atMs, reason, origin, firstId },
     ...(release !== undefined && { release }),
     ...(usedAtMs !== undefined && { usedAtMs }),
     ...(set && { set: { others: set.others, ...(set.isLoose && { isLoose: true }) } }),
+    ...(lineage && {
+      lineage: {
+        number: lineage.number,
+        branches: lineage.branches.slice(-maxBranches).map(({ id, from }) => ({ id, from })),
+      },
+    }),
     volume: volume && { id: volume.id, generation: volume.generation },
     content: {
       ...(owner && { owner }),

@@ -16,12 +16,15 @@ import { isSubvolume, snapshotsName } from '../../../lithos/volumes/pool.ts';
 import { appNamePattern } from '../../model/names.ts';
 import { KeeperError, type Snapshot, snapshotIdPattern } from './api.ts';
 import { deleteTree } from './btrfs.ts';
+import type { Descendant } from './lineage.ts';
 
 /** What the keeper remembers of a volume. */
 export interface Notes {
   readonly limitBytes?: number | undefined;
   /** The live subvolume `uuid` had the files of the snapshot `id` after the btrfs transaction `transaction`. */
   readonly last?: { readonly id: string; readonly uuid: string; readonly transaction: number } | undefined;
+  /** The last snapshot that this host has taken. The next one continues its lineage, also after it was deleted. */
+  readonly taken?: Descendant;
 }
 
 /** Excludes old copies, and what `stellwerk hosts restore` has kept. */

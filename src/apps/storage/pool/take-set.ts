@@ -5,6 +5,7 @@ import { KeeperError, type KeepRequest, type Snapshot, type SnapshotMeta, type S
 import { describeSubvolume, snapshotSubvolume } from './btrfs.ts';
 import type { Context } from './context.ts';
 import { whileFrozen } from './freeze.ts';
+import { type Lineage, nextLineage } from './lineage.ts';
 import { syncDisk } from './programs.ts';
 import { leadOf } from './sets.ts';
 import { labelled, lastOf, marked, metaOf, obstacleOf, unchangedOf } from './take.ts';
@@ -89,13 +90,28 @@ function attempt(
     const ids = [...staged.map(({ meta }) => meta.id), ...idle.flatMap((each) => lastOf(context, each)?.id ?? [])];
     for (const { volume, work, uuid, meta } of staged) {
       const set = { others: ids.filter((id) => id !== meta.id), ...(!isExact && { isLoose: true as const }) };
-      const snapshot: Snapshot = { ...meta, ...(ids.length > 1 && { set }), kind: 'subvolume', marks: [], holds: [] };
+      const taken = { id: meta.id, volume: meta.volume, lineage: lineageFor(context, volume, meta) };
+      const snapshot: Snapshot = {
+        ...meta,
+        ...taken,
+        ...(ids.length > 1 && { set }),
+        kind: 'subvolume',
+        marks: [],
+        holds: [],
+      };
       store.add(volume, work, marked(snapshot, request, meta.atMs));
       const { createdIn } = await describeSubvolume(store.dataOf(volume, meta.id));
-      store.note(volume, { last: { id: meta.id, uuid, transaction: createdIn } });
+      store.note(volume, { last: { id: meta.id, uuid, transaction: createdIn }, taken });
     }
     return idle;
   });
+}
+
+/** After a crash, the notes may lack the newest snapshot. */
+function lineageFor({ store, branch }: Context, volume: string, meta: SnapshotMeta): Lineage {
+  const { taken } = store.notes(volume);
+  const own = store.snapshots(volume).filter(({ receivedAtMs }) => receivedAtMs === undefined);
+  return nextLineage(meta.volume, taken === undefined ? own : [taken, ...own], branch);
 }
 
 function withWorks<T>(context: Context, count: number, use: (works: readonly string[]) => Promise<T>): Promise<T> {

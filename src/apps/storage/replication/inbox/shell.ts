@@ -31,6 +31,7 @@ import {
   holderOf,
   type InboxEffect,
   type InboxEvent,
+  leftCopies,
   parentOf,
   type stepInbox,
   unawaitedOf,
@@ -151,6 +152,7 @@ export class Inbox {
       if (other !== undefined) throw new Error(`the schedule of this host has another generation of ${other.volume}`);
     };
     check();
+    for (const { volume, snapshot, fork } of leftCopies(parts, kept)) await keeper.markDiverged(volume, snapshot, fork);
     const receive = async (part: Part, parent?: string): Promise<void> => {
       await this.#receive(part, parent, (request) =>
         this.#chunks(addr, { ticket, volume: part.volume, ...request }, signal),
