@@ -197,7 +197,8 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       await copied();
       await host.switchOff();
       host.detachPool();
-      await cluster.until('the end of the pool', () => `${execFileSync('losetup', ['--associated', pool])}` === '');
+      // The namespaces of other hosts still have the former file system, so the image needs another id.
+      execFileSync('btrfstune', ['-f', '-m', image]);
       renameSync(image, pool);
       await mountPool(root);
       await host.switchOn();
