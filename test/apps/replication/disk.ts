@@ -164,7 +164,7 @@ export class Disk {
   }
 
   #addOwn(volume: string, folder: Folder, reason: SnapshotReason): Snapshot {
-    const lineage = nextLineage(folder.identity, folder.taken ? [folder.taken] : [], this.branch);
+    const lineage = nextLineage(folder.identity, folder.taken, this.branch);
     folder.taken = this.add(volume, { ...this.freeze(volume, reason), lineage });
     return folder.taken;
   }

@@ -12,7 +12,13 @@ let count = 0;
 /** Each letter is one further snapshot, taken by the keeper of that name. */
 function after(from: Descendant | null, keepers: string): Snapshot {
   return [...keepers].reduce(
-    (last, keeper) => ({ id: `s${++count}`, volume, lineage: nextLineage(volume, last ? [last] : [], keeper) }),
+    (last, keeper) => ({
+      id: `s${++count}`,
+      atMs: count,
+      origin: 'web1',
+      volume,
+      lineage: nextLineage(volume, last ?? undefined, keeper),
+    }),
     from,
   ) as Snapshot;
 }
@@ -26,7 +32,7 @@ it.each([
   ['one after restarts of the keeper', after(copy, 'abbcd')],
   ['one after more restarts than it lists', after(copy, 'bc'.repeat(maxBranches))],
   ['one of another generation', { ...image, volume: { ...volume, generation: 2 } }],
-  ['one of version 0.4.0', { id: 'old', volume }],
+  ['a later one of version 0.4.0', { id: 'old', volume, atMs: 1e9, origin: 'web1' }],
 ])('a copy is continued by %s', (_, offered) => {
   expect(hasLeft(offered, copy)).toBe(false);
 });
@@ -37,6 +43,7 @@ it.each([
   ['has taken as many', after(image, 'bb')],
   ['has taken more', after(image, 'bbbbcc')],
   ['has kept its memory', after(image, 'aa')],
+  ['was idle since version 0.4.0', { id: 'old', volume, atMs: 0, origin: 'web1' }],
   ['had no snapshot yet', after(null, 'bbbbbbbb')],
 ])('a copy is left by a host that was reset, and %s', (_, offered) => {
   expect(hasLeft(offered, copy)).toBe(true);
@@ -44,6 +51,11 @@ it.each([
 
 it('a reset is noticed if the lost snapshots are from a later start of the keeper', () => {
   expect(hasLeft(after(image, 'cccc'), after(image, 'b'))).toBe(true);
+});
+
+it('an earlier generation is a reset only if it comes from the same host', () => {
+  const later = { ...copy, volume: { ...volume, generation: 2 } };
+  expect(['web1', 'ams1'].map((origin) => hasLeft({ ...image, origin }, later))).toEqual([true, false]);
 });
 
 it('the copies of a set are marked together and once, also after an interruption', () => {

@@ -23,6 +23,8 @@ export interface Descendant {
   readonly lineage?: Lineage;
 }
 
+type Taken = Descendant & { readonly atMs: number; readonly origin: string };
+
 /** Each snapshot has the list, and a copy learns of a reset with the first transfer after it. */
 export const maxBranches = 16;
 
@@ -30,9 +32,13 @@ function lineageIn({ volume, lineage }: Descendant, identity: VolumeIdentity | n
   return volume?.id === identity?.id && volume?.generation === identity?.generation ? lineage : undefined;
 }
 
-/** That of a new snapshot. `own` are earlier ones that this host has taken of the folder. */
-export function nextLineage(identity: VolumeIdentity | null, own: readonly Descendant[], branch: string): Lineage {
-  const [last] = own.flatMap((each) => lineageIn(each, identity) ?? []).sort((a, b) => b.number - a.number);
+/** That of a new snapshot. `previous` is the last that this host has taken of the volume. */
+export function nextLineage(
+  identity: VolumeIdentity | null,
+  previous: Descendant | undefined,
+  branch: string,
+): Lineage {
+  const last = previous && lineageIn(previous, identity);
   const [number, branches] = [(last?.number ?? 0) + 1, last?.branches ?? []];
   return {
     number,
@@ -42,9 +48,14 @@ export function nextLineage(identity: VolumeIdentity | null, own: readonly Desce
 }
 
 /** True only with evidence that `copy` is no ancestor of `offered`, and so may have writes that it lacks. */
-export function hasLeft(offered: Descendant, copy: Descendant): boolean {
+export function hasLeft(offered: Taken, copy: Taken): boolean {
+  if (offered.id === copy.id || offered.volume?.id !== copy.volume?.id) return false;
+  // A site of one host is reset with its schedule. Two sites count their generations separately.
+  if ((copy.volume?.generation ?? 0) > (offered.volume?.generation ?? 0)) return copy.origin === offered.origin;
   const [now, before] = [offered.lineage, lineageIn(copy, offered.volume)];
-  if (now === undefined || before === undefined || offered.id === copy.id) return false;
+  if (before === undefined) return false;
+  // An idle volume offers its last snapshot, which may be from before the upgrade.
+  if (now === undefined) return offered.atMs < copy.atMs;
   if (before.number >= now.number) return true;
   const branch = now.branches.findLast(({ from }) => from <= before.number);
   return branch !== undefined && branch.id !== before.branches.at(-1)?.id;

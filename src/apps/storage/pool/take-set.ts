@@ -5,7 +5,7 @@ import { KeeperError, type KeepRequest, type Snapshot, type SnapshotMeta, type S
 import { describeSubvolume, snapshotSubvolume } from './btrfs.ts';
 import type { Context } from './context.ts';
 import { whileFrozen } from './freeze.ts';
-import { type Lineage, nextLineage } from './lineage.ts';
+import { nextLineage } from './lineage.ts';
 import { syncDisk } from './programs.ts';
 import { leadOf } from './sets.ts';
 import { labelled, lastOf, marked, metaOf, obstacleOf, unchangedOf } from './take.ts';
@@ -90,7 +90,11 @@ function attempt(
     const ids = [...staged.map(({ meta }) => meta.id), ...idle.flatMap((each) => lastOf(context, each)?.id ?? [])];
     for (const { volume, work, uuid, meta } of staged) {
       const set = { others: ids.filter((id) => id !== meta.id), ...(!isExact && { isLoose: true as const }) };
-      const taken = { id: meta.id, volume: meta.volume, lineage: lineageFor(context, volume, meta) };
+      const taken = {
+        id: meta.id,
+        volume: meta.volume,
+        lineage: nextLineage(meta.volume, store.notes(volume).taken, context.branch),
+      };
       const snapshot: Snapshot = {
         ...meta,
         ...taken,
@@ -99,19 +103,14 @@ function attempt(
         marks: [],
         holds: [],
       };
+      // First, because a snapshot may be sent and deleted, and its number must not be used again.
+      store.note(volume, { taken });
       store.add(volume, work, marked(snapshot, request, meta.atMs));
       const { createdIn } = await describeSubvolume(store.dataOf(volume, meta.id));
-      store.note(volume, { last: { id: meta.id, uuid, transaction: createdIn }, taken });
+      store.note(volume, { last: { id: meta.id, uuid, transaction: createdIn } });
     }
     return idle;
   });
-}
-
-/** After a crash, the notes may lack the newest snapshot. */
-function lineageFor({ store, branch }: Context, volume: string, meta: SnapshotMeta): Lineage {
-  const { taken } = store.notes(volume);
-  const own = store.snapshots(volume).filter(({ receivedAtMs }) => receivedAtMs === undefined);
-  return nextLineage(meta.volume, taken === undefined ? own : [taken, ...own], branch);
 }
 
 function withWorks<T>(context: Context, count: number, use: (works: readonly string[]) => Promise<T>): Promise<T> {
