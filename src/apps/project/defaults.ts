@@ -44,22 +44,22 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
   }
   const { starterFor } = await import('./starter/starter.ts');
   const serving = await facts.serving();
-  const bases = (serving?.origins ?? []).filter(({ kind }) => kind === 'base');
-  const hasNginxBase = bases.some(({ name }) => /(?:^|\/)nginx:/.test(name));
-  const servesSite = hasNginxBase || Object.values(serving?.static ?? {}).includes(siteFolder);
-  const own = { ...wishesOf(folder, manifest, build), servesSite };
-  const usual = starterFor(files, 'key', own);
+  const asked = wishesOf(folder, manifest, build);
+  const asSite = starterFor(files, 'key', { ...asked, servesSite: true });
+  // Unlike the router, nginx answers /about with about.html, so a site that has it keeps it.
+  const hasNginx = (serving?.origins ?? []).some(({ kind, name }) =>
+    // Docker and Podman do not name the base.
+    kind === 'engine'
+      ? asSite?.isSite && name.endsWith(asSite.title) && Object.keys(serving?.static ?? {}).length === 0
+      : kind === 'base' && /(?:^|\/)nginx:/.test(name),
+  );
+  const own = { ...asked, servesSite: hasNginx || Object.values(serving?.static ?? {}).includes(siteFolder) };
+  const usual = asSite?.isSite && !own.servesSite ? starterFor(files, 'key', own) : asSite;
   if (usual === null) return { ...asBefore, manifest };
   const formOf = async (): Promise<DatabaseForm> => {
     if (manifest.processes.some(({ name }) => name === 'db')) return 'process';
     return replacesDerivedDatabase(manifest) ? 'own' : facts.databaseForm();
   };
-  // Unlike the router, nginx answers /about with about.html, so a site that has it keeps it.
-  const hasNginx =
-    hasNginxBase ||
-    // Docker and Podman do not name the base.
-    (Object.keys(serving?.static ?? {}).length === 0 &&
-      (serving?.origins ?? []).some(({ kind, name }) => kind === 'engine' && name.endsWith(usual.title)));
   const wishes = {
     ...own,
     needsServer: own.needsServer === true || (hasNginx && !manifest.keys.static),

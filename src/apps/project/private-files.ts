@@ -14,8 +14,14 @@ export const siteFolder = '/site';
 
 /** No site needs these. */
 const secret =
-  /(?<!example|sample|template)\.env$|(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519))$/;
-const keyFile = /\.(?:pem|key)$/i;
+  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519))$/;
+/** Other formats have these extensions too, so the content decides. */
+const secretTexts = [
+  [/\.(?:pem|key)$/i, /PRIVATE KEY-----/],
+  [/(?<!example|sample|template)\.env$/, /^(?:#.*\n|\n)*(?:export )?\w+=/],
+] as const;
+/** The name of a bundle is that of a page, such as Settings, and changes with its content. */
+const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-][\w-]{8,}\.js$/;
 /** A site may have these for its scripts or as downloads, so they count only beside a program. */
 const suspects = [
   /(?:^|[/._-])(?:config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account)(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$/i,
@@ -30,9 +36,13 @@ const maxEntries = 5_000;
 /** Paths within the folder. Keys and configuration come before the files that show a program. Empty for a plain site. */
 export function privateFiles(files: Files): readonly string[] {
   const [signs, paths] = [programSigns(files), pathsIn(files)];
-  const isKey = (path: string): boolean => keyFile.test(path) && files.text(path).includes('PRIVATE KEY-----');
-  const secrets = paths.filter((path) => secret.test(path) || isKey(path));
-  const beside = signs.length === 0 ? [] : paths.filter((path) => suspects.some((pattern) => pattern.test(path)));
+  const hasSecret = (path: string): boolean =>
+    secretTexts.some(([name, text]) => name.test(path) && text.test(files.text(path)));
+  const secrets = paths.filter((path) => secret.test(path) || hasSecret(path));
+  const beside =
+    signs.length === 0
+      ? []
+      : paths.filter((path) => !bundle.test(path) && suspects.some((pattern) => pattern.test(path)));
   return [...new Set([...secrets, ...beside, ...signs])];
 }
 

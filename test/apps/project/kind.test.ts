@@ -3,6 +3,7 @@ import { composeCandidate } from '../../../src/apps/project/candidates.ts';
 import { decisionOf, decisionText } from '../../../src/apps/project/decision.ts';
 import { type AppFacts, newApp, withProjectDefaults } from '../../../src/apps/project/defaults.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
+import { privateFiles } from '../../../src/apps/project/private-files.ts';
 import { programSigns } from '../../../src/apps/project/program-signs.ts';
 import { nothingToDeploy } from '../../../src/apps/project/sources/sources.ts';
 import { judgeUnbuiltSite } from '../../../src/apps/project/unbuilt-site.ts';
@@ -75,7 +76,7 @@ describe('a folder with index.html', () => {
   });
 
   it.each(['id_rsa', 'prod.env'])('is refused with %s, also without a program', async (name) => {
-    write({ ...page, [name]: '', 'example.env': '' });
+    write({ ...page, [name]: '# Mail\nKEY=a', 'example.env': 'KEY=', 'studio.env': '\u0086\u0016{}' });
     const { refusal } = await judgeUnbuiltSite({ ...projectAt(folder), isSent: () => true }, whole, async () => null);
     expect(refusal).toMatch(
       new RegExp(`^The site contains private files: ${name}\\.\\s.*files: \\["!${name}"\\]`, 's'),
@@ -114,6 +115,10 @@ it.each(['a.py', 'a.rb', 'wrangler.toml'])('the search for a program ends on man
   expect(programSigns(filesOf({ ...page, [name]: '\n'.repeat(250_000) }))).toEqual([]);
 });
 
+it('a bundle with the name of a page is not private', () => {
+  expect(privateFiles(filesOf({ 'contact.php': '', 'assets/Settings-Bx_91aQz.js': '' }))).toEqual(['contact.php']);
+});
+
 describe('the decision', () => {
   it.each([
     [page, 'Deploying a static site, because of index.html.'],
@@ -150,6 +155,13 @@ describe('a generated site', () => {
   it('keeps the nginx that serves it', async () => {
     const origins = [{ kind: 'base', name: 'nginx:stable-alpine', programs: ['web'] }] as const;
     const { starter } = await opened(vite, { ...newApp, serving: async () => ({ static: {}, secrets: {}, origins }) });
+    expect(starter?.dockerfile).toContain('FROM nginx');
+  });
+
+  it('that Docker has built with nginx is not replaced by a program in a subfolder', async () => {
+    const origins = [{ kind: 'engine', name: 'generated Dockerfile for Vite with npm', programs: ['web'] }] as const;
+    const files = { ...vite, 'requirements.txt': 'flask', 'backend/app.py': 'app = Flask(__name__)' };
+    const { starter } = await opened(files, { ...newApp, serving: async () => ({ static: {}, secrets: {}, origins }) });
     expect(starter?.dockerfile).toContain('FROM nginx');
   });
 

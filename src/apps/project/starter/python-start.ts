@@ -72,7 +72,7 @@ export function programOf(
   );
 }
 
-/** A script that runs an imported app may also import its routes, so the server must load the script. */
+/** A script that runs an imported app may also import its routes, so the server must load the script. Undefined: it must run. */
 function throughScript(files: Files, script: string, app: PythonProgram): PythonProgram | undefined {
   const code = codeOf(files, script);
   const name = /\b(app|application)\.run\(/.exec(code)?.[1];
@@ -80,7 +80,11 @@ function throughScript(files: Files, script: string, app: PythonProgram): Python
     ([, module = '']) => files.has(module) || files.has(`${module}.py`),
   );
   const addsRoutes = /^@/m.test(code) || own.some(([line]) => !line.trimEnd().endsWith(` import ${name}`));
-  if (name === undefined || !addsRoutes) return app;
+  if (name === undefined) return app;
+  // A server would not run these statements.
+  const main = /^if __name__ *==.*\n((?:[ \t].*\n?|\n)*)/m.exec(code)?.[1] ?? '';
+  if (/^[ \t]+(?!(?:app|application)\.run\()[\w.]+\(/m.test(main)) return undefined;
+  if (!addsRoutes) return app;
   const isLoadable =
     new RegExp(String.raw`^(?:from .* import .*\b${name}\b|${name} *=)`, 'm').test(code) &&
     /^if __name__ *==/m.test(code);

@@ -423,6 +423,7 @@ it('a mock server in the sources of Create React App is not started', () => {
 
 it.each([
   ['if __name__ == "__main__":\n  app.run()', /gunicorn .* main:app$/],
+  ['if __name__ == "__main__":\n  routes.init()\n  app.run()', /^python main\.py$/],
   ['app.run(host="0.0.0.0")', /^python main\.py$/],
 ])('a Flask app keeps the routes that its script imports (%#)', (end, command) => {
   const script = `from core import app\nimport routes\n${end}`;

@@ -88,7 +88,7 @@ export function fallbackDoubts(app: string, restored: Restored): readonly string
     replaced.length > 0 &&
       `The serving release got ${listText(replaced)} from an env file or the environment, and would now get other values or defaults. To keep them, set them in the environment.`,
     unexplained.length > 0 &&
-      `The serving release does not record which of its values came from ${unexplained.join(' or ')}. Deploy once from a checkout that has this file.`,
+      `The serving release does not record which of its values came from ${unexplained.join(' or ')}. Deploy once from a checkout that has this file, or with --yes if it never existed.`,
     isOther && `The app got its variables from ${before.join(' and ')}, and now from ${now.join(' and ')}.`,
     unknown.length > 0 &&
       `The serving release does not record whether ${before.join(' or ')} has set ${listText(unknown)}. Deploy once from a checkout that has this file.`,
