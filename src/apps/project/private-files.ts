@@ -5,20 +5,26 @@ import type { Files } from './starter/files.ts';
 
 /**
  * Those of the paths in a folder of the image that visitors cannot read yet. Null: the app does not serve that folder. An app
- * that is public already must stay deployable, but must not publish more.
+ * that is public already must stay deployable, but must not publish more. Those in `settings` also count if their content is new.
  */
-export type Unpublished = (folder: string, paths: readonly string[]) => Promise<readonly string[] | null>;
+export type Unpublished = (
+  folder: string,
+  paths: readonly string[],
+  settings?: readonly string[],
+) => Promise<readonly string[] | null>;
 
 /** The image of a generated site has its files here. */
 export const siteFolder = '/site';
 
 /** No site needs these. */
 const secret =
-  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519))$/;
+  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519)|secrets?\.(?:ya?ml|toml)|(?:backup|dump)[^/]*\.sql(?:\.\w+)?)$/;
 /** Other formats have these extensions too, so the content decides. */
 const secretTexts = [
   [/\.(?:pem|key)$/i, /PRIVATE KEY-----/],
-  [/(?<!example|sample|template)\.env$/, /^(?:#.*\n|\n)*(?:export )?\w+=/],
+  [/(?:^|\/)[^./]+(?:\.(?:txt|bak|old))?$/, /^-----BEGIN [A-Z ]*PRIVATE KEY-----/],
+  [/^(?:[^/]+\/)?[^/]+\.json$/, /"private_key": *"-----BEGIN/],
+  [/(?<!example|sample|template)\.env(?:\.(?:bak|old|orig|save))?$/, /^(?:#.*\n|\n)*(?:export )?\w+=/],
 ] as const;
 /** The name of a bundle is that of a page, such as Settings, and changes with its content. */
 const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-][\w-]{8,}\.js$/;

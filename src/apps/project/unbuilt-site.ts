@@ -52,7 +52,11 @@ export async function judgeUnbuiltSite(
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');
-  const added = await unpublished(projectRoot, sent);
+  const added = await unpublished(
+    projectRoot,
+    sent,
+    sent.filter((each) => !signs.includes(each)),
+  );
   if (added === null) return { refusal: `${reason} The whole folder would be public, with its sources.\n${advice}` };
   return added.length === 0
     ? { warning: `${reason} The whole folder is public, with its sources.\n${advice}` }

@@ -115,6 +115,18 @@ it.each(['a.py', 'a.rb', 'wrangler.toml'])('the search for a program ends on man
   expect(programSigns(filesOf({ ...page, [name]: '\n'.repeat(250_000) }))).toEqual([]);
 });
 
+it.each([
+  ['deploy_key', '-----BEGIN OPENSSH PRIVATE KEY-----\n', true],
+  ['shop-1f3a.json', '{"private_key": "-----BEGIN PRIVATE KEY-----"}', true],
+  ['prod.env.bak', 'KEY=a', true],
+  ['secrets.yaml', '', true],
+  ['backup.sql', '', true],
+  ['notes.txt', 'A key begins with\n-----BEGIN PRIVATE KEY-----', false],
+  ['lessons/schema.sql', '', false],
+])('in a plain site, %s with %j is private: %s', (name, text, isPrivate) => {
+  expect(privateFiles(filesOf({ ...page, [name]: text }))).toEqual(isPrivate ? [name] : []);
+});
+
 it('a bundle with the name of a page is not private', () => {
   expect(privateFiles(filesOf({ 'contact.php': '', 'assets/Settings-Bx_91aQz.js': '' }))).toEqual(['contact.php']);
 });

@@ -75,11 +75,10 @@ export const appKinds = {
     },
     page: 'app',
     advice({ app, isFormer }) {
-      const passwords = 'Change the passwords and keys in these files.';
       const purge = stellwerk('apps', 'purge', app);
       return isFormer
-        ? advice`${passwords} They stay for an hour after the deployment. To end that now: ${purge}`
-        : advice`${passwords} Then deploy the project with version 0.5.0 or newer, which runs a program or says what to set. From a site, remove the files; if they are meant to be public, name their folder in stellwerk.yaml, as in "static: {/: .}". After the deployment, run: ${purge}`;
+        ? advice`Change the passwords and keys in these files. They stay for an hour after the deployment. To end that now: ${purge}`
+        : advice`If the project is a program, write "build: ." into stellwerk.yaml. From a site, remove the files, or write "static: {/: .}" if they are meant to be public. Change the passwords and keys in them, and deploy with version 0.5.0 or newer. Then run: ${purge}`;
     },
     manual: 'the [static files](deploy-routing.md#private-files) of an app include the source of a program, or keys',
   }),

@@ -183,11 +183,12 @@ async function checkProject(
   const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
   const isSent = (path: string): boolean => built.files.some(([each]) => each === toBytes(`/${path}`));
-  const site = await judgeUnbuiltSite({ ...project, isSent }, release, unpublishedIn(session, old));
+  const image = built.images.find(({ id }) => id === release.image);
+  const site = await judgeUnbuiltSite({ ...project, isSent }, release, unpublishedIn(session, old, image));
   for (const text of variableWarnings(project, release)) warn(text);
-  if (site.warning !== undefined) warn(site.warning);
   const standby = await standbyWish(session, project.manifest.keys.standby, view);
   const doubts = [
+    ...(site.warning === undefined ? [] : [site.warning]),
     ...standbyDoubts(app, standby, view),
     ...(compose?.doubts(release, old) ?? []),
     ...tagDoubts(session, context, release, old),

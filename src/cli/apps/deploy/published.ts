@@ -1,6 +1,7 @@
 // Asks the cluster which files visitors can already read.
 import { posix } from 'node:path';
 import type { Release } from '../../../apps/model/release.ts';
+import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { siteFolder, type Unpublished } from '../../../apps/project/private-files.ts';
 import { toBytes } from '../../../base/byte-text.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
@@ -8,16 +9,29 @@ import { appView } from '../requests.ts';
 import { imageReader } from './planned-changes.ts';
 import type { Session } from './session.ts';
 
-export function unpublishedIn({ cluster, app }: Session, serving: Release | undefined): Unpublished {
-  return async (folder, paths) => {
+/** Without `next`, the image that is to serve, only names are compared. */
+export function unpublishedIn(
+  { cluster, app }: Session,
+  serving: Release | undefined,
+  next?: PackedImage,
+): Unpublished {
+  return async (folder, paths, settings = []) => {
     // The nginx of a generated site serves its folder without `static`.
     if (serving === undefined || ![siteFolder, ...Object.values(serving.static)].includes(folder)) return null;
     const number = (await appView(cluster, app, ''))?.release;
     if (number == null) return null;
     const images = await imageReader(cluster, { number, release: serving }, [], [serving.image]);
-    const index = await images.index(serving.image);
     // Without evidence, no file counts as public.
-    const present = new Set(index === null ? [] : readIndex(index).map(({ path }) => path));
-    return paths.filter((path) => !present.has(toBytes(posix.join(folder, path))));
+    const before = contentsIn(await images.index(serving.image));
+    const after = next === undefined ? before : contentsIn(next.scan.index());
+    return paths.filter((path) => {
+      const key = toBytes(posix.join(folder, path));
+      return !before.has(key) || (settings.includes(path) && before.get(key) !== after.get(key));
+    });
   };
+}
+
+function contentsIn(index: Buffer | null): ReadonlyMap<string, string> {
+  const entries = index === null ? [] : readIndex(index);
+  return new Map(entries.map((entry) => [entry.path, entry.kind === 'file' ? entry.digests.join() : '']));
 }

@@ -102,7 +102,10 @@ export function onRelease(
     async (app, listed = []) => {
       const own = stageOf(app);
       const problem = appNameProblem(own?.app ?? app);
-      if (problem !== null) throw new UsageError(`name of the app: ${problem}`);
+      if (problem !== null)
+        throw new UsageError(
+          `name of the app: ${problem}. A project has the name of its folder, unless stellwerk.yaml has:  name: NAME`,
+        );
       const cluster = await find(options.stage ?? own?.stage, listed);
       return { app: inStage(own?.app ?? app, own?.stage), cluster, report, options };
     };
