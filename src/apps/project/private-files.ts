@@ -18,13 +18,13 @@ export const siteFolder = '/site';
 
 /** No site needs these. */
 const secret =
-  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|id_(?:rsa|dsa|ecdsa|ed25519)|secrets?\.(?:ya?ml|toml)|(?:backup|dump)[^/]*\.sql(?:\.\w+)?)$/;
+  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|[^/]+\.(?:p12|pfx|jks)|id_(?:rsa|dsa|ecdsa|ed25519)|secrets?\.(?:ya?ml|toml)|(?:backup|dump)[^/]*\.sql(?:\.\w+)?)$/;
 /** Other formats have these extensions too, so the content decides. */
 const secretTexts = [
-  [/\.(?:pem|key)$/i, /PRIVATE KEY-----/],
+  [/\.(?:pem|key|p8|ppk)$/i, /PRIVATE KEY-----|^PuTTY-User-Key/],
   [/(?:^|\/)[^./]+(?:\.(?:txt|bak|old))?$/, /^-----BEGIN [A-Z ]*PRIVATE KEY-----/],
   [/^(?:[^/]+\/)?[^/]+\.json$/, /"private_key": *"-----BEGIN/],
-  [/(?<!example|sample|template)\.env(?:\.(?:bak|old|orig|save))?$/, /^(?:#.*\n|\n)*(?:export )?\w+=/],
+  [/(?<!example|sample|template)\.env(?:\.(?:bak|old|orig|save))?$|(?:^|\/)env\.(?:prod\w*|local)$/i, /^(?:#.*\n|\n)*(?:export )?\w+=/],
 ] as const;
 /** The name of a bundle is that of a page, such as Settings, and changes with its content. */
 const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-][\w-]{8,}\.js$/;
@@ -33,7 +33,7 @@ const suspects = [
   /(?:^|[/._-])(?:config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account)(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$/i,
   /(?:^|\/)(?:config|secrets?)\/[^/]+\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js)$/i,
   /(?:^|\/)(?:(?:docker-)?compose[^/]*\.ya?ml|\.npmrc)$/,
-  /\.(?:ini|conf|cfg|properties|p12|pfx|jks|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
+  /\.(?:ini|conf|cfg|properties|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
 ];
 
 /** Limits the search in a large site. */

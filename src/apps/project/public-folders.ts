@@ -28,7 +28,7 @@ export async function publicFoldersOf(
     if (path === null || (starter?.isSite && manifest.originOf(`static.${path}`) === starter.title)) {
       // Nobody has chosen this folder.
       const added = (await unpublished?.(folder, found)) ?? found;
-      const text = `The built site contains source or private files: ${someOf(added.length > 0 ? added : found)}. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path ?? '/'}: ${folder}}`;
+      const text = `The built site contains source or private files: ${someOf(added.length > 0 ? added : found)}. Remove them from its output. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path ?? '/'}: ${folder}}`;
       if (added.length > 0) throw new Error(`${text}\nNothing was sent.`);
       warn(text);
       continue;

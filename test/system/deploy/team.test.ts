@@ -110,10 +110,10 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     const files = { 'index.html': 'site', '404.html': 'not here', id_rsa: 'key' };
     for (const [name, text] of Object.entries(files)) ensureText(cluster.at(`leak/${name}`), text);
     expect(await cluster.run(['deploy'], inFolder('leak'))).toMatchObject({ code: 1 });
-    // Only an app that serves its folder already may send a key.
-    rmSync(cluster.at('leak/id_rsa'));
+    // Without the manifest, only a key that is public already may be sent.
+    ensureText(cluster.at('leak/stellwerk.yaml'), 'static: {/: .}\n');
     await succeed(cluster.run(['deploy'], inFolder('leak')));
-    ensureText(cluster.at('leak/id_rsa'), files.id_rsa);
+    rmSync(cluster.at('leak/stellwerk.yaml'));
     await succeed(cluster.run(['deploy'], inFolder('leak')));
     await expect.poll(problems, { timeout: 60_000 }).toContain('leak publishes source or private files: /id_rsa');
     rmSync(cluster.at('leak/id_rsa'));

@@ -128,8 +128,12 @@ function gapOf(files: Files, packages: NodePackages): Gap {
   const reason = development
     ? `The script start of package.json runs ${development}, which is only for development.`
     : 'package.json has no script start, and no other file shows how to start the app.';
+  const forSite =
+    scripts.build === undefined
+      ? 'add a script build, or name the built folder:  static: {/: dist}'
+      : `run "${manager} run build", and name its output:  static: {/: dist}`;
   return {
-    gap: `${reason} ${writeRun(packages.hasBun ? 'bun src/index.ts' : 'node src/index.js')}\nFor a static site, add a script build, or name the built folder:  static: {/: dist}`,
+    gap: `${reason} ${writeRun(packages.hasBun ? 'bun src/index.ts' : 'node src/index.js')}\nFor a static site, ${forSite}`,
   };
 }
 

@@ -435,3 +435,8 @@ it.each([
   };
   expect(starter(project).command).toMatch(command);
 });
+
+it('a project with an unknown build and no page is told to name the output', () => {
+  const files = filesOf({ 'package.json': { scripts: { build: 'node build.js' } } });
+  expect(gapOf(files)).toContain('run "npm run build", and name its output:  static: {/: dist}');
+});
