@@ -230,8 +230,9 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
         (await fra.leader()).path('storage/recordings'),
         ...(isThorough ? [] : ['--from', `${powerCutAtMs}`]),
       ];
-      const replay = (...words: string[]) =>
-        run(process.execPath, [join(packageRoot(), 'bin/stellwerk.js'), 'verwalter', 'replay', ...rounds, ...words]);
+      // A round has a time limit, so the replay needs its own session, as the daemons beside it have.
+      const command = ['--wait', process.execPath, join(packageRoot(), 'bin/stellwerk.js'), 'verwalter', 'replay'];
+      const replay = (...words: string[]) => run('setsid', [...command, ...rounds, ...words]);
       await replay('--verify');
       const patient = join(fra.dir, 'patient');
       await run('cp', ['-r', join(fra.configDir, 'scheduler/v1'), patient]);

@@ -57,7 +57,9 @@ function start(number: number, hostname = `node${number}`): void {
     ...['--network', patientNetwork],
     ...numbers.flatMap((other) => ['--join', `${hostOf(other)}:${port}`]),
   ];
-  const child = spawn(process.execPath, [...node.slice(1), ...words], { stdio: ['ignore', 'ignore', 'pipe'] });
+  // Linux shares the CPU between sessions, and each daemon of the other tests has one. The agent still ends with the test.
+  const command = ['--pdeathsig', 'KILL', process.execPath, ...node.slice(1), ...words];
+  const child = spawn('setpriv', command, { stdio: ['ignore', 'ignore', 'pipe'], detached: true });
   child.stderr?.on('data', (chunk: Buffer) => writeFileSync(join(dir, `${number}.log`), chunk, { flag: 'a' }));
   agents.set(number, child);
 }
