@@ -24,7 +24,10 @@ const secretTexts = [
   [/\.(?:pem|key|p8|ppk)$/i, /PRIVATE KEY-----|^PuTTY-User-Key/],
   [/(?:^|\/)[^./]+(?:\.(?:txt|bak|old))?$/, /^-----BEGIN [A-Z ]*PRIVATE KEY-----/],
   [/^(?:[^/]+\/)?[^/]+\.json$/, /"private_key": *"-----BEGIN/],
-  [/(?<!example|sample|template)\.env(?:\.(?:bak|old|orig|save))?$|(?:^|\/)env\.(?:prod\w*|local)$/i, /^(?:#.*\n|\n)*(?:export )?\w+=/],
+  [
+    /(?<!example|sample|template)\.env(?:\.(?:bak|old|orig|save))?$|(?:^|\/)env\.(?:prod\w*|local)$/i,
+    /^(?:#.*\n|\n)*(?:export )?\w+=/,
+  ],
 ] as const;
 /** The name of a bundle is that of a page, such as Settings, and changes with its content. */
 const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-][\w-]{8,}\.js$/;
