@@ -137,7 +137,10 @@ commands:
   const step = story();
 
   step('builds with its keys, and is a base for later steps and containers', () => {
-    expect(project.vagga(['show'])).toMatchObject({ status: 121, stderr: expect.stringContaining('secret a: TOKEN') });
+    expect(project.vagga(['show'])).toMatchObject({
+      status: 121,
+      stderr: expect.stringContaining('secret a needs the variable TOKEN'),
+    });
     expect(says(project, ['show'], { env }).stdout).toBe('given\n15\none\npage\nroot.tar.gz\ngiven\n');
   });
 
