@@ -1,7 +1,7 @@
 // Finds the files in a served folder that were probably not meant for visitors.
 import { posix } from 'node:path';
 import { programSigns } from './program-signs.ts';
-import type { Files } from './starter/files.ts';
+import { type Files, listedFiles } from './starter/files.ts';
 
 /**
  * Those of the paths in a folder of the image that visitors cannot read yet. Null: the app does not serve that folder. An app
@@ -26,16 +26,16 @@ const secretTexts = [
   [/^(?:[^/]+\/)?[^/]+\.json$/, /"private_key": *"-----BEGIN/],
   [
     /(?<!example|sample|template)\.env(?:\.(?:bak|old|orig|save))?$|(?:^|\/)env\.(?:prod\w*|local)$/i,
-    /^(?:#.*\n|\n)*(?:export )?\w+=/,
+    /^[ \t]*(?:export )?[A-Za-z_]\w* ?=/m,
   ],
 ] as const;
-/** The name of a bundle is that of a page, such as Settings, and changes with its content. */
-const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-][\w-]{8,}\.js$/;
+/** The name of a bundle is that of a page, such as Settings, and a hash. Unlike a word, a hash has a digit or a capital within. */
+const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-](?=[\w-]+[\dA-Z]|\d)[\w-]{8,}\.js$/;
 /** A site may have these for its scripts or as downloads, so they count only beside a program. */
 const suspects = [
   /(?:^|[/._-])(?:config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account)(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$/i,
   /(?:^|\/)(?:config|secrets?)\/[^/]+\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js)$/i,
-  /(?:^|\/)(?:(?:docker-)?compose[^/]*\.ya?ml|\.npmrc)$/,
+  /(?:^|\/)(?:(?:docker-)?compose[^/]*\.ya?ml|\.npmrc)$|(?<!example|sample|template)\.env$/,
   /\.(?:ini|conf|cfg|properties|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
 ];
 
@@ -53,6 +53,13 @@ export function privateFiles(files: Files): readonly string[] {
       ? []
       : paths.filter((path) => !bundle.test(path) && suspects.some((pattern) => pattern.test(path)));
   return [...new Set([...secrets, ...beside, ...signs])];
+}
+
+/** For a folder whose content is not at hand. Certificates and textures have some of these names too. */
+export function probablyPrivate(paths: readonly string[]): readonly string[] {
+  const [[keys], , , [variables]] = secretTexts;
+  const named = paths.filter((path) => keys.test(path) || variables.test(path));
+  return [...new Set([...named, ...privateFiles(listedFiles(paths, () => ''))])];
 }
 
 /** The upper folders come first. */

@@ -71,7 +71,7 @@ interface PackageFacts {
 }
 
 /** Undefined if the file is missing or invalid. */
-function packageOf(files: Files): PackageFacts | undefined {
+export function packageOf(files: Files): PackageFacts | undefined {
   try {
     const { scripts, dependencies, workspaces } = JSON.parse(files.text('package.json'));
     return { scripts: { ...scripts }, dependencies: { ...dependencies }, hasWorkspaces: workspaces !== undefined };

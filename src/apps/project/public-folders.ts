@@ -1,14 +1,13 @@
 // Records that the user has chosen to serve a folder with private files, so that the hosts do not report it.
 import { posix } from 'node:path';
 import { fromBytes } from '../../base/byte-text.ts';
-import { groupBy } from '../../base/group-by.ts';
 import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import type { Tree } from './image/tree.ts';
 import { manifestFile } from './manifest/manifest.ts';
 import { privateFiles, siteFolder } from './private-files.ts';
 import type { BuildContext } from './sources/source.ts';
-import type { Files } from './starter/files.ts';
+import { type Files, listedFiles } from './starter/files.ts';
 
 const maxTextBytes = 256 * 1024;
 
@@ -46,11 +45,7 @@ function filesOf(tree: Tree, folder: string): Files {
   const paths = tree
     .part(folder)
     .flatMap(([path, { kind }]) => (path === '' || kind === 'link' ? [] : fromBytes(path)));
-  const [all, children] = [new Set(paths), groupBy(paths, posix.dirname)];
-  const normal = (path: string): string => posix.resolve('/', path);
-  return {
-    has: (path) => all.has(normal(path)),
-    text: (path) => `${tree.readHead(posix.join(folder, path), maxTextBytes) ?? ''}`.replace(/\r\n?/g, '\n'),
-    list: (path) => (children.get(normal(path)) ?? []).map((each) => posix.basename(each)).sort(),
-  };
+  return listedFiles(paths, (path) =>
+    `${tree.readHead(posix.join(folder, path), maxTextBytes) ?? ''}`.replace(/\r\n?/g, '\n'),
+  );
 }

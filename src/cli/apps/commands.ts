@@ -69,7 +69,7 @@ export function rollbackCommand(): Command {
       releaseNumber,
     )
     .option('--with-data', 'also return the volumes to the time when that release was replaced', false)
-    .option('-y, --yes', 'do not ask before files are replaced or a volume is left unused', false)
+    .option('-y, --yes', 'do not ask before files are replaced or published, or a volume is left unused', false)
     .action((first: string | undefined, second: number | undefined, options: RollbackOptions) =>
       onCluster('rollback', options, async (session) => {
         const isRelease =

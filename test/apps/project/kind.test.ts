@@ -121,6 +121,7 @@ it.each([
   ['prod.env.bak', 'KEY=a', true],
   ['AuthKey_X.p8', '-----BEGIN PRIVATE KEY-----', true],
   ['cert.pfx', '', true],
+  ['mail.env', 'set -a\nKEY=a', true],
   ['env.production', 'KEY=a', true],
   ['secrets.yaml', '', true],
   ['backup.sql', '', true],
@@ -132,6 +133,10 @@ it.each([
 
 it('a bundle with the name of a page is not private', () => {
   expect(privateFiles(filesOf({ 'contact.php': '', 'assets/Settings-Bx_91aQz.js': '' }))).toEqual(['contact.php']);
+});
+
+it.each(['static/config-production.js', 'prod.env'])('%s is private beside a program', (name) => {
+  expect(privateFiles(filesOf({ 'contact.php': '', [name]: '' }))).toEqual([name, 'contact.php']);
 });
 
 describe('the decision', () => {

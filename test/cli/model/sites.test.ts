@@ -108,3 +108,17 @@ it('a rollback names the release that serves', async () => {
   await deploy({ 'index.html': 'two' });
   expect(await exits(0, 'rollback site')).toContain('r1 serves again after');
 });
+
+it('a rollback names the private files that it publishes again', async () => {
+  const { deploy, exits, cwd } = await site({
+    'a/prod.env': 'KEY=a',
+    'old.html': '',
+    'stellwerk.yaml': 'static: {/: .}\n',
+  });
+  for (const name of ['a/prod.env', 'old.html']) rmSync(join(cwd, name));
+  await deploy({});
+  expect(await exits(0, 'rollback site')).toContain(
+    'warning: r1 publishes files that look private, and that r2 does not publish: /a/prod.env.',
+  );
+  expect(await exits(0, 'rollback site r2')).not.toContain('private');
+});

@@ -1,6 +1,7 @@
 // Programs in other languages often have a package.json that builds their styles and scripts.
 import { posix } from 'node:path';
 import { shellQuoted } from '../../../vagga/command-line/command-options.ts';
+import { packageOf } from '../program-signs.ts';
 import { programsOf } from '../shell-commands.ts';
 import type { Files } from './files.ts';
 import { present, type Recipe } from './recipe.ts';
@@ -15,7 +16,8 @@ export function assetNote(files: Files, recipe: Recipe): string | false {
       ['pom.xml', 'build.gradle', 'build.gradle.kts'].map(files.text).join(),
     );
   if (buildsItself) return false;
-  const scripts = scriptsIn(files);
+  // This build does not need package.json, so an error in it must not stop the deployment.
+  const scripts = packageOf(files)?.scripts ?? {};
   const toolsOf = (line: unknown) => programsOf(String(line), scripts).filter(({ program }) => tools.test(program));
   const writers = Object.values(scripts)
     .flatMap(toolsOf)
@@ -35,13 +37,4 @@ export function assetNote(files: Files, recipe: Recipe): string | false {
     toolsOf(scripts.build).length > 0 &&
     `The generated build does not run the script build of package.json. ${advice('npm run build')}`
   );
-}
-
-/** This build does not need the file, so an error in it must not stop the deployment. */
-function scriptsIn(files: Files): Readonly<Record<string, unknown>> {
-  try {
-    return { ...JSON.parse(files.text('package.json')).scripts };
-  } catch {
-    return {};
-  }
 }

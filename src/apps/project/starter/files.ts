@@ -1,6 +1,7 @@
 // The view of a project folder on which the starters decide.
 import { readdirSync, statSync } from 'node:fs';
 import { join, posix, resolve, sep } from 'node:path';
+import { groupBy } from '../../../base/group-by.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { ManifestError } from '../failure.ts';
 
@@ -31,6 +32,19 @@ export function filesIn(folder: string): Files {
     text: (path) => (stat(path)?.isFile() ? (tried(path, readTextFile) ?? '').replace(/\r\n?/g, '\n') : ''),
     list: (path) => (stat(path)?.isDirectory() ? (tried(path, (each) => readdirSync(each).sort()) ?? []) : []),
     place: resolve(folder).split(sep).filter(Boolean),
+  };
+}
+
+/** The view of a list of files. Folders need not be in it. */
+export function listedFiles(paths: readonly string[], text: Files['text']): Files {
+  const normal = (path: string): string => posix.resolve('/', path);
+  const all = new Set<string>();
+  for (const path of paths) for (let at = normal(path); at !== '/' && !all.has(at); at = posix.dirname(at)) all.add(at);
+  const children = groupBy([...all], posix.dirname);
+  return {
+    has: (path) => all.has(normal(path)),
+    text,
+    list: (path) => (children.get(normal(path)) ?? []).map((each) => posix.basename(each)).sort(),
   };
 }
 

@@ -1,6 +1,7 @@
 // Projects whose build script makes static files.
 import { posix } from 'node:path';
 import { manifestFile } from '../manifest/manifest.ts';
+import { siteFolder } from '../private-files.ts';
 import { codeOf, type Files, jsonOf } from './files.ts';
 import { configOf, dependsOn, type NodePackages } from './node-packages.ts';
 import type { Gap, Lines, Recipe } from './recipe.ts';
@@ -113,7 +114,7 @@ export function withServer(recipe: Recipe, needsProgram: boolean): Recipe {
       : ['# The router serves these files, so the image needs no program.', 'FROM scratch'];
   return {
     ...recipe,
-    dockerfile: [...recipe.dockerfile, '', ...base, `COPY --from=build ${output} /site`],
+    dockerfile: [...recipe.dockerfile, '', ...base, `COPY --from=build ${output} ${siteFolder}`],
     site: { ...recipe.site, program },
   };
 }
@@ -163,7 +164,7 @@ function nginx(fallback: string | undefined): Lines {
     `COPY <<'EOF' /etc/nginx/templates/default.conf.template`,
     'server {',
     `  listen \${PORT};`,
-    '  root /site;',
+    `  root ${siteFolder};`,
     '  absolute_redirect off;',
     '  add_header Cache-Control no-cache;',
     // nginx answers 403 for a folder without index.html.

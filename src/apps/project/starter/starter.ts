@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { developmentServerIn } from '../development-servers.ts';
 import { manifestFile } from '../manifest/manifest.ts';
 import type { ManifestValues } from '../manifest/read.ts';
+import { siteFolder } from '../private-files.ts';
 import { assetNote } from './asset-note.ts';
 import { withBuildVariables } from './build-variables.ts';
 import { developmentNotes } from './development-notes.ts';
@@ -141,7 +142,7 @@ function manifestValues(
   const { program, fallback } = recipe.site ?? {};
   if (program === 'none')
     return {
-      static: Object.fromEntries(paths.map((path) => [path, '/site'])),
+      static: Object.fromEntries(paths.map((path) => [path, siteFolder])),
       ...(fallback !== undefined && { fallback: posix.join(paths[0] ?? '/', fallback) }),
       processes: {},
     };

@@ -11,6 +11,7 @@ import type { Session } from '../../remote/session.ts';
 import { rollOut } from '../deploy/follow.ts';
 import { warnOfFormerSecrets } from '../deploy/former-secrets.ts';
 import { Report } from '../deploy/report.ts';
+import { republishedText } from '../releases/republished.ts';
 import { appView } from '../requests.ts';
 import { possibleLosses } from '../written.ts';
 import { volumesOn } from './requests.ts';
@@ -56,10 +57,15 @@ export async function rollBack(
   const warnOfSecrets = async (code: number): Promise<void> => {
     if (code !== exits.notFine) await warnOfFormerSecrets({ app, cluster: session.cluster, report });
   };
-  const losses = await possibleLosses(session.cluster, app, 'the rollback');
-  for (const text of losses) report.warn(text);
+  // A rollback is urgent, so a failure of this search does not stop it.
+  const republished = await republishedText(session.cluster, app, to).catch(() => null);
+  const doubts = [
+    ...(await possibleLosses(session.cluster, app, 'the rollback')),
+    ...(republished === null ? [] : [republished]),
+  ];
+  for (const text of doubts) report.warn(text);
   if (!withData) {
-    if (careful && losses.length > 0) await confirm('Roll back anyway?');
+    if (careful && doubts.length > 0) await confirm('Roll back anyway?');
     const code = await rollOut({ ...wish, action: { action: 'rollback', careful, ...(to !== undefined && { to }) } });
     await warnOfSecrets(code);
     if (code === exits.fine) await hintAtData(session.cluster, app, report);
