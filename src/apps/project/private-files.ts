@@ -1,16 +1,18 @@
 // Finds the files in a served folder that were probably not meant for visitors.
 import { posix } from 'node:path';
+import type { Item } from './image/tree.ts';
 import { programSigns } from './program-signs.ts';
 import { type Files, listedFiles } from './starter/files.ts';
 
 /**
  * Those of the paths in a folder of the image that visitors cannot read yet. Null: the app does not serve that folder. An app
- * that is public already must stay deployable, but must not publish more. Those in `settings` also count if their content is new.
+ * that is public already must stay deployable, but must not publish more. `settings` has the digests of those that also count
+ * if their content is new.
  */
 export type Unpublished = (
   folder: string,
   paths: readonly string[],
-  settings?: readonly string[],
+  settings: ReadonlyMap<string, string>,
 ) => Promise<readonly string[] | null>;
 
 /** The image of a generated site has its files here. */
@@ -22,12 +24,15 @@ const secret =
 /** Other formats have these extensions too, so the content decides. */
 const secretTexts = [
   [/\.(?:pem|key|p8|ppk)$/i, /PRIVATE KEY-----|^PuTTY-User-Key/],
-  [/(?:^|\/)[^./]+(?:\.(?:txt|bak|old))?$/, /^-----BEGIN [A-Z ]*PRIVATE KEY-----/],
-  [/^(?:[^/]+\/)?[^/]+\.json$/, /"private_key": *"-----BEGIN/],
   [
     /(?<!example|sample|template)\.env(?:\.(?:bak|old|orig|save))?$|(?:^|\/)env\.(?:prod\w*|local)$/i,
     /^[ \t]*(?:export )?[A-Za-z_]\w* ?=/m,
   ],
+] as const;
+/** Most files with these names are harmless. They are read last, because a router limits what it reads. */
+const hiddenKeys = [
+  [/(?:^|\/)[^./]+(?:\.(?:txt|bak|old))?$/, /^-----BEGIN [A-Z ]*PRIVATE KEY-----/],
+  [/^(?:[^/]+\/)?[^/]+\.json$/, /"private_key": *"-----BEGIN/],
 ] as const;
 /** The name of a bundle is that of a page, such as Settings, and a hash. Unlike a word, a hash has a digit or a capital within. */
 const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-](?=[\w-]+[\dA-Z]|\d)[\w-]{8,}\.js$/;
@@ -45,9 +50,12 @@ const maxEntries = 5_000;
 /** Paths within the folder. Keys and configuration come before the files that show a program. Empty for a plain site. */
 export function privateFiles(files: Files): readonly string[] {
   const [signs, paths] = [programSigns(files), pathsIn(files)];
-  const hasSecret = (path: string): boolean =>
-    secretTexts.some(([name, text]) => name.test(path) && text.test(files.text(path)));
-  const secrets = paths.filter((path) => secret.test(path) || hasSecret(path));
+  const secrets = [
+    ...paths.filter((path) => secret.test(path)),
+    ...[...secretTexts, ...hiddenKeys].flatMap(([name, text]) =>
+      paths.filter((path) => name.test(path) && text.test(files.text(path))),
+    ),
+  ];
   const beside =
     signs.length === 0
       ? []
@@ -55,10 +63,26 @@ export function privateFiles(files: Files): readonly string[] {
   return [...new Set([...secrets, ...beside, ...signs])];
 }
 
+/** The digests of those among `found` that may have a password. The other files only show a program, and may be edited. */
+export function settingsAmong(
+  files: Files,
+  found: readonly string[],
+  itemAt: (path: string) => Item | undefined,
+): ReadonlyMap<string, string> {
+  const signs = programSigns(files);
+  const hasSettings = (path: string): boolean =>
+    !signs.includes(path) || /(?:^|\/)wrangler\./.test(path) || suspects.some((pattern) => pattern.test(path));
+  return new Map(
+    found.filter(hasSettings).map((path) => {
+      const item = itemAt(path);
+      return [path, item?.kind === 'file' ? item.digests.join() : ''];
+    }),
+  );
+}
+
 /** For a folder whose content is not at hand. Certificates and textures have some of these names too. */
 export function probablyPrivate(paths: readonly string[]): readonly string[] {
-  const [[keys], , , [variables]] = secretTexts;
-  const named = paths.filter((path) => keys.test(path) || variables.test(path));
+  const named = paths.filter((path) => secretTexts.some(([name]) => name.test(path)));
   return [...new Set([...named, ...privateFiles(listedFiles(paths, () => ''))])];
 }
 

@@ -5,7 +5,7 @@ import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import type { Tree } from './image/tree.ts';
 import { manifestFile } from './manifest/manifest.ts';
-import { privateFiles, siteFolder } from './private-files.ts';
+import { privateFiles, settingsAmong, siteFolder } from './private-files.ts';
 import type { BuildContext } from './sources/source.ts';
 import { type Files, listedFiles } from './starter/files.ts';
 
@@ -22,11 +22,13 @@ export async function publicFoldersOf(
   const ofNginx =
     starter?.isSite && !listed.some(([, folder]) => folder === siteFolder) ? ([[null, siteFolder]] as const) : [];
   for (const [path, folder] of [...listed, ...ofNginx]) {
-    const found = privateFiles(filesOf(tree, folder));
+    const files = filesOf(tree, folder);
+    const found = privateFiles(files);
     if (found.length === 0) continue;
     if (path === null || (starter?.isSite && manifest.originOf(`static.${path}`) === starter.title)) {
       // Nobody has chosen this folder.
-      const added = (await unpublished?.(folder, found)) ?? found;
+      const settings = settingsAmong(files, found, (each) => tree.find(posix.join(folder, each)));
+      const added = (await unpublished?.(folder, found, settings)) ?? found;
       const text = `The built site contains source or private files: ${someOf(added.length > 0 ? added : found)}. Remove them from its output. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path ?? '/'}: ${folder}}`;
       if (added.length > 0) throw new Error(`${text}\nNothing was sent.`);
       warn(text);

@@ -12,7 +12,7 @@ export interface StartedProgram {
 /** The key `scripts` of a package.json. */
 export type Scripts = Readonly<Record<string, unknown>>;
 
-const token = /((?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^\s;&|()"'\\])+)|[;&|()\n]/gs;
+const token = /((?:\$\([^()]*\)|"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^\s;&|()"'\\])+)|[;&|()\n]/gs;
 const quoted = /"((?:\\.|[^"\\])*)"|'([^']*)'|\\(.)/gs;
 
 /** The words of each simple command. */
@@ -54,7 +54,9 @@ function withoutOptions(words: readonly string[]): readonly string[] {
 
 function nameOf(word: string): string {
   const inPackage = /node_modules\/(?:@[^/]+\/)?([^/.][^/]*)\//.exec(word)?.[1];
-  return inPackage ?? word.replace(/(?<=[^/])@[^/]*$/, '').replace(/^.*\//, '');
+  const file = word.replace(/(?<=[^/])@[^/]*$/, '').replace(/^.*\//, '');
+  // Only the file tells @angular/cli from @vue/cli-service.
+  return inPackage === undefined ? file : /^cli(?:-|$)/.test(inPackage) ? file.replace(/\.[cm]?js$/, '') : inPackage;
 }
 
 /**
@@ -88,9 +90,10 @@ export function programsOf(commandLine: string, scripts: Scripts = {}): readonly
     const matching = (pattern: string): void => {
       const [prefix = '', ...stars] = pattern.split('*');
       for (const name of Object.keys(scripts))
-        if (stars.length > 0 ? name.startsWith(prefix) : name === prefix) script(name);
+        if (stars.length > 0 ? name.startsWith(prefix) && name.endsWith(stars.at(-1) ?? '') : name === prefix)
+          script(name);
     };
-    const operands = withoutOptions(args);
+    const operands = withoutOptions(program === 'pnpm' ? args.filter((word) => word !== '-w') : args);
     const [first = '', ...rest] = operands;
 
     if (/^(?:ba|a|da|z)?sh$/.test(program)) {

@@ -2,9 +2,10 @@
 import { errorText } from '../../base/error-text.ts';
 import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
+import type { Item } from './image/tree.ts';
 import { matchesIn } from './kind-rules.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
-import { privateFiles, type Unpublished } from './private-files.ts';
+import { privateFiles, settingsAmong, type Unpublished } from './private-files.ts';
 import { hasBuildScript, programSigns } from './program-signs.ts';
 import { type Files, filesIn } from './starter/files.ts';
 
@@ -22,12 +23,12 @@ export function servesFolder(release: Served | null | undefined): boolean {
 export interface SiteFacts {
   readonly folder: string;
   readonly manifest: Manifest;
-  /** Whether a file of the project is in the release. */
-  isSent(path: string): boolean;
+  /** Undefined: this file of the project is not in the release. */
+  sentAs(path: string): Item | undefined;
 }
 
 export async function judgeUnbuiltSite(
-  { folder, manifest, isSent }: SiteFacts,
+  { folder, manifest, sentAs }: SiteFacts,
   release: Served,
   unpublished: Unpublished,
 ): Promise<{ readonly refusal?: string; readonly warning?: string }> {
@@ -36,7 +37,7 @@ export async function judgeUnbuiltSite(
   if (path === undefined) return {};
   const files = filesIn(folder);
   const signs = programSigns(files);
-  const sent = privateFiles(files).filter(isSent);
+  const sent = privateFiles(files).filter(sentAs);
   // With `files`, the user may have left out the program and its settings. Otherwise, a file that git ignores shows it too.
   if (sent.length === 0 && (signs.length === 0 || manifest.keys.files !== null)) return {};
   const leftOut = [...(manifest.keys.files ?? []), ...sent.slice(0, maxNamed).map((each) => `!${each}`)];
@@ -52,11 +53,7 @@ export async function judgeUnbuiltSite(
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');
-  const added = await unpublished(
-    projectRoot,
-    sent,
-    sent.filter((each) => !signs.includes(each)),
-  );
+  const added = await unpublished(projectRoot, sent, settingsAmong(files, sent, sentAs));
   if (added === null) return { refusal: `${reason} The whole folder would be public, with its sources.\n${advice}` };
   return added.length === 0
     ? { warning: `${reason} The whole folder is public, with its sources.\n${advice}` }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { developmentServerIn, developmentServerOf } from '../../../src/apps/project/development-servers.ts';
+import { programsOf } from '../../../src/apps/project/shell-commands.ts';
 
 describe('a development server', () => {
   it.each([
@@ -28,6 +29,9 @@ describe('a development server', () => {
     ['yarn tsx watch src/index.ts', 'tsx watch'],
     ['bun run --hot src/index.ts', 'bun --hot'],
     ['exec ng serve', 'ng serve'],
+    ['node --max_old_space_size=4096 node_modules/@angular/cli/bin/ng serve', 'ng serve'],
+    ['uvicorn --workers $(nproc) --reload a:b', 'uvicorn --reload'],
+    ['pnpm -w vite', 'vite'],
     ['webpack serve --mode development', 'webpack serve'],
     ['npx @11ty/eleventy@3 --serve', 'eleventy --serve'],
   ])('is found in %s', (line, name) => {
@@ -72,4 +76,9 @@ describe('a development server', () => {
     expect(developmentServerOf('vite')).toEqual({ name: 'vite', kind: 'bundler' });
     expect(developmentServerOf('concurrently vite "nodemon api.js"')).toEqual({ name: 'nodemon', kind: 'watcher' });
   });
+});
+
+it('a pattern of run-p follows only the scripts that match it', () => {
+  const programs = programsOf('run-p "*:prod"', { 'api:prod': 'node api.js', dev: 'vite' });
+  expect(programs.map(({ program }) => program)).toEqual(['run-p', 'node']);
 });

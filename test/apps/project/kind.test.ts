@@ -26,8 +26,10 @@ function opened(files: Record<string, string>, facts = newApp) {
 }
 
 const judged = (serving?: typeof whole) =>
-  judgeUnbuiltSite({ ...projectAt(folder), isSent: (path) => path === 'index.html' }, whole, async () =>
-    serving ? [] : null,
+  judgeUnbuiltSite(
+    { ...projectAt(folder), sentAs: (path) => (path === 'index.html' ? { kind: 'folder' } : undefined) },
+    whole,
+    async () => (serving ? [] : null),
   );
 
 describe('a folder with index.html', () => {
@@ -69,7 +71,10 @@ describe('a folder with index.html', () => {
 
   it('is refused while files leaves out the program, but not its settings', async () => {
     write({ ...page, 'server.js': nodeServer, 'config.json': '', 'stellwerk.yaml': 'files: ["!server.js"]' });
-    const facts = { ...projectAt(folder), isSent: (path: string) => path !== 'server.js' };
+    const facts = {
+      ...projectAt(folder),
+      sentAs: (path: string) => (path === 'server.js' ? undefined : ({ kind: 'folder' } as const)),
+    };
     expect((await judgeUnbuiltSite(facts, whole, async () => null)).refusal).toContain(
       'files: ["!server.js","!config.json"]',
     );
@@ -77,7 +82,11 @@ describe('a folder with index.html', () => {
 
   it.each(['id_rsa', 'prod.env'])('is refused with %s, also without a program', async (name) => {
     write({ ...page, [name]: '# Mail\nKEY=a', 'example.env': 'KEY=', 'studio.env': '\u0086\u0016{}' });
-    const { refusal } = await judgeUnbuiltSite({ ...projectAt(folder), isSent: () => true }, whole, async () => null);
+    const { refusal } = await judgeUnbuiltSite(
+      { ...projectAt(folder), sentAs: () => ({ kind: 'folder' }) },
+      whole,
+      async () => null,
+    );
     expect(refusal).toMatch(
       new RegExp(`^The site contains private files: ${name}\\.\\s.*files: \\["!${name}"\\]`, 's'),
     );

@@ -94,14 +94,17 @@ describe('an app that serves its folder', () => {
   });
 });
 
-it('an app that publishes its settings gets no new password, and stops a strict deployment', async () => {
-  const files = { 'a.php': '', 'config.json': 'old', 'stellwerk.yaml': 'static: {/: .}\n' };
-  const { deploy, exits, folder, cwd } = await site(files);
-  folder('site', { 'stellwerk.yaml': '', 'a.php': 'edited' });
-  expect(await exits(1, 'deploy --strict', { cwd })).toMatch(/whole folder is public.*--strict stops/s);
-  await deploy({});
-  await expect(deploy({ 'config.json': 'new' })).rejects.toThrow('This deployment would publish config.json.');
-});
+it.each(['config.json', 'config.php'])(
+  'an app that publishes %s gets no new password, and stops a strict deployment',
+  async (name) => {
+    const files = { 'a.php': '', [name]: 'old', 'stellwerk.yaml': 'static: {/: .}\n' };
+    const { deploy, exits, folder, cwd } = await site(files);
+    folder('site', { 'stellwerk.yaml': '', 'a.php': 'edited' });
+    expect(await exits(1, 'deploy --strict', { cwd })).toMatch(/whole folder is public.*--strict stops/s);
+    await deploy({});
+    await expect(deploy({ [name]: 'new' })).rejects.toThrow(`This deployment would publish ${name}.`);
+  },
+);
 
 it('a rollback names the release that serves', async () => {
   const { deploy, exits } = await site({});

@@ -92,6 +92,15 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
       code: 1,
       output: expect.stringMatching(/source or private files: id_rsa.*Nothing was sent/s),
     });
+    write('pages', { 'stellwerk.yaml': `${quick}\nstatic: {/: /site}\n` });
+    await output('pages', 'deploy');
+    write('pages', { 'stellwerk.yaml': quick });
+    await output('pages', 'deploy');
+    write('pages', { 'public/id_rsa': 'a new key' });
+    expect(await run('pages', 'deploy')).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('Nothing was sent'),
+    });
   }, 600_000);
 
   it('of a workspace is built from the root, as a server and as a site with build.args', async () => {

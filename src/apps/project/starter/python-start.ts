@@ -83,7 +83,8 @@ function throughScript(files: Files, script: string, app: PythonProgram): Python
   if (name === undefined) return app;
   // A server would not run these statements.
   const main = /^if __name__ *==.*\n((?:[ \t].*\n?|\n)*)/m.exec(code)?.[1] ?? '';
-  if (/^[ \t]+(?!(?:app|application)\.run\()[\w.]+\(/m.test(main)) return undefined;
+  if (/^[ \t]+(?!(?:app|application)\.run\(|print\(|(?:app\.)?log(?:ger|ging)?\.)[\w.]+\(/m.test(main))
+    return undefined;
   if (!addsRoutes) return app;
   const isLoadable =
     new RegExp(String.raw`^(?:from .* import .*\b${name}\b|${name} *=)`, 'm').test(code) &&
@@ -140,9 +141,16 @@ function streamlit(files: Files, path: string): PythonProgram | undefined {
 
 function plainScript(files: Files, path: string): PythonProgram {
   const [place] = placesOf(files, path, /^[^#]*\.run(?:_server)?\(.*\b(?:debug|reload) *= *True/);
+  const [ofFlask] = /flask/i.test(codeOf(files, path) + files.text('requirements.txt'))
+    ? placesOf(files, path, /^[^#]*\bapp\.run\(/)
+    : [];
   return {
     title: 'Python',
     start: `python ${path}`,
-    notes: [place !== undefined && `${place} starts a development server. Remove debug=True and reload=True there.`],
+    notes: [
+      place !== undefined && `${place} starts a development server. Remove debug=True and reload=True there.`,
+      ofFlask !== undefined &&
+        `${ofFlask} starts the development server of Flask. To use gunicorn, move the other calls out of the block for __main__.`,
+    ],
   };
 }

@@ -6,6 +6,7 @@ import { stageOf } from '../../../apps/model/stages.ts';
 import { appIn, composeCandidate, sitesIn } from '../../../apps/project/candidates.ts';
 import { type DeployRequest, deployRequest, type RequestOptions } from '../../../apps/project/deploy-request.ts';
 import { packRelease } from '../../../apps/project/image/pack-release.ts';
+import type { Item } from '../../../apps/project/image/tree.ts';
 import { type Setting, Settings } from '../../../apps/project/settings.ts';
 import type { BuildContext } from '../../../apps/project/sources/source.ts';
 import { movedTags } from '../../../apps/project/sources/tags.ts';
@@ -182,9 +183,8 @@ async function checkProject(
   await requireSameDatabases(session, view, old, release);
   const present = [old, ...Object.values({ ...old?.processes, ...old?.jobs })].map((each) => each?.image);
   const bytes = built.images.reduce((sum, { id, scan }) => sum + (present.includes(id) ? 0 : scan.bytes), 0);
-  const isSent = (path: string): boolean => built.files.some(([each]) => each === toBytes(`/${path}`));
-  const image = built.images.find(({ id }) => id === release.image);
-  const site = await judgeUnbuiltSite({ ...project, isSent }, release, unpublishedIn(session, old, image));
+  const sentAs = (path: string): Item | undefined => built.files.find(([each]) => each === toBytes(`/${path}`))?.[1];
+  const site = await judgeUnbuiltSite({ ...project, sentAs }, release, unpublishedIn(session, old));
   for (const text of variableWarnings(project, release)) warn(text);
   const standby = await standbyWish(session, project.manifest.keys.standby, view);
   const doubts = [

@@ -1,7 +1,6 @@
 // Asks the cluster which files visitors can already read.
 import { posix } from 'node:path';
 import type { Release } from '../../../apps/model/release.ts';
-import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { siteFolder, type Unpublished } from '../../../apps/project/private-files.ts';
 import { toBytes } from '../../../base/byte-text.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
@@ -9,13 +8,8 @@ import { appView } from '../requests.ts';
 import { imageReader } from './planned-changes.ts';
 import type { Session } from './session.ts';
 
-/** Without `next`, the image that is to serve, only names are compared. */
-export function unpublishedIn(
-  { cluster, app }: Session,
-  serving: Release | undefined,
-  next?: PackedImage,
-): Unpublished {
-  return async (folder, paths, settings = []) => {
+export function unpublishedIn({ cluster, app }: Session, serving: Release | undefined): Unpublished {
+  return async (folder, paths, settings) => {
     // The nginx of a generated site serves its folder without `static`.
     if (serving === undefined || ![siteFolder, ...Object.values(serving.static)].includes(folder)) return null;
     const number = (await appView(cluster, app, ''))?.release;
@@ -23,10 +17,9 @@ export function unpublishedIn(
     const images = await imageReader(cluster, { number, release: serving }, [], [serving.image]);
     // Without evidence, no file counts as public.
     const before = contentsIn(await images.index(serving.image));
-    const after = next === undefined ? before : contentsIn(next.scan.index());
     return paths.filter((path) => {
       const key = toBytes(posix.join(folder, path));
-      return !before.has(key) || (settings.includes(path) && before.get(key) !== after.get(key));
+      return !before.has(key) || (settings.has(path) && settings.get(path) !== before.get(key));
     });
   };
 }

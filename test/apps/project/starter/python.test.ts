@@ -78,6 +78,13 @@ describe('the program of a Python project', () => {
     [{ 'run.py': 'app = create_app()\napp.run(debug=True)', 'shop/__init__.py': factory }, 'gunicorn .* run:app'],
     [{ 'shop/__init__.py': factory }, "gunicorn .* 'shop:create_app\\(\\)'"],
     [{ 'main.py': 'from shop import app\napp.run()', 'shop/__init__.py': 'app = Flask("a")' }, 'gunicorn .* shop:app'],
+    [
+      {
+        'main.py': 'from shop import app\nif __name__ == "__main__":\n  print(1)\n  app.run()',
+        'shop/__init__.py': 'app = Flask("a")',
+      },
+      'gunicorn .* shop:app',
+    ],
     [{ 'main.py': 'bot.run()', 'health.py': 'app = Flask("a")' }, '^python main.py'],
     [{ 'main.py': 'app, rt = fast_app()' }, 'uvicorn .* main:app'],
     [{ 'src/shop/api.py': 'api = FastAPI()' }, 'uvicorn .* --app-dir src shop.api:api'],

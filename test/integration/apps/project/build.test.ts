@@ -277,7 +277,7 @@ describe('a front end with a build script', () => {
     write({ 'stellwerk.yaml': manifest });
     // As if no Dockerfile could be generated for it.
     const { content } = await build(manifest, [], [], { project: { ...projectAt(folder), kind: 'static' } });
-    return judgeUnbuiltSite({ ...projectAt(folder), isSent: () => true }, content, async (folder) =>
+    return judgeUnbuiltSite({ ...projectAt(folder), sentAs: () => ({ kind: 'folder' }) }, content, async (folder) =>
       folder === served ? [] : null,
     );
   }
