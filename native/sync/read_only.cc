@@ -37,6 +37,9 @@ int main(int count, char** words) {
     fputs("usage: read-only PROGRAM ARGUMENT...\n", stderr);
     return 2;
   }
-  fprintf(stderr, "%s\n", describe(stellwerk::runConfined(words + 1)).c_str());
+  const stellwerk::Failure failure = stellwerk::runConfined(words + 1);
+  const bool isDenied = strcmp(failure.call, "execve") != 0 && (failure.error == EPERM || failure.error == EACCES);
+  fprintf(stderr, "%s%s\n", describe(failure).c_str(),
+          isDenied ? ". A check needs user namespaces; run on this host: stellwerk doctor" : "");
   return 127;
 }

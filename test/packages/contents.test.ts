@@ -55,3 +55,11 @@ it.skipIf(isAmbiguous)('names no folder of the machine that built it', () => {
   const found = files().filter((file) => readFileSync(file).includes(repository));
   expect(found.map((file) => relative(folder, file))).toEqual([]);
 });
+
+it('has an AppArmor profile for exactly the programs that create user namespaces without CAP_SYS_ADMIN', () => {
+  const profile = readFileSync(join(folder, 'usr/lib/stellwerk/packaging/apparmor/stellwerk-vagga'), 'utf8');
+  // The shell expands braces and stars as AppArmor does.
+  const paths = /^profile \S+ \/(\S+) /m.exec(profile)?.[1];
+  const names = execFileSync('bash', ['-c', `ls ${paths} | xargs -n 1 basename`], { cwd: folder, encoding: 'utf8' });
+  expect(names).toBe('stellwerk-userns\nread-only\nvagga\n');
+});

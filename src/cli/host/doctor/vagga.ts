@@ -38,7 +38,13 @@ export function vaggaFinding({ failure, isRestricted, label, withProfile }: Vagg
     const cause = `AppArmor restricts user namespaces, and the profile ${profile} is not in effect`;
     const fix = profileFix(withProfile);
     // The restriction does not apply to root, and another profile may lift it.
-    if (failure === null) return { feature, available: false, detail: `vagga may fail for other users: ${cause}`, fix };
+    if (failure === null)
+      return {
+        feature,
+        available: false,
+        detail: `vagga may fail for other users, and so may the check of a share: ${cause}`,
+        fix,
+      };
     return { feature, available: false, detail: `vagga cannot work: ${cause} (${failure})`, fix, required: true };
   }
   if (failure === null) {
