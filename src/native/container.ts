@@ -216,6 +216,12 @@ export interface PacketFilter {
   readonly forward: PacketChain;
 }
 
+export interface VrrpPacket {
+  readonly from: string;
+  /** Of the virtual router. */
+  readonly id: number;
+}
+
 /** A listening TCP socket. */
 export interface ListeningSocket {
   readonly host: string;
@@ -261,6 +267,10 @@ export interface ContainerAddon {
   peerCredentials(fd: number): { readonly pid: number; readonly uid: number; readonly gid: number } | NativeFailure;
   /** Opens a non-blocking netlink(7) socket in the network namespace `net`, by default in that of this process. */
   openNetlink(protocol: number, net?: number): number | NativeFailure;
+  /** Opens a non-blocking raw socket for VRRP. With `peer`, it gets only packets of that host, and writes go there. */
+  openVrrp(link: string, own: string, peer?: string): number | NativeFailure;
+  /** Null: no packet waits. */
+  receiveVrrp(fd: number): VrrpPacket | null;
   /** Resolves when the descriptor has data or an error. It does not keep the process alive. */
   waitReadable(fd: number): Promise<null> | NativeFailure;
   /** Creates a bridge in this process's network and brings it up. */

@@ -9,6 +9,7 @@
 #include "container/addon/spec.hpp"
 #include "container/addon/terminal.hpp"
 #include "container/addon/tree.hpp"
+#include "container/addon/vrrp.hpp"
 #include "container/process/ending.hpp"
 #include "container/kernel.hpp"
 #include "container/probe.hpp"
@@ -281,6 +282,7 @@ Napi::Object initialise(Napi::Env env, Napi::Object exports) {
   exportTerminalCalls(env, exports);
   exportNamespaceCalls(env, exports);
   exportResidentCalls(env, exports);
+  exportVrrpCalls(env, exports);
   exports.Set("probe", Napi::Function::New(env, probe));
   return exports;
 }

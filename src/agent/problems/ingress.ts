@@ -13,7 +13,7 @@ export function ingressFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Fin
 
 export function troublesOf({ routers, addresses, dns }: IngressFacts): readonly Finding[] {
   return [
-    ...addresses.flatMap((ip) => addressFindings(ip, routers)),
+    ...addresses.flatMap((ip) => [...addressFindings(ip, routers), ...strangerFindings(ip, routers)]),
     ...(addresses.length === 0 ? [] : routers.flatMap((router) => obstacleFindings(router, routers, addresses))),
     ...(dns === null ? [] : dnsFindings(dns, routers, addresses)),
   ];
@@ -23,7 +23,7 @@ function addressFindings(ip: string, routers: readonly RouterView[]): readonly F
   const holders = holdersOf(routers, ip);
   const common = { host: null, subject: ip };
   if (holders.length > 1) {
-    const message = `Several hosts have the floating address ${ip}: ${holders.join(', ')}. They do not hear each other. Connections of visitors can break.`;
+    const message = `Several hosts have the floating address ${ip}: ${holders.join(', ')}. They do not hear each other's VRRP. Connections of visitors can break.`;
     return [{ ...declared('address-split'), ...common, message }];
   }
   // A router whose agent is silent may have it.
@@ -38,6 +38,15 @@ function addressFindings(ip: string, routers: readonly RouterView[]): readonly F
   });
 }
 
+function strangerFindings(ip: string, routers: readonly RouterView[]): readonly Finding[] {
+  const heard = new Set(routers.flatMap(({ floating }) => floating?.strangers?.[ip] ?? []));
+  // A router may not have learned of a new one yet.
+  const strangers = [...heard].filter((from) => !routers.some(({ known }) => known.includes(from))).sort();
+  if (strangers.length === 0) return [];
+  const message = `The floating address ${ip} is also announced by ${strangers.join(', ')}, which is no router of the cluster. The routers ignore that, but visitors can reach that machine.`;
+  return [{ ...declared('address-stranger'), host: null, subject: ip, message }];
+}
+
 function obstacleFindings(
   { hostname: host, floating }: RouterView,
   routers: readonly RouterView[],
@@ -47,7 +56,7 @@ function obstacleFindings(
   const { obstacle } = floating;
   if (obstacle !== null) {
     const message = `This host cannot take a floating address: ${obstacle.text}.`;
-    return [{ ...declared('address-obstacle', { obstacle: obstacle.kind }), host, message }];
+    return [{ ...declared('address-obstacle', { obstacle: obstacle.cause ?? obstacle.kind }), host, message }];
   }
   const isWorse = (ip: string): boolean =>
     routers.some((each) => each.floating && handicapOf(each.floating, ip) < handicapOf(floating, ip));

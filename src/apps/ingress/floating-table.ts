@@ -1,7 +1,8 @@
 // Tells the tree of this host which addresses float, and between which routers.
 import { isDeepStrictEqual } from 'node:util';
 import { repeater } from '../../base/repeater.ts';
-import type { FloatingAddress, FloatingTable } from '../../lithos/floating/api.ts';
+import type { FloatingAddress, FloatingObstacle, FloatingTable } from '../../lithos/floating/api.ts';
+import type { Entry } from './entry.ts';
 import type { RouterHost } from './routers.ts';
 
 export interface FeederOptions {
@@ -10,6 +11,7 @@ export interface FeederOptions {
   readonly addresses: () => readonly FloatingAddress[] | null;
   readonly routers: () => readonly RouterHost[];
   readonly hasSites: () => boolean;
+  readonly entry: (own: RouterHost, isKnown: boolean) => Promise<Entry>;
   readonly put: (table: FloatingTable) => Promise<void>;
   readonly log: (line: string) => void;
 }
@@ -19,16 +21,28 @@ const noAddresses: FloatingTable = { addresses: [], own: '0.0.0.0', peers: [], p
 const repeatMs = 10_000;
 /** nginx starts with the first site. Checks before that would take the address off all hosts. */
 const routerStartMs = 15_000;
+const enterAgainMs = 3_000;
 
-export function tableFeeder(options: FeederOptions): { follow(): void; stop(): void } {
+export interface TableFeeder {
+  follow(): void;
+  /** Why it holds the table back. */
+  obstacle(): FloatingObstacle | null;
+  stop(): void;
+}
+
+export function tableFeeder(options: FeederOptions): TableFeeder {
+  let entry: Entry | null = null;
+  let wasRouterFirst = false;
+  const ownRouter = (): RouterHost | undefined => options.routers().find(({ id }) => id === options.id);
   let sent: FloatingTable | null = null;
   let checkFromMs = 0;
 
   function table(): FloatingTable | null {
     const addresses = options.addresses();
+    const own = ownRouter();
+    if (addresses?.length === 0) wasRouterFirst = own !== undefined;
     if (addresses === null || addresses.length === 0) return addresses && noAddresses;
     const all = options.routers();
-    const own = all.find(({ id }) => id === options.id);
     if (own === undefined) return null;
     checkFromMs = options.hasSites()
       ? Math.min(checkFromMs, performance.now() + routerStartMs)
@@ -47,11 +61,19 @@ export function tableFeeder(options: FeederOptions): { follow(): void; stop(): v
     async () => {
       sent = table();
       // Other problems report a tree that is down or old.
-      if (sent === noAddresses)
+      if (sent === noAddresses) {
+        entry = null;
         return options.put(sent).then(
           () => null,
           () => repeatMs,
         );
+      }
+      const own = ownRouter();
+      if (sent !== null && own !== undefined && !entry?.mayEnter) {
+        entry = await options.entry(own, wasRouterFirst);
+        // The table may have changed during the test.
+        return entry.mayEnter ? 0 : enterAgainMs;
+      }
       if (sent !== null) await options.put(sent);
       return sent && repeatMs;
     },
@@ -62,6 +84,7 @@ export function tableFeeder(options: FeederOptions): { follow(): void; stop(): v
     follow() {
       if (!isDeepStrictEqual(table(), sent)) loop.wake();
     },
+    obstacle: () => (entry === null || entry.mayEnter ? null : entry.obstacle),
     stop: loop.stop,
   };
 }

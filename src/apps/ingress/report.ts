@@ -11,6 +11,7 @@ import type { DnsStatus } from './api.ts';
 
 export const reportPath = '/v1/peer/ingress';
 export const trialPath = '/v1/peer/ingress-trial';
+export const vrrpPath = '/v1/peer/ingress-vrrp';
 
 export interface RouterReport {
   readonly readiness: Readiness;

@@ -6,7 +6,7 @@ import { isObject, type JsonObject } from '../../base/json.ts';
 import { plainIp } from '../../cluster/wire/ips.ts';
 import { failable, json, RequestFailure, type Route } from '../../http/route.ts';
 import { maxFloatingAddresses } from '../../lithos/floating/api.ts';
-import { mayFloat } from '../../lithos/floating/requests.ts';
+import { mayFloat, parseVrrpProbe } from '../../lithos/floating/requests.ts';
 import type { Records } from '../certificates/catalog.ts';
 import { drillOf } from '../model/drill.ts';
 import { isDomain } from '../router/names.ts';
@@ -15,10 +15,11 @@ import { type DnsPlan, type IngressView, ingressPath, providerCodes, usualTtl } 
 import type { FollowerOptions } from './dns/follower.ts';
 import { changeIn, checkScope, firstChoice, mayAdd, ownedAddresses, stanceIn, staysOut } from './dns/plan.ts';
 import type { OpenProvider } from './dns/provider.ts';
-import { reportPath, trialPath, tryAddress } from './report.ts';
+import { reportPath, trialPath, tryAddress, vrrpPath } from './report.ts';
 import { type RouterHost, routerViews } from './routers.ts';
 import { type IngressSettings, isUsed, kinds, newFloatingAddress, type Provider } from './settings.ts';
-import { dnsStatusOf, type SurveyOptions, survey, trialOn } from './survey.ts';
+import { dnsStatusOf, probeAsker, type SurveyOptions, survey, trialOn } from './survey.ts';
+import { blockedAmong } from './vrrp-paths.ts';
 
 export interface RouteOptions extends SurveyOptions, Pick<FollowerOptions, 'stanceOf'> {
   readonly records: Records;
@@ -61,6 +62,17 @@ export function ingressRoutes(options: RouteOptions): readonly Route[] {
       ...{ method: 'POST', path: trialPath, access: 'cluster' },
       summary: 'whether an address is unused in the networks of this host, for other agents',
       handle: failable(async ({ body }) => json({ trial: await tryAddress(ipOf(isObject(body) ? body.ip : null)) })),
+    },
+    {
+      ...{ method: 'POST', path: vrrpPath, access: 'cluster' },
+      summary: 'counts the VRRP packets from another router, and sends one to it, for other agents',
+      handle: async ({ body }) => {
+        try {
+          return json(await options.ownProbe(parseVrrpProbe(body)));
+        } catch (error) {
+          return json({ error: errorText(error) }, 409);
+        }
+      },
     },
   ];
 }
@@ -110,9 +122,10 @@ async function setAddress(body: JsonObject, options: RouteOptions): Promise<unde
   requireAllHosts(options);
   const hosts = options.routers();
   const trials = Promise.all(hosts.map((host) => trialOn(options, host, ip)));
-  const [observed, results] = await Promise.all([survey(options, hosts), trials]);
+  const paths = blockedAmong(probeAsker(options), hosts);
+  const [observed, results, blocked] = await Promise.all([survey(options, hosts), trials, paths]);
   const routers = routerViews(observed, options.shared()).map((each, at) => ({ ...each, trial: results[at] ?? null }));
-  const reason = whyNotFloating(ip, routers, body.force === true);
+  const reason = whyNotFloating(ip, routers, body.force === true, blocked);
   if (reason !== null) throw new RequestFailure(409, reason);
   await options.records.set({ [key]: newFloatingAddress(ip, options.shared().floating, randomBytes(6)) });
 }

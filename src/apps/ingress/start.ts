@@ -18,16 +18,17 @@ import { dnsHookOf, providerOpener } from './dns/open.ts';
 import { linksOf } from './dns/other-sites.ts';
 import { siteWatch } from './dns/site-watch.ts';
 import { isOnDuty } from './duty.ts';
+import { entryOf } from './entry.ts';
 import { tableFeeder } from './floating-table.ts';
 import { interfaceAddresses, probeMs, type RouterReport } from './report.ts';
 import { type RouterHost, routerViews } from './routers.ts';
 import { ingressRoutes } from './routes.ts';
 import { isUsed, kinds, readSettings } from './settings.ts';
-import { type SurveyOptions, survey } from './survey.ts';
+import { probeAsker, type SurveyOptions, survey } from './survey.ts';
 
 export interface IngressOptions extends Pick<SurveyOptions, 'peers' | 'http'>, Pick<FollowerOptions, 'stanceOf'> {
   readonly records: Records;
-  readonly tree: () => Pick<TreeClient, 'floating' | 'putFloating'>;
+  readonly tree: () => Pick<TreeClient, 'floating' | 'putFloating' | 'probeVrrp'>;
   readonly settings: () => HostSettings | null;
   readonly state: () => AppsState | null;
   /** The names of the router's sites. */
@@ -64,7 +65,8 @@ const surveyMs = 3_000;
 export function startIngress(options: IngressOptions): Ingress {
   const { peers, records, state, settings, log } = options;
   const open = providerOpener(options.configDir);
-  const asking = { ...options, ownReport, askRouter };
+  const ownProbe: SurveyOptions['ownProbe'] = async (probe) => options.tree().probeVrrp(probe);
+  const asking = { ...options, ownReport, ownProbe, askRouter };
   let shared = readSettings(records);
   /** A removed address stays on the host until the tree has taken it off. */
   const floated = new Set(shared.floating.map(({ ip }) => ip));
@@ -97,7 +99,8 @@ export function startIngress(options: IngressOptions): Ingress {
     ]);
     const all = interfaceAddresses();
     return {
-      ...{ readiness, floating, dns: follower?.status() ?? null },
+      ...{ readiness, dns: follower?.status() ?? null },
+      floating: floating && { ...floating, obstacle: floating.obstacle ?? feeder.obstacle() },
       addresses: all.filter((ip) => !floated.has(ip)),
       holds: all.filter((ip) => floated.has(ip)),
       hasDnsHook: existsSync(dnsHookOf(options.configDir)),
@@ -112,6 +115,14 @@ export function startIngress(options: IngressOptions): Ingress {
       return host.router === undefined || options.isRemoved(peers.self.id) ? [] : shared.floating;
     },
     hasSites: () => !isIdle(),
+    async entry(own, isKnown) {
+      const others = (): ReturnType<typeof survey> =>
+        survey(
+          asking,
+          routers().filter(({ id }) => id !== own.id),
+        );
+      return entryOf({ own, isKnown, others, status: await options.tree().floating(), ask: probeAsker(asking) });
+    },
     put: async (table) => options.tree().putFloating(table),
   });
 

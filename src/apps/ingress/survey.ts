@@ -1,11 +1,22 @@
 // Asks all routers how they are.
 
 import type { PeerClient } from '../../http/peers/peer-http.ts';
+import type { VrrpCount, VrrpProbe } from '../../lithos/floating/api.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { Readiness } from '../router/readiness.ts';
 import type { DnsStatus } from './api.ts';
-import { type AddressTrial, probeMs, type RouterReport, reportPath, trialMs, trialPath, tryAddress } from './report.ts';
+import {
+  type AddressTrial,
+  probeMs,
+  type RouterReport,
+  reportPath,
+  trialMs,
+  trialPath,
+  tryAddress,
+  vrrpPath,
+} from './report.ts';
 import type { Observed, RouterHost } from './routers.ts';
+import type { AskProbe } from './vrrp-paths.ts';
 
 export interface SurveyOptions {
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
@@ -13,6 +24,7 @@ export interface SurveyOptions {
   /** For a router whose agent does not answer. */
   readonly askRouter: (host: RouterHost) => Promise<Readiness>;
   readonly ownReport: () => Promise<RouterReport>;
+  readonly ownProbe: (probe: VrrpProbe) => Promise<VrrpCount>;
 }
 
 /** An agent that answers later is busy, and its router is asked instead. */
@@ -55,4 +67,13 @@ export async function trialOn(options: SurveyOptions, { id }: RouterHost, ip: st
   if (addr === undefined) return null;
   const answer = await options.http.postOnce(addr, trialPath, { ip }, trialMs + reportMs, maxBytes).catch(() => null);
   return (answer as { readonly trial: AddressTrial } | null)?.trial ?? null;
+}
+
+export function probeAsker(options: SurveyOptions): AskProbe {
+  async function ask(id: string, probe: VrrpProbe): Promise<unknown> {
+    if (id === options.peers.self.id) return options.ownProbe(probe);
+    const addr = addrOf(options, id);
+    return addr === undefined ? null : options.http.postOnce(addr, vrrpPath, { ...probe }, trialMs, maxBytes);
+  }
+  return async ({ id }, probe) => ((await ask(id, probe).catch(() => null)) as VrrpCount | null)?.received ?? null;
 }

@@ -31,6 +31,11 @@ export function keepalivedConfig(table: FloatingTable, placement: Placement): st
       // A host that was cut off from the others may have announced the address without their knowledge.
       'vrrp_garp_master_refresh 5',
       'vrrp_higher_prio_send_advert true',
+      // A removed host still knows the id and the password.
+      'vrrp_check_unicast_src',
+      // Otherwise each packet postpones the holder's next advertisement, even one that it ignores. A removed host would
+      // then silence the holder, and the other routers would take the address.
+      'vrrp_lower_prio_no_advert true',
     ]),
     ...(isChecked ? checkOf(table, placement) : []),
     ...table.addresses.flatMap((address) => instanceOf(address, table, placement, isChecked)),

@@ -9,15 +9,25 @@ import { writeDurably } from '../../base/replace-file.ts';
 import { readStoredFile } from '../../base/stored-file.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
-import { type FloatingObstacle, type FloatingStatus, type FloatingTable, floatingFolder } from './api.ts';
+import { BadRequest } from '../tree/bad-request.ts';
+import {
+  type FloatingObstacle,
+  type FloatingStatus,
+  type FloatingTable,
+  floatingFolder,
+  type VrrpCount,
+  type VrrpProbe,
+} from './api.ts';
 import { keepalivedConfig } from './config.ts';
 import { keepalivedIn } from './keepalived.ts';
 import { linkAround, linkOf } from './links.ts';
 import { parseFloatingTable } from './requests.ts';
+import { strangerWatch, vrrpProber } from './vrrp.ts';
 
 export interface Floating {
   put(table: FloatingTable): void;
   status(): FloatingStatus;
+  probe(probe: VrrpProbe): VrrpCount;
   /** Hands the addresses over before the router stops. The stored table applies again to the next tree. */
   shutdown(): void;
   close(): void;
@@ -33,6 +43,7 @@ export function floatingAddresses(
   const folder = floatingFolder(master.path);
   const [file, hook] = [join(folder, 'table.json'), join(folder, 'hook')];
   const keepalived = keepalivedIn(join(master.runtimeDir, 'floating'));
+  const [prober, watch] = [vrrpProber(), strangerWatch()];
   // A backup has the file too, and the host of a drill must not take the address of the original.
   const machine = readIfThere('/etc/machine-id')?.trim() ?? '';
   let table = readStoredFile(file, (bytes) => storedTable(`${bytes}`, machine), warn);
@@ -74,6 +85,7 @@ export function floatingAddresses(
     async () => {
       const wanted = table;
       placed = null;
+      watch.follow(lack() === null ? wanted : null);
       if (wanted === null || isShutDown || lack() !== null) await keepalived.stop();
       else await apply(wanted);
       // A full disk must not keep the host from taking an address.
@@ -105,7 +117,13 @@ export function floatingAddresses(
         hasHook: existsSync(hook),
         routed,
         hookResults: Object.fromEntries(hookResults),
+        hasTable: table !== null,
+        strangers: watch.strangers(),
       };
+    },
+    probe(probe) {
+      if (!existsSync(folder)) throw new BadRequest('this host is not set up for floating addresses', 409);
+      return prober(probe);
     },
     shutdown() {
       isShutDown = true;

@@ -3,7 +3,7 @@ import { isIP, isIPv4 } from 'node:net';
 import { containerNetwork, contains } from '../doors/networks.ts';
 import { expect, fieldsOf, integerOf, listOf } from '../tree/fields.ts';
 import { tunnelNetwork } from '../tunnel/api.ts';
-import { type FloatingAddress, type FloatingTable, maxFloatingAddresses } from './api.ts';
+import { type FloatingAddress, type FloatingTable, maxFloatingAddresses, type VrrpProbe } from './api.ts';
 
 const specialNetworks = ['0.0.0.0/8', '127.0.0.0/8', '169.254.0.0/16', '224.0.0.0/3', containerNetwork, tunnelNetwork];
 
@@ -23,6 +23,13 @@ function addressOf(value: unknown, key: string): FloatingAddress {
   expect(typeof ip === 'string' && mayFloat(ip), `${key}.ip`, 'a unicast address');
   expect(typeof password === 'string' && /^[A-Za-z\d]{8}$/.test(password), `${key}.password`, '8 letters and digits');
   return { ip, id: integerOf(id, `${key}.id`, 1, 255), password };
+}
+
+export function parseVrrpProbe(value: unknown): VrrpProbe {
+  const fields = fieldsOf(value, 'probe');
+  const [own, peer] = [ipOf(fields.own, 'own'), ipOf(fields.peer, 'peer')];
+  expect(isIP(peer) === isIP(own), 'peer', 'an address of the same family');
+  return { own, peer, sends: fields.sends === true };
 }
 
 export function parseFloatingTable(value: unknown): FloatingTable {

@@ -4,7 +4,7 @@ import { parseJson } from '../../base/json.ts';
 import { keptConnections, metClosedConnection } from '../../base/kept-connections.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
-import type { FloatingStatus, FloatingTable } from '../floating/api.ts';
+import type { FloatingStatus, FloatingTable, VrrpCount, VrrpProbe } from '../floating/api.ts';
 import type { LocalBlockage } from '../paths/api.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
 import type { Confirmation } from './boot-wait.ts';
@@ -55,6 +55,8 @@ export interface TreeClient {
   /** Trees before version 0.4.0 refuse this and `putFloating`. */
   floating(): Promise<FloatingStatus>;
   putFloating(table: FloatingTable): Promise<void>;
+  /** Trees before version 0.5.0 refuse this. */
+  probeVrrp(probe: VrrpProbe): Promise<VrrpCount>;
   /** Tests the paths of containers now, which can take several seconds. Version 0.2.0 refuses this. */
   testPaths(): Promise<LocalBlockage | null>;
   /** Requests that all containers and the tree stop. Does not wait. */
@@ -154,6 +156,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     putFaults: async (faults) => void (await ask('PUT', '/v1/faults', faults)),
     floating: async () => (await ask('GET', '/v1/floating')) as FloatingStatus,
     putFloating: async (table) => void (await ask('PUT', '/v1/floating', table)),
+    probeVrrp: async (probe) => (await ask('POST', '/v1/vrrp', probe)) as VrrpCount,
     testPaths: async () => ((await ask('POST', '/v1/paths')) as { readonly blocked: LocalBlockage | null }).blocked,
     shutdown: async () => {
       await ask('POST', '/v1/shutdown').catch((error: NodeJS.ErrnoException) => {

@@ -5,8 +5,8 @@ import { parseJson } from '../../base/json.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import { parseDoorTable, parseVerdicts } from '../doors/requests.ts';
-import type { FloatingTable } from '../floating/api.ts';
-import { parseFloatingTable } from '../floating/requests.ts';
+import type { FloatingTable, VrrpProbe } from '../floating/api.ts';
+import { parseFloatingTable, parseVrrpProbe } from '../floating/requests.ts';
 import { checkSender } from '../instance/check-sender.ts';
 import type { ExecRefusal } from '../instance/exec.ts';
 import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
@@ -37,6 +37,7 @@ export interface SocketHandlers {
   putFaults(faults: readonly HostFault[]): void;
   floating(): unknown;
   putFloating(table: FloatingTable): void;
+  probeVrrp(probe: VrrpProbe): unknown;
   testPaths(): unknown;
   shutdown(): unknown;
   /** Null: there is no such instance. */
@@ -137,6 +138,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
     },
     '/v1/faults': { PUT: (body) => handlers.putFaults(parseFaults(jsonOf(body))) },
     '/v1/floating': { GET: handlers.floating, PUT: (body) => handlers.putFloating(parseFloatingTable(jsonOf(body))) },
+    '/v1/vrrp': { POST: (body) => handlers.probeVrrp(parseVrrpProbe(jsonOf(body))) },
     '/v1/paths': { POST: handlers.testPaths },
     '/v1/copies': { GET: handlers.copies },
   };

@@ -140,6 +140,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
       ...socketHandlers({ ...tree, shutdown }, again),
       floating: floating.status,
       putFloating: floating.put,
+      probeVrrp: floating.probe,
       changes,
       exec: programs.open,
     });

@@ -50,7 +50,9 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   ],
   'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel, outdated: [] })),
   'address-hook': [{ ip: '192.0.2.80' }],
-  'address-obstacle': (['no-keepalived', 'not-set-up', 'no-interface', 'failed'] as const).map((obstacle) => ({
+  'address-obstacle': (
+    ['no-keepalived', 'not-set-up', 'no-interface', 'failed', 'no-vrrp', 'unannounced'] as const
+  ).map((obstacle) => ({
     obstacle,
   })),
   'dns-stale': [{ provider: 'rfc2136' }],

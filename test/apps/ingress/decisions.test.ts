@@ -4,7 +4,7 @@ import { type Candidate, whyNotFloating } from '../../../src/apps/ingress/admiss
 import type { DnsStatus, IngressView, RouterView } from '../../../src/apps/ingress/api.ts';
 import { isOnDuty } from '../../../src/apps/ingress/duty.ts';
 import { type Observed, routerViews } from '../../../src/apps/ingress/routers.ts';
-import { addressesOn, namesOn } from '../../../src/cli/cluster/ingress/leaving.ts';
+import { addressesOn, namesOn, removedRouterLines } from '../../../src/cli/cluster/ingress/leaving.ts';
 import { domainFindings } from '../../../src/cli/host/doctor/domain-findings.ts';
 import { drainResult } from '../../../src/cli/install/reboot/drain-result.ts';
 import { linkAround } from '../../../src/lithos/floating/links.ts';
@@ -115,6 +115,8 @@ it('a floating address goes to the interface whose network has it', () => {
 it.each([
   [[], viewOf([router(1, holding), router(2)])],
   [['address-split'], viewOf([router(1, holding), router(2, holding)])],
+  [['address-stranger'], viewOf([router(1, { ...holding, ...floating({ strangers: { [ip]: ['192.0.2.3'] } }) })])],
+  [[], viewOf([router(1, { ...holding, ...floating({ strangers: { [ip]: ['192.0.2.2'] } }) }), router(2)])],
   [['address-unheld'], viewOf([router(1), router(2, { holds: null, readiness: 'down' })])],
   [[], viewOf([router(1), router(2, { holds: null })])],
   [['address-obstacle'], viewOf([router(1, holding), router(2, lacking as Partial<RouterView>)])],
@@ -127,6 +129,12 @@ it.each([
     viewOf([router(1, { addresses: [] })], { addresses: [], dns: dnsOf({ foreign: ['198.51.100.9'] }) }),
   ],
 ])('finds the problems %j', (kinds, view) => expect(troublesOf(view).map(({ kind }) => kind)).toEqual(kinds));
+
+it('the removal of a router that is off warns of its disk, and of the credentials of a hook', () => {
+  expect(removedRouterLines(viewOf([router(1)]), false)).toEqual([expect.stringMatching(/192.0.2.80.*erase its disk/)]);
+  expect(removedRouterLines(viewOf([router(1, floating({ hasHook: true }))]), false)[1]).toContain('revoke');
+  expect(removedRouterLines(viewOf([router(1)], { addresses: [] }), false)).toEqual([]);
+});
 
 describe('a drain', () => {
   const waysOf = (view: IngressView) => [...addressesOn('web1', view), ...namesOn('web1', view)];

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { IngressView } from '../../../src/apps/ingress/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
@@ -38,6 +38,14 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
   const writeHook = (host: AppHost, text = `echo ${host.name} "$1" >> ${cluster.dir}/calls`) =>
     ensureText(host.path('lithos/floating/hook'), `#!/bin/sh\n${text}\n`, 0o755);
   const problems = async () => (await cluster.entry.overview()).problems.map(({ kind }) => kind);
+  /** Like the firewall of a provider, it admits replies. */
+  const dropVrrp = ({ number }: AppHost) =>
+    cluster.network.run(
+      number,
+      ['nft', '-f', '-'],
+      'table inet cloud { chain in { type filter hook input priority 0; ct state established accept; meta l4proto 112 drop; }; }',
+    );
+  const admitVrrp = ({ number }: AppHost) => cluster.network.run(number, ['nft', 'delete table inet cloud']);
 
   beforeAll(async () => {
     cluster = new DeployCluster(3);
@@ -46,6 +54,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     const records = `www 3600 A ${cluster.host(1).ip}\nwww 3600 TXT other\nold 77 A 10.9.9.9\n`;
     knot = await startKnot(cluster.dir, { ip: cluster.network.ipOf(154), records });
     await cluster.start();
+    for (const host of cluster.hosts) dropVrrp(host);
   });
 
   afterAll(async () => {
@@ -70,12 +79,73 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     },
   );
 
-  step('gives an address of each family to one host, before there is an app', async () => {
+  step('refuses an address while a firewall drops VRRP, also when repeated, and calls no hook', async () => {
     for (const host of cluster.hosts) writeHook(host);
+    for (const _ of [1, 2]) {
+      const { code, stderr } = await ingress('address', ip);
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/VRRP does not pass from web.*DNS that follows/s)]);
+      expect(stderr.match(/from web\d to web\d/g)).toHaveLength(3);
+    }
+    expect([holders(), existsSync(`${cluster.dir}/calls`)]).toEqual([[], false]);
+    for (const host of cluster.hosts) admitVrrp(host);
+  });
+
+  step('gives an address of each family to one host, before there is an app', async () => {
     const [four, six] = await Promise.all([ip, ip6].map((each) => succeed(ingress('address', each))));
     expect(four?.stdout).toContain(`${(await holder()).name} has ${ip}.`);
     expect(six?.stdout).toContain(`${(await holder(ip6)).name} has ${ip6}.`);
     await expect.poll(() => calls().at(-1)).toBe(`${holders()[0]?.name} ${ip}`);
+  });
+
+  step('keeps the address although a removed host announces it, and reports that host', async () => {
+    // Among equal priorities, VRRP prefers the highest address.
+    const [removed, rest] = [cluster.host(3), [cluster.host(1), cluster.host(2)]];
+    const ownHolders = () => holders().filter((host) => host !== removed);
+    await removed.kill('agent');
+    await cluster.leader();
+    const { stdout } = await succeed(cluster.run(['hosts', 'remove', removed.name, '--force']));
+    expect(stdout).toMatch(new RegExp(`${ip}.*\nIf its hook has credentials`));
+    await cluster.until('two holders', () => holders().includes(removed) && ownHolders().length === 1);
+    const kept = ownHolders();
+    const seen = new Set<string>();
+    await cluster.until('the problem', async () => {
+      seen.add(ipsOf(ownHolders()).join());
+      return (await problems()).includes('address-stranger');
+    });
+    expect([...seen]).toEqual(ipsOf(kept));
+    expect((await ingress('list')).stdout).toContain(`${ip} is also announced by ${removed.ip}`);
+    // keepalived can postpone the holder's own advertisement at each one that it ignores.
+    const counter = `table ip count { chain in { type filter hook input priority 0; ip saddr ${kept[0]?.ip} ip protocol 112 counter; }; }`;
+    const { number } = rest.find((host) => host !== kept[0]) as AppHost;
+    cluster.network.run(number, ['nft', '-f', '-'], counter);
+    await cluster.until('12 advertisements of the holder', () => {
+      seen.add(ipsOf(ownHolders()).join());
+      return Number(/packets (\d+)/.exec(cluster.network.run(number, ['nft', 'list table ip count']))?.[1]) >= 12;
+    });
+    expect([...seen]).toEqual(ipsOf(kept));
+    await removed.start('agent');
+    await cluster.until('the end of the problem', async () => !(await problems()).includes('address-stranger'));
+    expect(holders()).toEqual(kept);
+  });
+
+  step('keeps a later router out for as long as it does not hear the others', async () => {
+    const [later, kept] = [cluster.host(3), holders()];
+    const hasKeepalived = () => existsSync(later.path('run/floating/vrrp.pid'));
+    const callsOfLater = () => calls().filter((line) => line.startsWith(later.name)).length;
+    const before = callsOfLater();
+    // This rule admits no replies, because the host has sent advertisements shortly before.
+    cluster.network.run(
+      later.number,
+      ['nft', '-f', '-'],
+      'table inet cloud { chain in { type filter hook input priority 0; meta l4proto 112 drop; }; }',
+    );
+    await succeed(cluster.run(['hosts', 'remove', '--undo', later.name]));
+    await cluster.until('the problem', async () => (await problems()).includes('address-obstacle'));
+    expect((await ingress('list')).stdout).toMatch(/web3: .*VRRP does not pass from web1 to web3, from web2 to web3/);
+    expect([holders(), hasKeepalived(), callsOfLater()]).toEqual([kept, false, before]);
+    admitVrrp(later);
+    await cluster.until('its keepalived', hasKeepalived);
+    await cluster.until('the end of the problem', async () => !(await problems()).includes('address-obstacle'));
   });
 
   step('serves an app at both addresses', async () => {

@@ -32,6 +32,7 @@ export const problemLabels: Readonly<Record<ProblemKind | 'app-errors' | 'app-sl
   'tunnel-unused': 'tunnel not in use',
   'address-unheld': 'no host has the floating address',
   'address-split': 'several hosts have the floating address',
+  'address-stranger': 'another machine has the floating address',
   'address-hook': 'address hook fails',
   'address-obstacle': 'unfit for a floating address',
   'dns-stale': 'DNS is not updated',

@@ -1,6 +1,5 @@
-import { hookPath, obstacleFix } from '../../../apps/ingress/admission.ts';
+import { hookPath, type ObstacleCode, obstacleFix, vrrpFix } from '../../../apps/ingress/admission.ts';
 import { advice, command, stellwerk } from '../../../base/advice.ts';
-import type { FloatingObstacle } from '../../../lithos/floating/api.ts';
 import { kind } from './declaration.ts';
 
 /** An address changes its host within 5 s, and the routers are asked every 3 s. */
@@ -18,8 +17,16 @@ export const ingressKinds = {
     severity: 'error',
     afterMs,
     page: 'peers',
-    advice: advice`Fix for ufw and firewalld, as root on each router: ${stellwerk('setup')}. In another firewall, such as that of the provider, allow VRRP (IP protocol 112) between the hosts.`,
+    advice: vrrpFix,
     manual: 'several hosts have the same floating address',
+  }),
+  'address-stranger': kind({
+    severity: 'error',
+    afterMs,
+    page: 'peers',
+    advice:
+      'It is probably a removed host, or a clone of a host. Switch it off. If you cannot, revoke the credentials that its hook has for the provider.',
+    manual: 'a machine that is no router of the cluster [announces a floating address](ingress.md#a-removed-router)',
   }),
   'address-hook': kind<{ readonly ip: string }>({
     severity: 'error',
@@ -29,7 +36,7 @@ export const ingressKinds = {
       advice`Its last output, as root on that host: ${command('cat', `/run/lithos/floating/${ip}.output`)}`,
     manual: 'the [hook](ingress.md#the-address-of-a-provider) fails on the host that has a floating address',
   }),
-  'address-obstacle': kind<{ readonly obstacle: FloatingObstacle['kind'] | 'no-hook' }>({
+  'address-obstacle': kind<{ readonly obstacle: ObstacleCode | 'no-hook' }>({
     severity: 'warning',
     afterMs,
     page: 'host',

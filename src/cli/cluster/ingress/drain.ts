@@ -4,7 +4,7 @@ import { holdersOf, type IngressView, ingressPath } from '../../../apps/ingress/
 import { accepted } from '../../../client/agent.ts';
 import { lackIn } from '../../../client/capabilities.ts';
 import type { Session } from '../../remote/session.ts';
-import { addressesOn, namesOn, type Way } from './leaving.ts';
+import { addressesOn, namesOn, removedRouterLines, type Way } from './leaving.ts';
 
 const askEveryMs = 1_000;
 /** A router may fail a single probe, and must not end the wait by that. */
@@ -37,14 +37,10 @@ async function follow(
   }
 }
 
-/** For a host that is removed while it may still run. Without its agent, it does not learn of that. */
-export async function keptAddressLines(session: Pick<Session, 'cluster'>): Promise<readonly string[]> {
-  const addresses = (await usedView(session).catch(() => null))?.addresses ?? [];
-  return addresses.length === 0
-    ? []
-    : [
-        `Until it is switched off or its agent runs, it can keep or take ${addresses.join(', ')}, and with that the visitors.`,
-      ];
+/** For a removed router. It learns of its removal only through its agent, and not at all after a change of the keys. */
+export async function keptAddressLines(session: Pick<Session, 'cluster'>, mayRun: boolean): Promise<readonly string[]> {
+  const view = await usedView(session).catch(() => null);
+  return view === null ? [] : removedRouterLines(view, mayRun);
 }
 
 /** Returns whether the cluster uses ingress. */

@@ -74,3 +74,16 @@ export function namesOn(host: string, { routers, providers, dns }: IngressView):
   const reason = stays ? ', because no other router is ready' : problem ? `: ${problem}` : '';
   return [{ way, stays, pending: `DNS still leads to ${host}${reason}` }];
 }
+
+export function removedRouterLines({ addresses, routers }: IngressView, mayRun: boolean): readonly string[] {
+  if (addresses.length === 0) return [];
+  const listed = addresses.join(', ');
+  return [
+    mayRun
+      ? `Until it is switched off or its agent runs, it can keep or take ${listed}, and with that the visitors.`
+      : `It was a router for ${listed}. If it runs or starts again without learning of its removal, it can draw visitors away. Delete the server, or erase its disk.`,
+    ...(routers.some(({ floating }) => floating?.hasHook)
+      ? ['If its hook has credentials for the provider, replace them on the other routers and revoke them.']
+      : []),
+  ];
+}

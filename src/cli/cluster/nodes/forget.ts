@@ -104,10 +104,11 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   const answer = reply.value as Answer;
   if (answer?.danger === undefined) {
     const host = answer?.removed?.hostname ?? '';
-    const runsOn =
-      answer?.isRunning || mayRun(state?.hosts[host])
-        ? [runsOnText(doubledOn(state, host)), ...(await keptAddressLines({ cluster }))]
-        : [];
+    const isOn = answer?.isRunning === true || mayRun(state?.hosts[host]);
+    const runsOn = [
+      ...(isOn ? [runsOnText(doubledOn(state, host))] : []),
+      ...(isOn || state?.hosts[host]?.router !== undefined ? await keptAddressLines({ cluster }, isOn) : []),
+    ];
     const failovers = answer?.before ? [] : failoverLines(held);
     print(answer, ...doneText(node, accepted(reply) as Answer), ...runsOn, ...failovers, ...ways('removed'));
     return exits.fine;
