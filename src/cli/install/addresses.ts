@@ -24,19 +24,24 @@ function outerAddress({ ips, sshIps }: Place, family: number): string | undefine
   return preferred.find((ip) => isIP(ip) === family);
 }
 
-/** The address of the first host of a new cluster. Null: the hosts have no network in common. */
-export function firstAddress(first: Place, others: readonly (Place & Paths)[]): string | null {
+/** The address of the first host in a private network that is known to connect it with all others. */
+export function sharedAddress(first: Place, others: readonly Paths[]): string | null {
   const isShared = (ip: string): boolean =>
     others.every(({ toFirst, fromFirst }) => toFirst.includes(ip) && fromFirst.length > 0);
-  const inner = first.ips.filter(isPrivate);
   // A single host gives no evidence that a later one will reach its private address.
-  const shared = others.length === 0 ? [] : inner.filter(isShared);
+  const shared = others.length === 0 ? [] : first.ips.filter(isPrivate).filter(isShared);
+  return shared.find((ip) => first.sshIps.includes(ip)) ?? shared[0] ?? null;
+}
+
+/** The address of the first host of a new cluster. Null: the hosts have no network in common. */
+export function firstAddress(first: Place, others: readonly (Place & Paths)[]): string | null {
+  const inner = first.ips.filter(isPrivate);
   const outer = [4, 6]
     .filter((family) => others.every((other) => outerAddress(other, family) !== undefined))
     .flatMap((family) => outerAddress(first, family) ?? []);
   // The hosts may let ssh in only from a jump host, so that they could not test their paths.
   const untested = others.every(({ ips }) => ips.some(isPrivate)) ? inner : [];
-  return [...shared.filter((ip) => first.sshIps.includes(ip)), ...shared, ...outer, ...untested][0] ?? null;
+  return sharedAddress(first, others) ?? [...outer, ...untested][0] ?? null;
 }
 
 export type JoinAddress =

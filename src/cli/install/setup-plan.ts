@@ -1,6 +1,8 @@
 // Decides what `stellwerk setup HOST…` does on each host.
+import { isIP } from 'node:net';
 import { splitAddr } from '../../base/address.ts';
-import { firstAddress, joinAddress, type Paths } from './addresses.ts';
+import { isPrivate } from '../host/setup/addresses.ts';
+import { firstAddress, joinAddress, type Paths, sharedAddress } from './addresses.ts';
 import { type Dependency, missingDependencies } from './dependencies.ts';
 import {
   compareVersions,
@@ -97,15 +99,61 @@ export function takenNames(hosts: readonly NamedHost[], status: ClusterStatus | 
     );
 }
 
+export interface Move {
+  readonly from: string;
+  readonly to: string;
+}
+
 /**
- * Returns the value of --address by the target of each host that needs one. Hosts that have an address keep it. Throws a
- * Refusal.
+ * A single host has taken its public address for lack of evidence, which the first newcomers now give. A larger cluster
+ * stays where it is, because its hosts might not reach each other during a move.
+ */
+export function possibleMove({ host, status }: Seen<NamedHost>, others: readonly (NamedHost & Paths)[]): Move | null {
+  const from = splitAddr(addrIn(status, host) ?? '')?.host;
+  const isAlone = status?.nodes.length === 1 && status.leader !== null && !others.some(({ hasAddress }) => hasAddress);
+  const to = sharedAddress(host, others);
+  return isAlone && from !== undefined && !isPrivate(from) && to !== null ? { from, to } : null;
+}
+
+/** `tie` is the reason against the move. `targets` are all hosts in the order of the command line. */
+export function moveNote(
+  first: NamedHost,
+  others: readonly (NamedHost & Paths)[],
+  targets: readonly string[],
+  { from, to, tie }: Move & { readonly tie: string | null },
+): string {
+  if (tie === null)
+    return `${first.hostname} moves from ${from} to ${to}, in the private network of the hosts. Its apps keep running, and its agent then listens only there.`;
+  const ipOf = (target: string): string =>
+    others.find((host) => host.target === target)?.fromFirst.find((ip) => isIP(ip) === isIP(to)) ?? to;
+  return `The hosts share a private network, but ${first.hostname} keeps ${from}, because ${tie}. So firewalls must admit the public addresses. To move anyway, interrupt this command and add: --address ${targets.map(ipOf).join(',')}`;
+}
+
+/** Explains why newcomers get public addresses although all hosts have private ones. */
+export function publicNotes(
+  first: NamedHost,
+  others: readonly (NamedHost & Paths)[],
+  chosen: ReadonlyMap<string, string>,
+): readonly string[] {
+  const newcomers = others.filter(({ target }) => chosen.has(target) && !isPrivate(chosen.get(target) ?? ''));
+  if (newcomers.length === 0 || ![first, ...newcomers].every(({ ips }) => ips.some(isPrivate))) return [];
+  const why =
+    sharedAddress(first, newcomers) === null
+      ? 'the hosts do not reach the SSH servers of each other at their private ones'
+      : 'its members have these';
+  return [`The cluster uses public addresses, because ${why}. Firewalls must admit the public addresses.`];
+}
+
+/**
+ * Returns the value of --address by the target of each host that needs one. Hosts that have an address keep it, except
+ * that the first one gets `movesTo`. Throws a Refusal.
  */
 export function planAddresses(
   { host: first, status }: Seen<NamedHost>,
   others: readonly (NamedHost & Paths)[],
+  movesTo?: string,
 ): ReadonlyMap<string, string> {
-  const chosen = new Map<string, string>();
+  const chosen = new Map<string, string>(movesTo === undefined ? [] : [[first.target, movesTo]]);
   const newcomers = others.filter(({ hasAddress }) => !hasAddress);
   const listed = (host: NamedHost): string =>
     `${host.target} (${[...new Set([...host.ips, ...host.sshIps])].join(', ')})`;

@@ -8,6 +8,7 @@ import { isValidName } from '../../http/access/token.ts';
 import { isLocalAdvice, remoteNextSteps } from '../host/setup/next-steps.ts';
 import { checkPoolChoices } from '../host/setup/pool.ts';
 import type { SetupOptions } from '../host/setup/run.ts';
+import { addressUses, tieOf } from './address-ties.ts';
 import { type Allowed, allowAdmin, loginKey, readAdminKey } from './admin.ts';
 import { type GivenOption, optionWords } from './given-options.ts';
 import { exclusively, installAll, sendPackage } from './installer.ts';
@@ -21,9 +22,12 @@ import {
   addrIn,
   chooseFirst,
   type Installation,
+  moveNote,
   planAddresses,
   planInstallations,
+  possibleMove,
   presentVersion,
+  publicNotes,
   type Seen,
   takenNames,
 } from './setup-plan.ts';
@@ -58,11 +62,16 @@ export async function runRemoteSetup(
     const first = chooseFirst(await Promise.all(hosts.map(look)));
     refuseIfAny(takenNames(hosts, first.status));
     const others = hosts.filter((host) => host !== first.host);
-    const addresses = listed ?? (await chooseAddresses(first, others));
+    const { addresses, addressNotes } =
+      listed === null ? await chooseAddresses(first, others, targets) : { addresses: listed, addressNotes: [] };
     // ssh-keygen may ask for a passphrase, which the user should not have to wait for.
     const key = namedKey ?? loginKey(first.host.target);
     for (const host of hosts) sayer(host, hosts)(introduction(host, first.host));
-    print(...notes, ...(installations.some(({ file }) => file !== null) ? keptBuildNotes(source, hosts) : []));
+    print(
+      ...addressNotes,
+      ...notes,
+      ...(installations.some(({ file }) => file !== null) ? keptBuildNotes(source, hosts) : []),
+    );
     const contents = await readPackages(source, installations);
     try {
       await installEverywhere(installations, hosts, contents);
@@ -101,11 +110,24 @@ async function look(host: Host): Promise<Seen<Host>> {
   return { host, status: typeof status === 'string' ? null : status };
 }
 
-async function chooseAddresses(first: Seen<Host>, others: readonly Host[]): Promise<ReadonlyMap<string, string>> {
+async function chooseAddresses(
+  first: Seen<Host>,
+  others: readonly Host[],
+  targets: readonly string[],
+): Promise<{ readonly addresses: ReadonlyMap<string, string>; readonly addressNotes: readonly string[] }> {
   const tested = [];
   for (const host of others)
     tested.push({ ...host, ...(host.hasAddress ? noPaths : await testPaths(first.host, host)) });
-  return planAddresses(first, tested);
+  const move = possibleMove(first, tested);
+  if (move === null) {
+    const addresses = planAddresses(first, tested);
+    return { addresses, addressNotes: publicNotes(first.host, tested, addresses) };
+  }
+  const tie = tieOf(await addressUses(first.host), !first.host.ips.includes(move.from));
+  return {
+    addresses: planAddresses(first, tested, tie === null ? move.to : undefined),
+    addressNotes: [moveNote(first.host, tested, targets, { ...move, tie })],
+  };
 }
 
 function introduction(host: Host, first: Host): string {

@@ -1,12 +1,21 @@
 import { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
+import { tieOf } from '../../../src/cli/install/address-ties.ts';
 import { withoutSharedIps } from '../../../src/cli/install/addresses.ts';
 import { missingDependencies } from '../../../src/cli/install/dependencies.ts';
 import { readFacts } from '../../../src/cli/install/facts.ts';
 import { optionWords, recordOptions } from '../../../src/cli/install/given-options.ts';
 import { hostProblems } from '../../../src/cli/install/refusals.ts';
 import { deployUrl } from '../../../src/cli/install/remember.ts';
-import { chooseFirst, planAddresses, planInstallations, takenNames } from '../../../src/cli/install/setup-plan.ts';
+import {
+  chooseFirst,
+  moveNote,
+  planAddresses,
+  planInstallations,
+  possibleMove,
+  publicNotes,
+  takenNames,
+} from '../../../src/cli/install/setup-plan.ts';
 import { clusterAt, fresh, member, packagesOf } from './hosts.ts';
 
 describe('the facts of a host', () => {
@@ -150,6 +159,50 @@ describe('the addresses', () => {
 
   it('of a single host is the one that is known to be reachable', () => {
     expect(ofNew(twoNetworks(1))).toEqual(['203.0.113.1']);
+  });
+
+  describe('of a single member', () => {
+    const host = member(1, '0.4.0', { ips: twoNetworks(1).ips });
+    const [alone, second] = [{ host, status: clusterAt(['203.0.113.1']) }, twoNetworks(2, connected)];
+    const move = { from: '203.0.113.1', to: '10.114.0.1' };
+
+    it('moves into the private network that it shares with all newcomers, also from behind a NAT', () => {
+      expect(possibleMove(alone, [second])).toEqual(move);
+      expect(possibleMove({ ...alone, host: { ...host, ips: ['10.114.0.1'] } }, [second])).toEqual(move);
+      expect([...planAddresses(alone, [second], move.to)]).toEqual([['root@web1', '10.114.0.1']]);
+    });
+
+    it('stays without such a network, or if other hosts may depend on it', () => {
+      expect(possibleMove(alone, [])).toBeNull();
+      expect(possibleMove(alone, [second, twoNetworks(3)])).toBeNull();
+      for (const status of [
+        clusterAt(['10.19.0.1']),
+        clusterAt(['203.0.113.1', '203.0.113.3']),
+        clusterAt(['203.0.113.1'], { leader: null }),
+      ])
+        expect(possibleMove({ host, status }, [second])).toBeNull();
+    });
+
+    it('stays for links, for DNS behind a NAT and for options by hand, and the note has the list that moves it', () => {
+      const unused = { sites: { name: null, byOptions: null }, ingress: { providers: [] }, isSetByHand: false };
+      const withDns = { ...unused, ingress: { providers: [{}] } };
+      expect([tieOf(unused, true), tieOf(withDns, false)]).toEqual([null, null]);
+      expect(tieOf(withDns, true)).toContain('DNS');
+      expect(tieOf({ ...unused, isSetByHand: true }, false)).toContain('options');
+      expect(tieOf({ ...unused, sites: null }, false)).toContain('does not tell');
+      const tie = tieOf({ ...unused, sites: { name: 'fra', byOptions: null } }, false);
+      expect(moveNote(host, [second], ['root@web2', 'root@web1'], { ...move, tie })).toMatch(
+        /linked sites.*--address 10.114.0.2,10.114.0.1$/,
+      );
+    });
+  });
+
+  it('get an explanation if they are public although all hosts have private ones', () => {
+    const notesOf = (first: Host, other: Host) =>
+      publicNotes(first, [other], planAddresses({ host: first, status: null }, [other]));
+    expect(notesOf(twoNetworks(1), twoNetworks(2))).toEqual([expect.stringContaining('SSH servers')]);
+    expect(notesOf(twoNetworks(1), twoNetworks(2, connected))).toEqual([]);
+    expect(notesOf(fresh(1), fresh(2))).toEqual([]);
   });
 
   it('of a new host follow those of the cluster, and members keep theirs', () => {
