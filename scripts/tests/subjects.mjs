@@ -148,7 +148,18 @@ export const subjects = [
   ],
   [
     ['src/cli/host/', 'src/cli/install/', 'src/apps/setup/', 'src/ssh/'],
-    ['cli/', 'setup', 'ssh-setup', 'host', 'firewalls', 'operations', 'recovery', 'install-guide', 'tutorial'],
+    [
+      'cli/',
+      'setup',
+      'ssh-setup',
+      'private-network',
+      'host',
+      'firewalls',
+      'operations',
+      'recovery',
+      'install-guide',
+      'tutorial',
+    ],
   ],
   [
     ['src/quickstart/', 'examples/quickstart/'],
