@@ -9,12 +9,13 @@ local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
 local secrets = require 'stellwerk/apps/secrets'
 local shape = require 'stellwerk/apps/shape'
+local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local variables = require 'stellwerk/apps/variables'
 local volumes = require 'stellwerk/apps/volumes'
 local mirror = {}
 
---- A host that reboots keeps its copies, as in apps/copies.
+--- How long a host keeps its copies if it still answers without its agent, or if no other host can get them.
 local lost_ms = 300000
 
 ---@param release KeptRelease
@@ -164,6 +165,22 @@ local function follow_volumes(app, told)
   end
 end
 
+--- Whether the host has a copy of the present generation of each volume.
+---@param app AppState
+---@param group Group
+---@param host Host
+---@return boolean
+local function has_copies(app, group, host)
+  for _, name in ipairs(group.volumes) do
+    local paired = app.standby.volumes[name]
+    local function is_current(copy) return copy.id == paired.id and copy.generation == paired.generation end
+    if paired and not func.filter(stored.on(host, app, name).replicas or {}, is_current)[1] then return false end
+  end
+  return true
+end
+
+--- A lost host is replaced at once, because a takeover has no data until then. If it returns before its successor has
+-- the copies, it gets them back. That spares a full transfer after a reboot.
 ---@param round Round
 ---@param app AppState
 ---@param group Group
@@ -172,17 +189,18 @@ end
 local function receiver(round, app, group, present)
   local known, host = round.state.hosts[present or ''], round:host(present or '')
   local is_usable = known and known.pool and not (known.lost and round:reached(known.lost + lost_ms))
-  if is_usable and not (host.alive and host.facts and promote.obstacle(app, group, host)) then return present end
+  local is_able = is_usable and (host.silent or host.alive and not (host.facts and promote.obstacle(app, group, host)))
+  if is_able and (not stored.keeper(host) or has_copies(app, group, host)) then return present end
   local best, best_rank
   for _, each in ipairs(round.host_list) do
     if each.alive and each.facts and (round.state.hosts[each.name] or {}).pool then
       local has_data = stored.on(each, app, group.volumes[1]).snapshots ~= ''
-      local rank = (promote.obstacle(app, group, each) and 0 or 8) + (each.name == present and 4 or 0) + (has_data and 2 or 0)
-        + each.free_memory / math.max(1, each.memory)
+      local rank = (promote.obstacle(app, group, each) and 0 or has_copies(app, group, each) and 16 or 8)
+        + (each.name == present and 4 or 0) + (has_data and 2 or 0) + each.free_memory / math.max(1, each.memory)
       if not best or rank > best_rank then best, best_rank = each.name, rank end
     end
   end
-  return best
+  return best or is_usable and not host.alive and present or nil
 end
 
 --- The volumes of the pair, divided into those that must be on one host.
@@ -241,8 +259,11 @@ local function room_problem(round, app)
   for name, each in pairs(app.standby.volumes) do
     if not each.host then return ('No host has a pool for the volume "%s". See: stellwerk doctor'):format(name) end
     if (round.state.hosts[each.host] or {}).lost then
-      local text = 'The copy of the volume "%s" is on %s, which is lost. Another host with a pool gets a copy %d minutes after the loss. '
-      return text:format(name, each.host, lost_ms // 60000) .. 'Until then, a takeover has older data or none.'
+      local host = round:host(each.host)
+      local next_step = host.silent and ('Another host with a pool gets a copy after %d minutes.'):format(lost_ms // 60000)
+        or 'No other host has a pool.'
+      local text = 'The copy of the volume "%s" is on %s, which %s. %s A takeover now has older data or none.'
+      return text:format(name, each.host, silence.text(host), next_step)
     end
   end
   local spec = releases.spec(app, app.release)
