@@ -67,6 +67,8 @@ export interface StandbyView
   /** Why the standby is not ready, as sentences. Null: it is. */
   readonly lack: string | null;
   readonly isHeard: boolean;
+  /** Both sites are standbys, and neither will start the app by itself. */
+  readonly runsNowhere?: true;
   /** In the active site, all processes have their instances. */
   readonly isServing: boolean;
   /** The other site has not taken over, or has not answered in time. */
@@ -110,7 +112,7 @@ export function standbyText(view: StandbyView, nowMs: number): string {
   const { site, role, handed, switching, release, hasRoom, upTo, lack } = view;
   if (handed)
     return `handed over to the site ${site}, which has not confirmed that it runs the app${lack === null || view.isHeard ? '' : `. ${lack}`}`;
-  if (view.recovered && lack !== null) return lack;
+  if ((view.recovered || view.runsNowhere) && lack !== null) return lack;
   if (switching === 'back') return `starts again after a switch to the site ${site} has failed`;
   if (switching)
     return `is being switched to the site ${site}: ${switching === 'copy' ? 'copying' : 'stopped for the last transfer'}`;

@@ -1,7 +1,7 @@
 // Combines the reports of both sites for the scheduler and for people.
 import { ownEntry } from '../../base/own-entry.ts';
 import { formatBytes, formatDuration } from '../../base/quantities.ts';
-import type { PairFacts, PairReport, PartnerFacts, SiteRouters } from '../model/standby.ts';
+import type { PairFacts, PairReport, PairState, PartnerFacts, SiteRouters } from '../model/standby.ts';
 import { recoveredText, type StandbyView } from '../model/standby-view.ts';
 import type { PairFigures, SiteReport } from './protocol.ts';
 import { isServing, originOf, type PairedApp } from './report.ts';
@@ -113,6 +113,7 @@ export function pairView(app: PairedApp, known: Knowledge, stored: Table<number 
     upTo: times.length === 0 || times.includes(0) ? null : Math.min(...times),
     lack,
     isHeard: told !== undefined,
+    ...(areBothStandbys(app.standby, told) && { runsNowhere: true }),
     isServing: isActive ? isServing(app) : told?.role === 'active' && figures?.isServing === true,
     isUndisputed:
       (last?.pair !== pair || last.epoch <= epoch || last.recovered === true) &&
@@ -120,6 +121,11 @@ export function pairView(app: PairedApp, known: Knowledge, stored: Table<number 
       (known.hasWaited || (known.isCurrent && !isUnannounced(known.told, app.name))),
     forwards: (routers?.addresses.length ?? 0) > 0,
   };
+}
+
+/** During a switch, one of them has `handed`. */
+function areBothStandbys(own: PairState, told: PairState | undefined): boolean {
+  return [own, told].every((each) => each?.role === 'standby' && !each.handed && !each.recovered);
 }
 
 /** The states that only the recovery of a site from a backup can cause. */
@@ -136,7 +142,7 @@ function recoveryLack({ name, standby: own }: PairedApp, told: PairReport | unde
         : `See: stellwerk status ${name} --to ${site}`;
     return `The site ${site} was recovered from a backup, and keeps ${name} stopped. ${way}`;
   }
-  if (own.role !== 'standby' || told?.role !== 'standby' || own.handed || told.handed) return null;
+  if (told === undefined || !areBothStandbys(own, told)) return null;
   return `Both sites are standbys, so ${name} runs nowhere. Start it in the one with the later state: ${takeOver}${told.epoch > own.epoch ? ` --to ${site}` : ''}`;
 }
 

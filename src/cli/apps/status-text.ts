@@ -126,7 +126,8 @@ export function checkAnswerLines({ name, checkAnswer }: ProcessView): readonly s
   ];
 }
 
-export function hasProblem({ processes, settled, warnings, release, removing }: AppView): boolean {
+export function hasProblem({ processes, settled, warnings, release, removing, standby }: AppView): boolean {
+  if (standby?.runsNowhere && !removing) return true;
   const lacks = ({ ready, wanted, unplaced, instances }: ProcessView): boolean =>
     unplaced !== null ||
     (ready < wanted && (settled || instances.some(({ state }) => ['failing', 'lost'].includes(state))));

@@ -1,10 +1,13 @@
 // A site that `backups recover` brings back with an earlier state and earlier data than its standby has.
 
 import { describe, expect, it, vi } from 'vitest';
+import type { AppsFacts } from '../../../src/agent/problems/facts.ts';
+import { standbyFindings } from '../../../src/agent/problems/standby.ts';
 import { changeIn } from '../../../src/apps/ingress/dns/plan.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
 import { hasCopies } from '../../../src/apps/model/standby-view.ts';
 import { stanceOf } from '../../../src/apps/standby/clearance.ts';
+import { hasProblem } from '../../../src/cli/apps/status-text.ts';
 import { awaitApps } from '../../../src/cli/host/backup/recover-apps.ts';
 import { answering } from '../../cli/answering.ts';
 import { Pair, release } from './pair.ts';
@@ -126,6 +129,11 @@ describe('a site that is recovered from a backup', () => {
     ams.elect('h1');
     await pair.pass(20);
     expect(ams.standbys().apps.shop?.lack).toMatch(/runs nowhere.*takeover shop --to fra$/);
+    const findings = (site: typeof ams) => standbyFindings({ apps: { standbys: site.standbys() } as AppsFacts });
+    for (const site of [fra, ams]) {
+      expect(findings(site)).toMatchObject([{ kind: 'standby-both', severity: 'critical', afterMs: 0, app: 'shop' }]);
+      expect(hasProblem({ ...site.view, standby: site.standbys().apps.shop! })).toBe(true);
+    }
     expect(await pair.tick(fra, { action: 'takeover' })).not.toHaveProperty('error');
     await pair.until('the pair', () => pair.active() === fra);
   });

@@ -14,6 +14,14 @@ export const standbyKinds = {
     advice: ({ app }) => advice`Compare in both sites: ${stellwerk('status', app)}`,
     manual: 'the [standby](standby.md#is-the-standby-ready) of an app is not ready; both sites report it',
   }),
+  'standby-both': kind<OfPair>({
+    severity: 'critical',
+    page: 'app',
+    advice: ({ app, site }) =>
+      advice`Compare the data of both sites first: ${stellwerk('status', app)} and ${stellwerk('status', app, '--to', site)}`,
+    manual:
+      'both sites of a pair are [standbys](standby.md#is-the-standby-ready), so the app runs nowhere; both report it',
+  }),
   'standby-handover': kind<OfPair>({
     severity: 'critical',
     afterMs: 30_000,
