@@ -34,6 +34,10 @@ export interface ImageView extends Progress {
   readonly bytes: number;
   readonly time: number;
   readonly signer: string;
+  /** How its folder differs from the index, as a clause. The node fetches it again. */
+  readonly damage?: string;
+  /** Its folder has replaced a damaged one. */
+  readonly isRepaired?: true;
 }
 
 export interface ShareView {

@@ -163,6 +163,23 @@ export interface NoIndex extends Pick<IndexRequest, 'bases'> {
   readonly kind: 'no-index';
 }
 
+export interface Verification {
+  readonly path: string;
+  /**
+   * Which files of a large image are hashed. `changed`: those whose inode has changed. `in-use`: the same, but shortly after
+   * the last verification only those with another modification time. Once a day, each depth hashes all files.
+   */
+  readonly depth: 'in-use' | 'changed' | 'whole';
+  /** Limits the wait for these hashes, but not for the comparison of names and attributes. */
+  readonly waitMs?: number;
+}
+
+export interface Verified {
+  readonly damage: string | null;
+  /** False: the placer is still hashing. */
+  readonly isComplete: boolean;
+}
+
 /** The placer trusts none of these requests. */
 export type PlacerProtocol = {
   /**
@@ -181,6 +198,8 @@ export type PlacerProtocol = {
   ];
   admit: [Submission & { readonly grants: readonly unknown[] }, Accepted | Refusal];
   clean: [{ readonly plan: boolean }, { readonly lines: readonly CleanLine[] }];
+  /** A damaged image becomes `wanted`. */
+  verify: [Verification, Verified];
   storeIndex: [ImageRef & IndexData, Verdict];
   begin: [ImageRef, Needs | NoIndex | Obstacle];
   /** `data`: an outline. */
@@ -239,6 +258,7 @@ export type MoverProtocol = {
   submit: [Submission & { readonly absent: readonly string[] }, Admission];
   image: [{ readonly path: string }, { readonly image: ClusterImage | null }];
   clean: PlacerProtocol['clean'];
+  verify: PlacerProtocol['verify'];
   index: PlacerProtocol['index'];
   piece: PlacerProtocol['piece'];
   stop: [Nothing, Nothing];

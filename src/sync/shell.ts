@@ -193,6 +193,9 @@ function logLines({ problems, shares, offenders }: Summary): readonly string[] {
   return [
     ...problems,
     ...shares.flatMap((share) => share.problems),
+    ...shares.flatMap(({ images }) =>
+      images.flatMap(({ path, damage }) => (damage ? `${path} is damaged: ${damage}` : [])),
+    ),
     ...offenders.map(({ host, reason }) => `${host}: ${reason}`),
   ];
 }

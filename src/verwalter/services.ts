@@ -66,6 +66,7 @@ export function startServices(
     logDir: options.logDir,
     lithosSwitch: options.lithosSwitch,
     directSwitch: options.directSwitch,
+    beforeRender: options.beforeRender,
     logKeep: options.logKeep ?? defaultLogKeep,
     ...(options.dryRun === undefined ? {} : { dryRun: options.dryRun }),
     ...(options.useSudo === undefined ? {} : { useSudo: options.useSudo }),

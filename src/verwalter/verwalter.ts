@@ -6,7 +6,7 @@ import type { LogKeep } from './log/retention.ts';
 import type { Policy } from './policy.ts';
 import type { Datacenters, Leadership, MetricSource, PeerHttp, Peers, ScheduleStamp } from './ports.ts';
 import type { RecordKeep } from './recording/record-keep.ts';
-import type { RoleStatus } from './render/renderer.ts';
+import type { RendererOptions, RoleStatus } from './render/renderer.ts';
 import type { DirectSwitch } from './render/role-job.ts';
 import type { Counts } from './round/counts.ts';
 import type { RoundSummary } from './round/round.ts';
@@ -53,6 +53,7 @@ export interface VerwalterOptions {
   readonly hosts?: () => JsonObject;
   /** Additional fields of `machine` for the templates of a role. */
   readonly machine?: (role: string) => JsonObject;
+  readonly beforeRender?: RendererOptions['beforeRender'];
   /** The bundled scheduler/worker.ts. By default it is next to the program's bundle. */
   readonly workerUrl?: URL;
   /** One line for the operator. */

@@ -1,9 +1,11 @@
 import { availableParallelism, totalmem } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AppHost } from '../../apps/host/app-host.ts';
+import { affectedImages, imagesInUse } from '../../apps/host/damaged-images.ts';
 import { FactExchange } from '../../apps/host/exchange.ts';
 import type { AppFacts, HostFacts } from '../../apps/host/facts.ts';
 import { HostImages } from '../../apps/host/host-images.ts';
+import { ImageGuard } from '../../apps/host/image-guard.ts';
 import { imageFacts } from '../../apps/host/images.ts';
 import { keepFileWriter } from '../../apps/host/keep-files.ts';
 import { clusterNotes, ownNotes } from '../../apps/host/notes.ts';
@@ -14,7 +16,7 @@ import { type Ingress, type IngressOptions, startIngress } from '../../apps/ingr
 import { type HostSettings, hostSettingsOf } from '../../apps/model/host-settings.ts';
 import { type PublishedUi, publishedUi } from '../../apps/model/published-ui.ts';
 import type { RouterRole } from '../../apps/model/sites.ts';
-import { appsStateOf } from '../../apps/model/state.ts';
+import { appsStateOf, containerName } from '../../apps/model/state.ts';
 import { startRouter } from '../../apps/router/start.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
 import { stanceOf } from '../../apps/standby/clearance.ts';
@@ -33,6 +35,7 @@ import type { Route } from '../../http/route.ts';
 import { roundMs } from '../../lithos/paths/streak.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { Sync } from '../../sync/shell.ts';
+import type { PlannedRole } from '../../verwalter/render/plan.ts';
 import { nameInSchedule, rolesOfNode } from '../../verwalter/render/variables.ts';
 import { hasDamagedSchedule } from '../../verwalter/schedule/storage.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
@@ -54,6 +57,7 @@ import { betterLeaders, growHeapForUpdates, hurryRounds } from './rounds.ts';
 import { type AppRoutesOptions, appRoutes } from './routes.ts';
 import { secretReleaseRoute } from './secret-release.ts';
 import { saltingOf, secretRoutes } from './secrets.ts';
+import { verifyRoutes } from './verify-routes.ts';
 
 export interface AppsOptions
   extends StorageOptions,
@@ -76,6 +80,8 @@ export interface Apps {
   hosts(): JsonObject;
   /** Additional fields of `machine` for the templates of a role. */
   machine(role: string): JsonObject;
+  /** Rejects if the role would start a container with a damaged image. */
+  beforeRender(plan: PlannedRole, previous: JsonObject | null): Promise<void>;
   routes(scheduling: readonly Route[]): readonly Route[];
   metrics(): readonly OwnMetric[];
   facts(): AppsFacts;
@@ -97,7 +103,18 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   const settings = () => (options.dryRun ? null : hostSettingsOf(verwalter.metadata().machine));
   const state = () => appsStateOf(verwalter.schedule()?.data);
   const role = routerRole(verwalter, peers.self);
+  const guard = new ImageGuard({
+    sync,
+    hasContainer: async (app, process) =>
+      (await tree.client().status()).containers.some(({ name }) => name === containerName(app, process)),
+    log: warn,
+  });
+  const usedImages = (): readonly string[] | null => {
+    const current = state();
+    return current && imagesInUse(current, peers.self.hostname);
+  };
   const router = startRouter({
+    guard,
     settings,
     role,
     onChange: verwalter.onChange,
@@ -256,6 +273,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     pathTests.stop,
     () => stopped.abort(),
     ...[verwalter, peers, sync].map((source) => source.onChange(wakeOnNews)),
+    sync.onChange(() => guard.follow(usedImages)),
     hurryRounds(verwalter, sync, peers.self.hostname),
     growHeapForUpdates(verwalter),
     verwalter.onChange(() => queueMicrotask(() => changes.check())),
@@ -285,6 +303,9 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     dns: ingress.dns,
     absences: () => witness.absences(),
     machine: (name) => (name === 'router' && settings() !== null ? { router: router.machine() } : {}),
+    async beforeRender({ role: app, template, variables, removed }, previous) {
+      if (template === 'stellwerk/app' && !removed) await guard.beforeStart(app, variables, previous);
+    },
     routes: (scheduling) => [
       ...appRoutes({
         state,
@@ -313,6 +334,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       }),
       ...contentsRoutes({ state, releases, records, placed: () => sync.summary.ready, peers, http }),
       ...imageRoutes({ sync, peers, http }),
+      ...verifyRoutes({ guard, placed: () => sync.summary.ready, state, peers, http }),
       ...secretRoutes(
         records,
         () => settings()?.secrets_key ?? null,
@@ -364,7 +386,8 @@ function groundsOfPass(verwalter: Verwalter, peers: Cluster, sync: Sync): unknow
     verwalter.schedulerKind(),
   ];
   const leadership = { ...peers.leadership(), schedule: null };
-  return [scheduling, verwalter.metadata().machine, leadership, members, imageFacts(sync.summary)];
+  const images = [imageFacts(sync.summary), affectedImages(sync.summary)];
+  return [scheduling, verwalter.metadata().machine, leadership, members, images];
 }
 
 /** machine/capacity.yaml can correct the size of a host that also runs other things. */

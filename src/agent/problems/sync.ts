@@ -20,6 +20,11 @@ export function syncFindings({ sync }: Pick<NodeFacts, 'sync'>): readonly Findin
 }
 
 function imageFindings(image: ImageView): readonly Finding[] {
+  const { path, damage } = image;
+  if (damage !== undefined && image.state !== 'removed') {
+    const message = `The stored image ${path} is damaged: ${damage}. No further container starts from it. Its repair: ${stateText(image)}`;
+    return [{ ...declared('image-damaged', { path }), subject: path, message }];
+  }
   const about = kindOf(image);
   if (about === null) return [];
   return [{ ...about, subject: image.path, message: `The image ${image.path} is not ready: ${stateText(image)}` }];

@@ -17,6 +17,7 @@ import { appliedAfter } from './applied.ts';
 import { hostArchitectures } from './architecture.ts';
 import { Cleaner, type CleanerOptions } from './cleaner.ts';
 import { dueConfirmation } from './confirmation.ts';
+import { affectedImages, withDamage } from './damaged-images.ts';
 import type { AppFacts } from './facts.ts';
 import { Feedback } from './feedback/feedback.ts';
 import { imageFacts } from './images.ts';
@@ -113,7 +114,9 @@ export class AppHost {
       : undefined;
     const renderErrors = new Map(isRendered ? roles.map(({ role, error }) => [role, error]) : []);
     const isKnown = status !== null && knowsInstances(state, status.containers);
-    const instances = isKnown ? this.#instances.facts(locals, status, renderErrors, nowMs) : null;
+    const observed = isKnown ? this.#instances.facts(locals, status, renderErrors, nowMs) : null;
+    const affected = affectedImages(this.#options.sync());
+    const instances = observed && withDamage(observed, locals, status?.containers ?? [], affected, nowMs);
     const untold =
       instances && status && (await this.#instances.tellReadiness(instances, locals, status).catch(errorText));
     this.problems = [

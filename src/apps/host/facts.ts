@@ -175,6 +175,8 @@ export interface InstanceFacts {
   readonly failing?: true | undefined;
   /** Waiting does not help. */
   readonly fatal?: true | undefined;
+  /** It runs on an image that was damaged and is repaired now. With `fatal`: its image is still damaged. */
+  readonly damaged_image?: true;
   /** `files.run` of the instance, once its former run has ended. */
   readonly run?: number;
   readonly ends?: number;

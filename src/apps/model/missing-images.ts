@@ -15,3 +15,18 @@ export function releasePath(app: string, id: string): string {
 export function missingImages(paths: readonly string[], placed: PlacedImages): readonly string[] {
   return paths.filter((path) => !Object.values(placed).some((own) => own.includes(path)));
 }
+
+/** The copy of an image on one host that differs from its index. */
+export interface ImageDamage {
+  readonly host: string;
+  readonly path: string;
+  /** What differs, as a clause. */
+  readonly damage: string;
+}
+
+/** The answer to POST /v1/apps/APP/verify-images. */
+export interface ImageDamages {
+  readonly damaged: readonly ImageDamage[];
+  /** The paths of those that no living host has in a sound copy. */
+  readonly lost: readonly string[];
+}

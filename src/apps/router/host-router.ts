@@ -20,7 +20,7 @@ import { removeOtherPasswords, writePasswords } from './passwords.ts';
 import { writePauses } from './pause.ts';
 import { type RequestLogs, requestLogs } from './request-logs.ts';
 import { locationsOf, type Routing } from './routing.ts';
-import { linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
+import { type FileGuard, linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
 
 export interface RouterTarget extends Pick<RouterRole, 'paused' | 'states' | 'files'> {
   readonly routing: Routing;
@@ -29,6 +29,7 @@ export interface RouterTarget extends Pick<RouterRole, 'paused' | 'states' | 'fi
 
 export interface HostRouterOptions extends ControlOptions {
   readonly log: (line: string) => void;
+  readonly guard?: FileGuard;
   /** Default: those of this host. */
   readonly resources?: HostResources;
 }
@@ -105,7 +106,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
       Object.entries({ ...leaving, ...written?.paused }).filter(([app]) => !served.has(app)),
     );
     writeAllPauses(wanted);
-    const { missing, linked } = linkStaticFiles(settings, locations, wanted.files);
+    const { missing, linked } = linkStaticFiles(settings, locations, wanted.files, options.guard);
     missingImages = missing;
     exposures.follow(linked);
     written = wanted;

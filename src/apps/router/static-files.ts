@@ -1,9 +1,10 @@
 // A location with static files has the links ID.0, ID.1 and ID.2 to the folders that nginx tries in this order.
 
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceLink } from '../../base/replace-file.ts';
 import { resolveInView } from '../../config/view.ts';
+import type { ImageGuard } from '../host/image-guard.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { RouterRole, ServedFiles } from '../model/sites.ts';
 import { inContainer, routerPath } from './layout.ts';
@@ -29,11 +30,17 @@ export interface LinkedFolder {
   readonly folder: string;
 }
 
-/** `missing` has the images that have not arrived. Until they do, the previous files are served, unless they were purged. */
+export type FileGuard = Pick<ImageGuard, 'mayServe' | 'isDamaged'>;
+
+/**
+ * `missing` has the images that have not arrived, or are not known to be sound. Until then, the previous files are served,
+ * unless they were purged.
+ */
 export function linkStaticFiles(
   settings: HostSettings,
   locations: readonly Location[],
   files: RouterRole['files'],
+  guard?: FileGuard,
 ): { readonly missing: readonly MissingImage[]; readonly linked: readonly LinkedFolder[] } {
   const folder = routerPath(settings, 'files');
   const missing: MissingImage[] = [];
@@ -46,9 +53,15 @@ export function linkStaticFiles(
     const releases: readonly ServedFiles[] = Array.isArray(given)
       ? given.filter(({ image }) => imagePattern.test(image))
       : [];
+    const first = linkOf(join(folder, `${id}.0`));
+    const isUsable = (image: string, index: number): boolean => {
+      // What serves already stays until its repair, which takes a moment. Older files would be no better.
+      if (guard === undefined || `${first}/`.startsWith(`${join(inContainer.images, app, image)}/`)) return true;
+      return index === 0 ? guard.mayServe(app, image) : !guard.isDamaged(app, image);
+    };
     const targets = releases.flatMap(({ image, static: folders }, index) => {
       const root = join(settings.images, app, image);
-      if (!existsSync(root)) {
+      if (!existsSync(root) || !isUsable(image, index)) {
         missing.push({ app, folder: root, isCurrent: index === 0 });
         return [];
       }
@@ -64,6 +77,10 @@ export function linkStaticFiles(
     }
   }
   return { missing, linked };
+}
+
+function linkOf(path: string): string {
+  return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() ? readlinkSync(path) : '';
 }
 
 /** Call this when nginx no longer has other locations. */

@@ -30,6 +30,8 @@ export class Fetches {
   readonly running = new Map<string, Fetch>();
   readonly #context: FetchesContext;
   #wanted = new Map<string, WantedImage>();
+  /** When the last image was placed. */
+  #placedMs = 0;
   /** Since when each path has had its state. */
   readonly #since = new Map<string, { readonly state: string; readonly time: number }>();
 
@@ -77,9 +79,14 @@ export class Fetches {
   update(images: ReadonlyMap<string, StoredImage>): void {
     const wanted = [...images.values()].filter(({ state }) => state === 'wanted');
     this.#wanted = new Map(wanted.map((image) => [image.path, this.#judge(image)]));
+    const placedMs = [...images.values()].reduce((last, { since }) => Math.max(last, since ?? 0), 0);
+    const hasNewImage = placedMs > this.#placedMs;
+    this.#placedMs = placedMs;
     for (const [path, fetch] of this.running) {
       const image = images.get(path);
-      if (image?.state === 'wanted' && image.id === fetch.image.id && !this.isLeftOut(path)) continue;
+      // The placer may find the files for a repair in the new image.
+      const beginsAgain = hasNewImage && image?.damage !== undefined;
+      if (image?.state === 'wanted' && image.id === fetch.image.id && !this.isLeftOut(path) && !beginsAgain) continue;
       fetch.cancel();
       this.running.delete(path);
     }
@@ -95,8 +102,9 @@ export class Fetches {
   }
 
   view(image: StoredImage): ImageView {
-    const { path, id, bytes, time, signer } = image;
-    return { path, id, bytes, time, signer, ...(this.of(image)?.progress() ?? this.#resting(image)) };
+    const { path, id, bytes, time, signer, damage, isRepaired } = image;
+    const health = { ...(damage !== undefined && { damage }), ...(isRepaired && { isRepaired }) };
+    return { path, id, bytes, time, signer, ...health, ...(this.of(image)?.progress() ?? this.#resting(image)) };
   }
 
   #resting({ path, id, time, state, reason, since, isComplete }: StoredImage): Progress {

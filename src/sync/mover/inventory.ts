@@ -162,7 +162,7 @@ export class Inventory {
     this.images = new Map(all.map((image) => [image.path, image]));
     this.#list(
       shares.map(({ name }) => [name, ticketsDigest(this.signedTickets(name))]),
-      [...remaining, ...all.filter(({ isPlaced }) => isPlaced).map(({ path }) => path)],
+      [...remaining, ...all.filter(({ isPlaced, damage }) => isPlaced && damage === undefined).map(({ path }) => path)],
     );
   }
 

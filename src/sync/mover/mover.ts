@@ -20,6 +20,8 @@ import {
   type SourceProtocol,
   type Summary,
   type UploadProtocol,
+  type Verification,
+  type Verified,
 } from '../protocols.ts';
 import { readTicket, type Ticket } from '../trust/ticket.ts';
 import { catalogReply, placedIn } from './catalog.ts';
@@ -92,6 +94,7 @@ export class Mover {
       this.#placer,
       (image) => (this.#isComplete(image) ? () => true : (this.#fetches.of(image)?.holdings() ?? null)),
       this.#counts,
+      () => void this.#inventory.refresh('quick'),
     );
     this.#fetches = new Fetches({
       placer: this.#placer,
@@ -151,10 +154,19 @@ export class Mover {
       return { image: ticket === undefined ? null : await this.#gather(ticket, query) };
     },
     clean: (request) => this.#placer.call('clean', request),
+    verify: (request) => this.#verify(request),
     index: (image) => this.#placer.call('index', image),
-    piece: (piece) => this.#placer.call('piece', piece),
+    piece: (piece) => this.#supply.read(piece),
     stop: () => this.#placer.stop().then(() => ({})),
   };
+
+  async #verify(request: Verification): Promise<Verified> {
+    const verified = await this.#placer.call('verify', request);
+    if (verified.damage !== null) await this.#inventory.refresh('quick');
+    // The open request keeps the placer alive. If it fails, the next verification begins again.
+    else if (!verified.isComplete) this.#verify({ path: request.path, depth: 'changed' }).catch(() => {});
+    return verified;
+  }
 
   #update(): void {
     this.#fetches.update(this.#inventory.images);

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { giveBack } from '../buffers.ts';
 import type { Caller, Handlers } from '../channel.ts';
 import { Excerpts } from '../image/excerpts.ts';
-import type { Counts, Data, ImageRef, PieceRequest, PlacerProtocol, SourceProtocol } from '../protocols.ts';
+import type { Counts, Data, ImageRef, PieceRef, PieceRequest, PlacerProtocol, SourceProtocol } from '../protocols.ts';
 import { offerPieces, offerWaitMs } from './stock.ts';
 import { Waiters } from './waiters.ts';
 
@@ -20,13 +20,16 @@ export class Supply {
   readonly #placer: Caller<PlacerProtocol>;
   readonly #holdings: Holdings;
   readonly #counts: Counts;
+  readonly #onUnreadable: () => void;
   readonly #passedOn = new Map<string, Map<number, number>>();
   readonly #excerpts = new Excerpts();
   readonly #askers = new Waiters();
   readonly #queue = new Set<() => void>();
   #sending = 0;
 
-  constructor(placer: Caller<PlacerProtocol>, holdings: Holdings, counts: Counts) {
+  /** `onUnreadable`: the placer may have found the image damaged. */
+  constructor(placer: Caller<PlacerProtocol>, holdings: Holdings, counts: Counts, onUnreadable = (): void => {}) {
+    this.#onUnreadable = onUnreadable;
     this.#placer = placer;
     this.#holdings = holdings;
     this.#counts = counts;
@@ -56,12 +59,21 @@ export class Supply {
     };
   }
 
+  async read(piece: PieceRef): Promise<Data> {
+    try {
+      return await this.#placer.call('piece', piece);
+    } catch (error) {
+      this.#onUnreadable();
+      throw error;
+    }
+  }
+
   async #piece(request: PieceRequest): Promise<SourceProtocol['piece'][1]> {
     const { found, ...piece } = request;
-    if (found === undefined) return this.#placer.call('piece', piece);
+    if (found === undefined) return this.read(piece);
     let whole: Buffer | undefined;
     const data = await this.#excerpts.of(request, async () => {
-      whole = (await this.#placer.call('piece', piece)).data;
+      whole = (await this.read(piece)).data;
       return whole;
     });
     if (whole !== undefined) giveBack(whole);

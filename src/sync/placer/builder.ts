@@ -2,7 +2,7 @@ import { existsSync, lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { closing } from '../../base/closing.ts';
 import { maxBases, minDifferingBytes } from '../image/difference.ts';
-import { openFolder, readChunks } from '../image/files.ts';
+import { areChunks, openFolder, readChunks } from '../image/files.ts';
 import type { IndexTable } from '../image/index-table.ts';
 import { InvalidIndex } from '../image/index-text.ts';
 import { chunksOf } from '../image/layout.ts';
@@ -15,8 +15,11 @@ import { type Donor, Incoming } from './incoming.ts';
 import type { Judged, SharePlacer, UsageAge } from './keeper.ts';
 import { layoutProblem, mayUploadTo } from './rules.ts';
 import { minSpareFiles, Spares } from './spares.ts';
+import { Verifier } from './verifier.ts';
 
 const maxDonors = 32;
+/** Most pieces are passed on right after they were hashed, and their receiver hashes them anyway. */
+const justPlacedMs = 60_000;
 
 /** This node will not place the image unless a newer ticket asks for it. */
 class Refused extends Error {}
@@ -31,12 +34,18 @@ interface Build {
 export class Builder {
   readonly keeper: SharePlacer;
   readonly spares: Spares;
+  readonly verifier: Verifier;
   /** By incoming tree. */
   readonly #builds = new Map<string, Build>();
 
   constructor(keeper: SharePlacer) {
     this.keeper = keeper;
     this.spares = new Spares(keeper);
+    this.verifier = new Verifier(keeper, () => {
+      // They may have links to the damaged file, and trust an earlier hash.
+      this.spares.dropAll();
+      this.apply('recent');
+    });
   }
 
   apply(usage: UsageAge): void {
@@ -185,19 +194,38 @@ export class Builder {
   }
 
   async read(piece: PieceRef): Promise<Buffer> {
-    const { store } = this.keeper;
+    const { store, authority, nowMs } = this.keeper;
     const judged = this.#known(piece);
     if (judged.state === 'wanted') return (await this.#build(piece)).incoming.read(piece);
     const folder = judged.record.placed?.id === piece.id ? store.folderOf(piece.path) : store.incomingOf(piece);
-    return closing(openFolder(folder), (root) =>
-      readChunks(root, chunksOf(this.#layout(piece), piece.piece, piece.only)),
-    );
+    const chunks = chunksOf(this.#layout(piece), piece.piece, piece.only);
+    const read = (): Buffer => closing(openFolder(folder), (root) => readChunks(root, chunks));
+    const { placed } = judged.record;
+    // Other programs may write into the images of a share that is not append-only.
+    if (placed?.id !== piece.id || !authority.share.appendOnly || nowMs() - placed.atMs < justPlacedMs) return read();
+    try {
+      const bytes = read();
+      if (areChunks(bytes, chunks)) return bytes;
+      throw new Error('the image is damaged on this host');
+    } catch (error) {
+      await this.verifier.verify({ path: piece.path, depth: 'whole' });
+      throw error;
+    }
   }
 
   async finish(image: ImageRef): Promise<void> {
     const build = await this.#build(image);
     build.finished ??= this.#place(image, build.incoming).finally(() => this.#end(build.incoming));
     await build.finished;
+  }
+
+  /** A new image may have the sound version of a damaged file, and only the start of a build looks for it. */
+  #restartRepairs(): void {
+    const { judged, store } = this.keeper;
+    for (const { ticket, record } of judged.values()) {
+      const build = record.placed?.damage === undefined ? undefined : this.#builds.get(store.incomingOf(ticket));
+      if (build !== undefined && build.finished === undefined) this.#end(build.incoming);
+    }
   }
 
   async #place(image: ImageRef, incoming: Incoming): Promise<void> {
@@ -220,6 +248,7 @@ export class Builder {
     } finally {
       this.apply('recent');
     }
+    this.#restartRepairs();
     // An image that has changed little will probably do so again.
     const getsSpare = incoming.layout.fileCount >= minSpareFiles && incoming.isMostlyLinked;
     this.spares.review(image.path, getsSpare ? [{ path: image.path, id: image.id }] : []);

@@ -50,6 +50,9 @@ export function decide(record: PathRecord, facts: PathFacts, authority: Authorit
     const reason = 'no retention rule keeps it';
     return result('removed', reason, placed === undefined ? null : reason);
   }
+  const fetched = (): Decision =>
+    refusal?.id === ticket.id && refusal.time >= ticket.time ? result('refused', refusal.reason) : result('wanted');
+  if (isCurrent && placed?.damage !== undefined) return fetched();
   if (isCurrent) {
     const rival = uploads.find(({ id }) => id !== ticket.id);
     if (rival === undefined) return result('ready');
@@ -61,7 +64,5 @@ export function decide(record: PathRecord, facts: PathFacts, authority: Authorit
   if (choices.length === 0) return result('refused', configProblem(ticket, authority));
   if (placed !== undefined && authority.share.appendOnly) return result('refused', 'the share is append-only');
   if (deleted >= ticket.time && facts.use === null) return result('removed', 'it was deleted on this host');
-  return refusal?.id === ticket.id && refusal.time >= ticket.time
-    ? result('refused', refusal.reason)
-    : result('wanted');
+  return fetched();
 }

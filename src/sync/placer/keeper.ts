@@ -203,6 +203,7 @@ export class SharePlacer {
     return [...this.judged.values()].map((judged) => {
       const { ticket, state, reason, record, isUrgent } = judged;
       const { path, id, bytes, indexBytes, time } = ticket;
+      const { damage, isRepaired } = record.placed ?? {};
       return {
         path,
         id,
@@ -215,8 +216,10 @@ export class SharePlacer {
         since: state === 'ready' ? (record.placed?.atMs ?? null) : null,
         tickets: record.tickets.map(({ signed }) => signed),
         isPlaced: record.placed !== undefined,
-        isComplete: record.placed?.id === id || this.servesRefused(judged),
+        isComplete: (record.placed?.id === id && damage === undefined) || this.servesRefused(judged),
         isUrgent,
+        ...(damage !== undefined && { damage }),
+        ...(isRepaired && { isRepaired }),
       };
     });
   }

@@ -3,11 +3,23 @@ import { replaceFile } from '../../base/replace-file.ts';
 import type { Signed } from '../../ssh/signature.ts';
 import { readTickets, type Ticket } from '../trust/ticket.ts';
 
+export interface Placed {
+  readonly id: string;
+  readonly atMs: number;
+  /** When the files whose inode had changed were last hashed, and when all were. Absent: at `atMs`. */
+  checkedMs?: number;
+  hashedMs?: number;
+  /** How the folder differs from the index. It stays for its containers until a sound one replaces it. */
+  damage?: string;
+  /** It has replaced a damaged folder. */
+  readonly isRepaired?: true;
+}
+
 /** What a node remembers about one path. */
 export interface PathRecord {
   /** Oldest first; never empty. */
   tickets: readonly Ticket[];
-  placed?: { readonly id: string; readonly atMs: number } | undefined;
+  placed?: Placed | undefined;
   /** Written before the rename. After a crash, the inode shows whether the rename has happened. */
   placing?: { readonly id: string; readonly inode: string; readonly spare: string } | undefined;
   /** Somebody deleted the folder when this was the time of the newest ticket. */

@@ -51,6 +51,7 @@ export class Placer {
       }
       return { lines };
     },
+    verify: (request) => this.#builder(request).verifier.verify(request),
     storeIndex: (image) => this.#verdict(image, (builder) => builder.storeIndex(image, image)),
     find: (image) => this.#builder(image).find(image, image.data),
     write: (piece) =>

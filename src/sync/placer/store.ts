@@ -14,6 +14,8 @@ import { readSpareName } from './spare-names.ts';
 
 /** Programs may still be reading a tree that was just replaced. */
 export const oldTreeMs = 60_000;
+/** The containers on a damaged tree run until their successors are ready. */
+const damagedTreeMs = 3_600_000;
 
 /** On the file system of the images, so that a rename places them. */
 export function stateDirOf({ directory, numLevels }: Share): string {
@@ -69,7 +71,8 @@ export class Store {
       if (placing === undefined && record.placed === undefined) continue;
       const inode = inodeOf(this.folderOf(path));
       if (placing !== undefined) {
-        if (inode === placing.inode) record.placed = { id: placing.id, atMs: nowMs };
+        const repair = record.placed?.damage === undefined ? {} : { isRepaired: true as const };
+        if (inode === placing.inode) record.placed = { id: placing.id, atMs: nowMs, ...repair };
         else if (inodeOf(placing.spare) === placing.inode)
           renameSync(placing.spare, this.incomingOf({ path, id: placing.id }));
         record.placing = undefined;
@@ -84,7 +87,7 @@ export class Store {
     const parents = namesOf(image.path).map((_, depth, names) => join(this.#directory, ...names.slice(0, depth)));
     for (const parent of parents) makeOwnFolder(parent, 0o755);
     // The exchange happens among the old trees, so that the former image never has the name of an incoming one.
-    const spare = this.old.newPath(nowMs + oldTreeMs);
+    const spare = this.old.newPath(nowMs + (record.placed?.damage === undefined ? oldTreeMs : damagedTreeMs));
     record.placing = { id: image.id, inode: inodeOf(tree) ?? '', spare };
     try {
       this.ledger.save();

@@ -19,6 +19,7 @@ const bodies: Readonly<Record<string, object>> = {
   '/v1/action': { button: { role: 'APP', action: 'none' } },
   '/v1/wait_action': { button: { role: 'APP', action: 'none' } },
   '/v1/apps/:app/plan': { release: {} },
+  '/v1/apps/:app/verify-images': { images: [] },
   '/v1/silence': { app: 'APP', for: '1s' },
   '/graphql': { query: '{ local { processes { name command } } }' },
 };

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { describe, expect } from 'vitest';
 import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
@@ -59,6 +59,67 @@ describe.skipIf(skipped(obstacle === null, 'updates of apps', obstacle ?? ''))(
         .finally(() => writeFileSync(config, text));
       expect(await shop.cluster.run(['rollback', 'shop', 'r2'])).toMatchObject({ code: 0 });
       expect(await shop.version()).toBe('v2');
+    });
+
+    step('refuses a damaged image that no other host has, and gets it again from a deployment', async () => {
+      const { cluster } = shop;
+      const damage = (app: string, name: string, text: string) => {
+        const folder = cluster.entry.path(`data/apps/${app}`);
+        const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).flatMap((path) =>
+          path.endsWith(`/${name}`) ? `${folder}/${path}` : [],
+        );
+        for (const file of files.filter((each) => readFileSync(each, 'utf8').includes(text)))
+          writeFileSync(file, readFileSync(file, 'utf8').replace(text, 'vX'));
+      };
+      /** The web UI sends only the action, so the host must refuse on its own. */
+      const press = (app: string) => cluster.act(app, { action: 'rollback' });
+      const containers = async () => (await shop.instances()).map(({ container }) => container).join();
+      await shop.deploy({ version: 'v7', ports: [3000] });
+      damage('shop', 'settings', 'v2');
+      const { versions } = await shop.underLoad(async () => {
+        expect(await press('shop')).toMatchObject({ value: { release: 2 } });
+        await expect
+          .poll(async () => JSON.stringify((await cluster.app('shop')).updates[0]?.failure), patiently)
+          .toContain('its stored image is damaged');
+        await shop.drained();
+        expect(await cluster.run(['rollback', 'shop', 'r2'])).toMatchObject({
+          code: 1,
+          stderr: expect.stringContaining('No host has a sound copy'),
+        });
+        await expect.poll(async () => (await cluster.run(['status'])).stdout, patiently).toContain('is damaged');
+      });
+      expect(Object.keys(versions)).toEqual(['v7']);
+      await shop.deploy({ version: 'v2', ports: [3000] });
+      await shop.drained();
+      expect(await shop.version()).toBe('v2');
+
+      const before = await containers();
+      damage('shop', 'settings', 'v2');
+      const unchanged = await cluster.run(['deploy'], { cwd: `${cluster.home}/shop`, to: [] });
+      expect(unchanged).toMatchObject({ code: 0, output: expect.stringContaining('has its images again') });
+      expect(await containers()).not.toBe(before);
+      await shop.drained();
+      expect(await shop.version()).toBe('v2');
+
+      const cwd = `${cluster.home}/site`;
+      const page = async () => (await cluster.entry.http('http://site.test/')).body;
+      const publish = async (text: string) => {
+        writeFileSync(`${cwd}/index.html`, text);
+        expect(await cluster.run(['deploy'], { cwd })).toMatchObject({ code: 0 });
+      };
+      mkdirSync(cwd);
+      writeFileSync(`${cwd}/stellwerk.yaml`, 'http: site.test\ntls: off\nstatic: {/: .}\n');
+      for (const text of ['v1', 'v2']) await publish(text);
+      await expect.poll(async () => (await cluster.run(['status'])).stdout, patiently).not.toContain('is damaged');
+      damage('site', 'index.html', 'v1');
+      expect(await press('site')).toMatchObject({ value: { release: 1 } });
+      await expect.poll(async () => (await cluster.run(['status'])).stdout, patiently).toContain('is damaged');
+      expect(await page()).toBe('v2');
+      await publish('v1');
+      await expect.poll(page, patiently).toBe('v1');
+      expect(await cluster.run(['apps', 'remove', 'site', '--to', cluster.entry.addr], { to: [] })).toMatchObject({
+        code: 0,
+      });
     });
 
     const badReleases: readonly (readonly [string, SampleOptions, RegExp])[] = [

@@ -40,6 +40,13 @@ export const imageKinds = {
     advice: seeImage,
     manual: 'the host does not accept an image',
   }),
+  'image-damaged': kind<OfImage>({
+    severity: 'error',
+    page: 'host',
+    advice: ({ path }) =>
+      advice`The host fetches it from another one. See all hosts: ${stellwerk('sync', 'status', path)}. If none has it, upload it again: run ${stellwerk('deploy')} with that version of the project, or give it up: ${stellwerk('sync', 'remove', path)}. Also check the disk.`,
+    manual: 'a stored image [differs from its index](sync.md#damaged-images), and is not repaired yet',
+  }),
   'image-conflict': kind<OfImage>({
     severity: 'error',
     page: 'host',

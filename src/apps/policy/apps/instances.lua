@@ -156,6 +156,17 @@ function instances.is_applied(round, mark)
   return #round:behind(mark, part) == 0 or round:reached(mark.since + apply_ms[part])
 end
 
+--- An instance that cannot start makes room for one on another host. During an update, its verdict reports that instead.
+local function leave_damaged_image(round, app, instance, facts)
+  if facts.fatal then
+    if not releases.update(app) then instances.retire(round, app, instance) end
+  elseif instance.files then
+    instance.files.due = true
+  else
+    instance.replace = true
+  end
+end
+
 --- Copies the hosts' facts to the instances, reserves their room, and drops those that have ended. Without facts an
 -- instance keeps its state: containers outlive their agent and their tree.
 function instances.observe(round, app)
@@ -191,6 +202,7 @@ function instances.observe(round, app)
       instance.target = instance.target or may_switch and facts.target or nil
       instance.failing = facts.failing and (instance.failing or round.now) or nil
       instance.was_ready, instance.finished = instance.was_ready or facts.ready, facts.finished
+      if facts.damaged_image then leave_damaged_image(round, app, instance, facts) end
     end
     if is_gone then
       app.instances[name] = nil

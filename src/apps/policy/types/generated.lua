@@ -531,6 +531,8 @@
 ---@field failing? true
 --- Waiting does not help.
 ---@field fatal? true
+--- It runs on an image that was damaged and is repaired now. With `fatal`: its image is still damaged.
+---@field damaged_image? true
 --- `files.run` of the instance, once its former run has ended.
 ---@field run? number
 ---@field ends? number

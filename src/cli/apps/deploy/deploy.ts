@@ -44,6 +44,7 @@ import {
 } from './session.ts';
 import { type Checked, deployToSites } from './sites.ts';
 import { applyStandby, noteStandby, standbyChanges, standbyDoubts, standbyWish } from './standby.ts';
+import { requireSoundImages, verifyStored } from './stored-images.ts';
 import { deployUnchanged, reuseOf, warnOfEndedConnections } from './unchanged.ts';
 
 export type DeployOptions = ReleaseOptions & RequestOptions;
@@ -146,6 +147,7 @@ async function deployStored(session: Session, number: number, request: DeployReq
     return code;
   }
   await confirmWarnings(plan, request, dataChanges);
+  await requireSoundImages(session, number);
   if (plan.refusal === null) await alignPasswords(session, view, old, release);
   if (view?.sites) report.note(`This deploys only the site ${view.sites.here}. Each site numbers its own releases.`);
   report.print({ kind: 'release', app, release: number }, [
@@ -266,6 +268,8 @@ async function checkProject(
     // Before the upload, because the hosts delete images that no release has used for ten minutes.
     const data = lacking.length === 0 ? undefined : await copies?.copyData(session, lacking, release, plan);
     await passwords.store();
+    // The upload then repairs a stored image that is damaged.
+    await verifyStored(session, { images: built.images.map(({ id }) => id) });
     await send(session, sign, packed, built.images);
     const code = await start(session, release, packed.id, { ...claim, ...standby, ...(data && { data }) });
     if (code === exits.fine) noteStandby(session, standby, view);

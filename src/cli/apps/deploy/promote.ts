@@ -40,6 +40,7 @@ import {
 } from './session.ts';
 import { type Checked, deployToSites } from './sites.ts';
 import { checkStage, printExpiry, renewExpiry } from './stage.ts';
+import { verifyStored } from './stored-images.ts';
 import { deployUnchanged, reuseOf } from './unchanged.ts';
 
 export interface PromoteOptions extends ReleaseOptions {
@@ -182,6 +183,7 @@ async function checkPromotion(
       `${app} r${number}   the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}${uncommitted ? `, ${uncommittedText}` : ''}`,
     ]);
     await passwords.store();
+    await verifyStored(target, { images: images.map(({ id }) => id) });
     await send(target, sign, packed, images);
     return start(target, release, packed.id);
   };

@@ -11,6 +11,7 @@ import type { Signers } from '../../../sync/push/signer.ts';
 import { appView, placedImagesOf } from '../requests.ts';
 import { send } from './send.ts';
 import type { Session } from './session.ts';
+import { verifyStored } from './stored-images.ts';
 
 export interface Built {
   readonly release: Release;
@@ -21,6 +22,8 @@ export interface Built {
 const pollMs = 250;
 /** For the distribution of the images, in addition to the time that the release allows for a start. */
 const arrivalMs = 30_000;
+/** Until the scheduler has heard of a repair, and begins to replace the instances that ran on the damaged image. */
+const noticeMs = 3_000;
 
 interface Reuse {
   /** The number of the serving release, if it has the same content. */
@@ -39,14 +42,17 @@ export async function deployUnchanged(session: Session, sign: Signers, built: Bu
   const { app, report, options } = session;
   const { release, packed, images } = built;
   const paths = [releasePath(app, packed.id), ...images.map(({ id }) => imagePath(app, id))];
-  const uploaded = missingImages(paths, await placedImagesOf(session.cluster));
+  const { damaged } = await verifyStored(session, { images: images.map(({ id }) => id) });
+  const missing = missingImages(paths, await placedImagesOf(session.cluster));
+  const uploaded = paths.filter((path) => missing.includes(path) || damaged.some((each) => each.path === path));
   if (uploaded.length === 0) return result(session, view, uploaded);
 
   report.print({ kind: 'release', app, release: view.release }, [
-    `${app} r${view.release}   unchanged, but no host has ${uploaded.join(', ')}`,
+    `${app} r${view.release}   unchanged, but ${damaged.length > 0 ? 'the hosts need a sound copy of' : 'no host has'} ${uploaded.join(', ')}`,
   ]);
   await send(session, sign, packed, images);
-  if (options.wait) return result(session, (await started(session, release)) ?? view, uploaded);
+  if (options.wait && damaged.length > 0) await clockOf(session.cluster).sleep(noticeMs);
+  if (options.wait) return result(session, (await started(session, release, damaged.length > 0)) ?? view, uploaded);
   report.print({ kind: 'result', app, release: view.release, outcome: 'unchanged', urls: view.urls, uploaded }, [
     `r${view.release} is starting. Follow it:  stellwerk status ${app} --watch`,
   ]);
@@ -67,7 +73,7 @@ export async function warnOfEndedConnections(
 }
 
 /** The scheduler starts the instances without an update, so there are no steps to follow. Returns the last view. */
-async function started(session: Session, release: Release): Promise<AppView | null> {
+async function started(session: Session, release: Release, isRepair: boolean): Promise<AppView | null> {
   const { app, cluster, report } = session;
   const clock = clockOf(cluster);
   const limitMs =
@@ -80,6 +86,7 @@ async function started(session: Session, release: Release): Promise<AppView | nu
     const awaited = [
       // Only the operator can end the wait for a volume.
       ...lacking(view).flatMap(({ name, lacksVolume }) => (lacksVolume ? [] : [name])),
+      ...(isRepair && !view.settled ? ['the new instances'] : []),
       ...hosts.flatMap(([host, own]) => (own.some((path) => path === files) ? [] : [`the files on ${host}`])),
     ];
     if (awaited.length === 0) return view;

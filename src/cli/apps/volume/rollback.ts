@@ -11,6 +11,7 @@ import type { Session } from '../../remote/session.ts';
 import { rollOut } from '../deploy/follow.ts';
 import { warnOfFormerSecrets } from '../deploy/former-secrets.ts';
 import { Report } from '../deploy/report.ts';
+import { requireSoundImages } from '../deploy/stored-images.ts';
 import { republishedText } from '../releases/republished.ts';
 import { appView } from '../requests.ts';
 import { possibleLosses } from '../written.ts';
@@ -64,7 +65,9 @@ export async function rollBack(
     ...(republished === null ? [] : [republished]),
   ];
   for (const text of doubts) report.warn(text);
+  const asker = { app, cluster: session.cluster, report };
   if (!withData) {
+    await requireSoundImages(asker, to ?? 'previous');
     if (careful && doubts.length > 0) await confirm('Roll back anyway?');
     const code = await rollOut({ ...wish, action: { action: 'rollback', careful, ...(to !== undefined && { to }) } });
     await warnOfSecrets(code);
@@ -73,6 +76,7 @@ export async function rollBack(
   }
   const before = await volumesOn(session.cluster, app);
   const { release, atMs, volumes } = landmarkFor(before, app, to);
+  await requireSoundImages(asker, release);
   report.print({ kind: 'data', app, release, atMs, volumes }, [
     `The files of ${volumes.map((name) => `${app}/${name}`).join(', ')} return to ${timeText(atMs)} (${agoText(atMs)}), when r${release} was replaced.`,
     'Their processes stop for a moment. The present files are kept as a snapshot for a week.',

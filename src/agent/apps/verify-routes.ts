@@ -1,0 +1,79 @@
+// Lets `deploy` and `rollback` find out whether the stored copies of an image are sound, before they rely on them.
+import type { ImageGuard } from '../../apps/host/image-guard.ts';
+import { type ImageDamage, type ImageDamages, imagePath, type PlacedImages } from '../../apps/model/missing-images.ts';
+import type { AppsState } from '../../apps/model/state.ts';
+import { isObject } from '../../base/json.ts';
+import { ownEntry } from '../../base/own-entry.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
+import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import { forDeployers } from './for-deployers.ts';
+
+export interface VerifyRoutesOptions {
+  readonly guard: Pick<ImageGuard, 'verify'>;
+  readonly placed: () => PlacedImages;
+  readonly state: () => AppsState | null;
+  readonly peers: Pick<Peers, 'self' | 'members'>;
+  readonly http: Pick<PeerClient, 'postOnce'>;
+}
+
+const peerPath = '/v1/peer/verify-images';
+/** A host that takes longer verifies its copy before it starts a container. */
+const timeoutMs = 6_000;
+const maxBytes = 256 * 1024;
+
+export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutesOptions): readonly Route[] {
+  async function ownDamages(paths: readonly string[]): Promise<readonly ImageDamage[]> {
+    const host = peers.self.hostname;
+    const found = await Promise.all(paths.map(async (path) => ({ host, path, damage: await guard.verify(path) })));
+    return found.flatMap(({ damage, ...each }) => (damage === null ? [] : { ...each, damage }));
+  }
+
+  async function damages(paths: readonly string[]): Promise<ImageDamages> {
+    const before = placed();
+    const holders = peers
+      .members()
+      .filter(
+        ({ hostname, liveness }) => liveness === 'alive' && paths.some((path) => before[hostname]?.includes(path)),
+      );
+    const ask = async ({ addr }: { readonly addr: string }): Promise<readonly ImageDamage[]> => {
+      // A host of version 0.4.0 lacks the route.
+      const answer = await http.postOnce(addr, peerPath, { paths }, timeoutMs, maxBytes).catch(() => null);
+      return Array.isArray(answer) ? answer : [];
+    };
+    const damaged = (await Promise.all([ownDamages(paths), ...holders.map(ask)])).flat();
+    const hasSoundCopy = (path: string): boolean =>
+      Object.entries(before).some(
+        ([host, own]) => own.includes(path) && !damaged.some((each) => each.host === host && each.path === path),
+      );
+    return { damaged, lost: [...new Set(damaged.map(({ path }) => path))].filter((path) => !hasSoundCopy(path)) };
+  }
+
+  return [
+    {
+      path: '/v1/apps/:app/verify-images',
+      summary: '{images: [ID]} or {release: N or "previous"} → the damaged copies, which their hosts then fetch again',
+      ...forDeployers(async ({ params: { app: name = '' }, body }) => {
+        const { images, release } = isObject(body) ? body : {};
+        if (!Array.isArray(images) && release === undefined)
+          throw new RequestFailure(400, 'the body is {"images": [ID]} or {"release": N}');
+        const app = ownEntry(state()?.apps, name);
+        const kept = app?.releases.find(({ number }) => number === (release === 'previous' ? app.previous : release));
+        const ids = Array.isArray(images) ? images.map(String) : (kept?.images.split(' ') ?? []);
+        return damages([...new Set(ids)].map((id) => imagePath(name, id)));
+      }),
+      method: 'POST',
+    },
+    {
+      method: 'POST',
+      path: peerPath,
+      access: 'cluster',
+      summary: 'verifies images of this host, for the agent that a deployment has asked',
+      async handle({ principal, body }) {
+        if (principal !== 'cluster') return problem(403, 'only for agents with the cluster key');
+        const { paths } = isObject(body) ? body : {};
+        return json(await ownDamages(Array.isArray(paths) ? paths.map(String) : []));
+      },
+    },
+  ];
+}
