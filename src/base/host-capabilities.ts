@@ -61,6 +61,7 @@ export const capabilities = {
   sightings: { level: 3, what: 'the tests of hosts whose agent is silent' },
   standby: { level: 3, what: 'a standby in another site' },
   'volume-orders': { level: 3, what: 'renames and removals of volumes that the scheduler completes' },
+  forecasts: { level: 4, what: 'the forecast of a lost or drained host' },
   purges: { level: 4, what: 'the purge of static files' },
 } as const satisfies Record<string, { readonly level: number; readonly what: string }>;
 

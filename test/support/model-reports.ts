@@ -1,5 +1,6 @@
 // What the hosts of a model cluster report about themselves. Unlike the routes of apps, these are part of the model.
 import type { Overview, OverviewNode } from '../../src/agent/overview/api.ts';
+import { ingressPath } from '../../src/apps/ingress/api.ts';
 import { type VolumesView, volumesPath } from '../../src/apps/storage/model/view.ts';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import { version } from '../../src/base/version.ts';
@@ -21,6 +22,7 @@ export function reportRoutes(
     '/v1/ready': () => ({ ready: true }),
     '/v1/schedule': () => scheduleOf(model),
     '/v1/overview': () => overviewOf(model),
+    [ingressPath]: () => ({ routers: [], addresses: [], providers: [], dns: null, domains: [], publicKey: null }),
     '/v1/sync/ready': () => uploads.placed(),
     [volumesPath]: ({ query }) => volumes(query.get('app')),
   };

@@ -1,6 +1,7 @@
 // The routes of an agent, with a model cluster behind them.
 import { AppChanges } from '../../src/agent/apps/app-changes.ts';
 import { contentsRoutes } from '../../src/agent/apps/contents-routes.ts';
+import { forecastRoute } from '../../src/agent/apps/forecast-route.ts';
 import { imageRoutes } from '../../src/agent/apps/image-routes.ts';
 import { placedImages } from '../../src/agent/apps/placed-images.ts';
 import { keptReleases } from '../../src/agent/apps/releases.ts';
@@ -18,6 +19,7 @@ import { generateKey } from '../../src/ssh/private-key.ts';
 import { actionRoutes } from '../../src/verwalter/api/action-routes.ts';
 import type { ModelClock } from './model-clock.ts';
 import { besideButton, type ModelCluster } from './model-cluster.ts';
+import { groundsOf } from './model-forecast.ts';
 import { reportRoutes, scheduleOf } from './model-reports.ts';
 import type { ModelUploads } from './model-uploads.ts';
 
@@ -72,6 +74,7 @@ export function modelRoutes(parts: ModelParts): readonly Route[] {
       undefined,
       (app) => model.state.apps[app]?.standby,
     ),
+    forecastRoute({ askLeader: () => null, leader: () => undefined, grounds: () => groundsOf(model) }),
     ...reportRoutes(model, uploads, volumes),
   ];
 }

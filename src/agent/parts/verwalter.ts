@@ -9,12 +9,14 @@ import { explainRoutes } from '../../verwalter/api/explain-routes.ts';
 import { verwalterRoutes } from '../../verwalter/api/routes.ts';
 import { statusViewer } from '../../verwalter/api/status-view.ts';
 import { graphqlOf } from '../../verwalter/graphql/routes.ts';
+import { followedLeader } from '../../verwalter/leader.ts';
 import { logRoutes } from '../../verwalter/log/log-routes.ts';
 import { recordingRoutes } from '../../verwalter/recording/recording-routes.ts';
 import { currentLogDirs } from '../../verwalter/render/sandbox.ts';
 import { snapshotRendered, snapshotStore } from '../../verwalter/schedule/snapshot-store.ts';
 import { startVerwalter } from '../../verwalter/start.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
+import { forecastRoute } from '../apps/forecast-route.ts';
 import type { Apps } from '../apps/start.ts';
 import { directSwitch } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
@@ -58,6 +60,7 @@ export function startScheduling(
     images: () => sync.summary.ready,
     hosts: () => apps().hosts(),
     machine: (role) => apps().machine(role),
+    beforeRender: (plan, previous) => apps().beforeRender(plan, previous),
     recordKeep: options.recordKeep,
     strictSchedule: options.strictSchedule,
     strictScheduler: options.strictScheduler,
@@ -99,8 +102,23 @@ export function serveScheduling(
     election,
     report: (what, error) => warn(`${what}: ${error instanceof Error ? error.stack : String(error)}`),
   });
+  const askLeader = leaderAsker({ peers: cluster, http });
+  const forecasts = forecastRoute({
+    askLeader,
+    leader: () => followedLeader(cluster),
+    grounds() {
+      const [last, schedule] = [verwalter.lastInput(), verwalter.schedule()];
+      if (last === null || schedule === null || verwalter.status().scheduleStatus !== 'ok') return null;
+      return {
+        input: { ...last, now: Date.now(), parents: [schedule.data], actions: {} },
+        election: election(),
+        isOwnScheduler: verwalter.schedulerKind() === 'own',
+        run: verwalter.timeTravel.rehearse,
+      };
+    },
+  });
   const scheduling = verwalterRoutes(verwalter, context, viewer, {
-    askLeader: leaderAsker({ peers: cluster, http }),
+    askLeader,
     renderAll: () => renderEverywhere({ peers: cluster, http }),
   });
   return {
@@ -113,6 +131,7 @@ export function serveScheduling(
       ...logRoutes({ logDir: options.logDir, logDirs: currentLogDirs(join(options.configDir, 'sandbox')) }),
       ...scheduling,
       ...appRoutes(scheduling),
+      forecasts,
       passedOnRoute(scheduling),
       renderPeerRoute(() => verwalter.forceRender()),
       ...graphql.routes,

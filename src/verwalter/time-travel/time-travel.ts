@@ -48,6 +48,8 @@ export interface TimeTravel {
     readonly round: RecordedRound;
     readonly result: Pick<RoundResult, 'log' | 'outcome' | 'durationMs'>;
   } | null>;
+  /** Runs the live scheduler on any input. Nothing records or applies the result. */
+  rehearse(input: JsonObject): Promise<RoundResult['outcome']>;
   shadow(): ShadowStatus | null;
   filesChanged(): void;
   stop(): Promise<void>;
@@ -155,6 +157,11 @@ export function openTimeTravel(options: TimeTravelOptions): TimeTravel {
       const input = change(round.input);
       const result = await runInput({ runner: trials, sources, input, strictScheduler, strictSchedule });
       return { round, result };
+    },
+    async rehearse(input) {
+      const sources = options.live()?.files;
+      if (sources === undefined) throw new Error('no scheduler is loaded');
+      return (await runInput({ runner: trials, sources, input, strictScheduler, strictSchedule })).outcome;
     },
     shadow: () => shadow.status(),
     filesChanged: () => shadow.filesChanged(),

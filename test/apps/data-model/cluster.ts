@@ -205,6 +205,11 @@ export class DataCluster implements Surroundings {
     }
   }
 
+  /** Of a round without an action. */
+  presentInput(): JsonObject {
+    return this.#input(undefined) as JsonObject;
+  }
+
   lost() {
     return this.app === undefined || this.app.removed ? [] : lostVolumes(this.app);
   }

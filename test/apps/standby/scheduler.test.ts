@@ -1,10 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
+import { forecast } from '../../../src/apps/forecast/forecast.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
 import { standbyChanges, standbyDoubts } from '../../../src/cli/apps/deploy/standby.ts';
 import { switchSite } from '../../../src/cli/cluster/datacenters/switch.ts';
 import { exits } from '../../../src/client/exits.ts';
 import { answering } from '../../cli/answering.ts';
 import { programOf } from '../../support/model-cluster.ts';
+import { groundsOf } from '../../support/model-forecast.ts';
 import { edited } from '../data-model/defects.ts';
 import { withDb } from '../scheduled.ts';
 import { Pair, type PairDefects, release } from './pair.ts';
@@ -20,16 +22,50 @@ describe('a standby', () => {
     expect(standbyChanges({ standby: 'ams' }, null)).toEqual(['standby: none → ams']);
   });
 
-  it('says when another host replaces the lost host of a copy', async () => {
+  it('gets a new host for its copy as soon as the old one is lost, as the forecast says', async () => {
     const pair = await start();
     const { ams } = pair;
-    const receiver = ams.app?.standby?.volumes.data?.host ?? '';
-    ams.switchOff(receiver);
+    const copy = () => ams.app?.standby?.volumes.data;
+    const lost = copy()?.host ?? '';
+    const { copies, standbys } = await forecast({ host: lost, event: 'loss' }, groundsOf(ams));
+    ams.switchOff(lost);
     ams.elect(ams.living[0]?.[0] ?? '');
+    await pair.pass(1);
+    expect(copy()?.host).not.toBe(lost);
+    expect(copies).toEqual([{ app: 'shop', name: 'data', site: 'fra', isOnly: true, to: copy()?.host }]);
     await pair.pass(5);
-    expect(ams.app?.standby?.obstacle).toContain(
-      `${receiver}, which is lost. Another host with a pool gets a copy 5 minutes`,
-    );
+    expect(copy()?.current).toBe(true);
+    expect([ams.app?.standby?.obstacle, standbys]).toEqual([undefined, {}]);
+  });
+
+  it('returns its copy to a host that is back before the new one has it', async () => {
+    const { ams } = await start();
+    const receiver = () => ams.app?.standby?.volumes.data?.host ?? '';
+    const first = receiver();
+    ams.switchOff(first);
+    ams.elect(ams.living[0]?.[0] ?? '');
+    await ams.tick([], []);
+    expect(receiver()).not.toBe(first);
+    ams.switchOn(first);
+    await ams.tick([], []);
+    expect(ams.app?.standby?.volumes.data).toMatchObject({ host: first, current: true });
+  });
+
+  it('leaves its copy for five minutes on a host that answers without its agent', async () => {
+    const { ams } = await start();
+    const receiver = () => ams.app?.standby?.volumes.data?.host ?? '';
+    const silent = receiver();
+    ams.switchOff(silent);
+    ams.elect(ams.living[0]?.[0] ?? '');
+    for (const [, machine] of ams.living) {
+      const facts = machine.facts.bind(machine);
+      machine.facts = () => ({ ...facts(), sightings: { [silent]: { presence: 'serving' } } });
+    }
+    await ams.round();
+    expect(ams.app?.standby?.obstacle).toContain(`${silent}, which runs without its agent. Another host`);
+    ams.nowMs += 300_000;
+    await ams.round();
+    expect(receiver()).not.toBe(silent);
   });
 
   it('has the releases under their numbers and the settings, and starts nothing', async () => {

@@ -1,7 +1,10 @@
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect } from 'vitest';
 import type { LogAnswer } from '../../../src/agent/logs/api.ts';
 import type { InstanceView } from '../../../src/apps/model/api.ts';
 import { groupBy } from '../../../src/base/group-by.ts';
+import type { Outlook } from '../../../src/cli/cluster/nodes/check/outlook.ts';
 import { fallbackAddresses } from '../../../src/lithos/doors/api.ts';
 import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
@@ -197,10 +200,58 @@ jobs:
       },
     );
 
+    step('fetches a damaged image again before a rollback or a further instance uses it', async () => {
+      const stored = (version: string) =>
+        shop.cluster.hosts.map((host) => {
+          const folder = host.path('data/apps/shop');
+          const files = readdirSync(folder).map((id) => join(folder, id, 'settings'));
+          return files.find((file) => existsSync(file) && readFileSync(file, 'utf8').includes(version)) ?? '';
+        });
+      for (const version of ['sound-1', 'sound-2']) await shop.deploy({ version });
+      const files = stored('sound-1');
+      const damage = () => {
+        for (const file of files.slice(1)) writeFileSync(file, readFileSync(file, 'utf8').replace('sound', 'wrong'));
+      };
+      const { versions } = await shop.underLoad(async () => {
+        damage();
+        expect(await shop.cluster.run(['rollback', 'shop'])).toMatchObject({
+          code: 0,
+          stderr: expect.stringContaining('"/settings" has changed'),
+        });
+        await expect.poll(() => stored('sound-1'), patiently).toEqual(files);
+        await shop.drained();
+        // This command asks for no verification, so each host must do it on its own.
+        damage();
+        expect(await shop.cluster.run(['scale', 'shop', 'web=6'])).toMatchObject({ code: 0 });
+        await expect.poll(() => stored('sound-1'), patiently).toEqual(files);
+        await shop.ready(6);
+      });
+      expect(Object.keys(versions).filter((version) => version.includes('wrong'))).toEqual([]);
+      expect(await shop.cluster.run(['scale', 'shop', 'web=3'])).toMatchObject({ code: 0 });
+      await expect.poll(async () => (await shop.cluster.app('shop')).settled, patiently).toBe(true);
+      await shop.drained();
+    });
+
     step('replaces the instances of a host that is switched off', async () => {
       const { host } = await first();
       const others = shop.cluster.hosts.filter((each) => each !== host);
       const placed = (await shop.instances()).map((each) => each.host);
+      const hosts = (...words: readonly string[]) =>
+        shop.cluster.run(['hosts', ...words, '--to', host.addr], { to: [] });
+      const checked = await hosts('check', '--json');
+      expect(checked.code, checked.output).toBe(0);
+      const outlooks = checked.stdout
+        .trim()
+        .split('\n')
+        .map((line): Outlook => JSON.parse(line));
+      expect(outlooks.map((each) => each.host)).toEqual(shop.cluster.hosts.map(({ name }) => name));
+      const outlook = outlooks.find((each) => each.host === host.name);
+      expect(outlook).toMatchObject({ majority: { left: 2, remains: true }, visitors: { remain: null }, gaps: [] });
+      expect(await hosts('drain', host.name, '--plan')).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(/shop\/web +keeps running, with \d new instance/),
+      });
+      expect((await shop.instances()).map((each) => each.host)).toEqual(placed);
       const load = shop.cluster.load(url, 60, others);
       await expect.poll(() => load.report.sent, patiently).toBeGreaterThan(30);
       await host.switchOff();
@@ -209,6 +260,9 @@ jobs:
         .poll(async () => (await shop.instances()).map((each) => each.host), patiently)
         .not.toContain(host.name);
       await shop.ready();
+      expect((await shop.instances()).map((each) => each.host).sort()).toEqual(
+        outlook?.processes.find(({ app }) => app === 'shop')?.hosts,
+      );
       // A POST that the host had taken cannot be repeated, nor one on a connection that it had just answered.
       const failures = (await load.stop()).failures.filter(({ method, at }) => method === 'GET' || at > offMs + 100);
       const story = [`${host.name} of ${placed} was off at ${new Date(offMs).toISOString()}`, ...others.map(storyOf)];

@@ -41,6 +41,11 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       expect(ended.code, ended.output).toBe(code);
       return ended.output;
     }
+    async function hosts(line: string, code: number) {
+      const ended = await cluster.run(['hosts', ...line.split(' '), '--to', cluster.host('web3').addr], { to: [] });
+      expect(ended.code, ended.output).toBe(code);
+      return ended.output;
+    }
     function deploy(more: object = {}) {
       const common = {
         files: [],
@@ -121,6 +126,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       await copied();
       flipBit(to.path('data/volumes'), 'invoice-3000');
       expect((await volume()).copies).toMatchObject([{ host: to.name }]);
+      expect(await hosts(`drain ${from.name} --plan`, 0)).toContain(`moves to ${to.name} with all its data`);
       expect(await underWrites(() => run(`move db ${to.name}`))).toContain('ledger/db: 1 of 1 ready');
       expect((await home()).name).toBe(to.name);
       expect(await lostWrites()).toEqual([]);
@@ -149,6 +155,10 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       const lost = await home();
       await underWrites(async () => {
         await copied();
+        const { name } = otherPool(lost);
+        expect(await hosts(`check ${lost.name}`, 1)).toMatch(
+          new RegExp(`ledger/db +stops.*the copy on ${name} is \\d+ s old.*continues on ${name} after`, 's'),
+        );
         await cluster.until('a write', write);
         await lost.switchOff();
       });

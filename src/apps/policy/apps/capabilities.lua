@@ -56,6 +56,7 @@ local capabilities = {}
 ---| 'sightings'
 ---| 'standby'
 ---| 'volume-orders'
+---| 'forecasts'
 ---| 'purges'
 
 local levels = {
@@ -113,6 +114,7 @@ local levels = {
   ['sightings'] = 3,
   ['standby'] = 3,
   ['volume-orders'] = 3,
+  ['forecasts'] = 4,
   ['purges'] = 4,
 }
 

@@ -14,13 +14,14 @@ import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 import { inviteCommand } from '../access/invite.ts';
 import type { Drained } from '../status/text.ts';
+import { checkCommand } from './check/command.ts';
 import { drainCommand, undrainCommand } from './drain-command.ts';
 import { forgetCommand } from './forget.ts';
 import { hostLines, hostsOf } from './list.ts';
 
 export function hostsCommand(): Command {
   const verbs = [
-    ...[listCommand, diskCommand, drainCommand, undrainCommand, rebootCommand, upgradeCommand],
+    ...[listCommand, checkCommand, diskCommand, drainCommand, undrainCommand, rebootCommand, upgradeCommand],
     ...[inviteCommand, forgetCommand, backupCommand, restoreCommand],
   ].map((make) => make());
   return withNotes(noun('hosts', 'List and maintain the hosts of the cluster', verbs), {
