@@ -1,18 +1,17 @@
 // Finds the files in a served folder that were probably not meant for visitors.
 import { posix } from 'node:path';
 import type { Item } from './image/tree.ts';
-import { programSigns } from './program-signs.ts';
+import { programParts, programSigns } from './program-signs.ts';
 import { type Files, listedFiles } from './starter/files.ts';
 
 /**
- * Those of the paths in a folder of the image that visitors cannot read yet. Null: the app does not serve that folder. An app
- * that is public already must stay deployable, but must not publish more. `settings` has the digests of those that also count
- * if their content is new.
+ * Those of the files in a folder of the image that are new to visitors, or have changed. Null: the app does not serve that
+ * folder. An app that is public already must stay deployable, but must not publish more: any of these files may get a password.
  */
 export type Unpublished = (
   folder: string,
   paths: readonly string[],
-  settings: ReadonlyMap<string, string>,
+  itemAt: (path: string) => Item | undefined,
 ) => Promise<readonly string[] | null>;
 
 /** The image of a generated site has its files here. */
@@ -20,7 +19,7 @@ export const siteFolder = '/site';
 
 /** No site needs these. */
 const secret =
-  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|[^/]+\.(?:p12|pfx|jks)|id_(?:rsa|dsa|ecdsa|ed25519)|secrets?\.(?:ya?ml|toml)|(?:backup|dump)[^/]*\.sql(?:\.\w+)?)$/;
+  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|[^/]+\.(?:p12|pfx|jks|tfstate(?:\.[^/]+)?|tfvars(?:\.json)?)|id_(?:rsa|dsa|ecdsa|ed25519)|secrets?\.(?:ya?ml|toml)|(?:backup|dump)[^/]*\.sql(?:\.\w+)?)$/;
 /** Other formats have these extensions too, so the content decides. */
 const secretTexts = [
   [/\.(?:pem|key|p8|ppk)$/i, /PRIVATE KEY-----|^PuTTY-User-Key/],
@@ -41,7 +40,7 @@ const suspects = [
   /(?:^|[/._-])(?:config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account)(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$/i,
   /(?:^|\/)(?:config|secrets?)\/[^/]+\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js)$/i,
   /(?:^|\/)(?:(?:docker-)?compose[^/]*\.ya?ml|\.npmrc)$|(?<!example|sample|template)\.env$/,
-  /\.(?:ini|conf|cfg|properties|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
+  /\.(?:ini|conf|config|cfg|properties|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
 ];
 
 /** Limits the search in a large site. */
@@ -60,24 +59,7 @@ export function privateFiles(files: Files): readonly string[] {
     signs.length === 0
       ? []
       : paths.filter((path) => !bundle.test(path) && suspects.some((pattern) => pattern.test(path)));
-  return [...new Set([...secrets, ...beside, ...signs])];
-}
-
-/** The digests of those among `found` that may have a password. The other files only show a program, and may be edited. */
-export function settingsAmong(
-  files: Files,
-  found: readonly string[],
-  itemAt: (path: string) => Item | undefined,
-): ReadonlyMap<string, string> {
-  const signs = programSigns(files);
-  const hasSettings = (path: string): boolean =>
-    !signs.includes(path) || /(?:^|\/)wrangler\./.test(path) || suspects.some((pattern) => pattern.test(path));
-  return new Map(
-    found.filter(hasSettings).map((path) => {
-      const item = itemAt(path);
-      return [path, item?.kind === 'file' ? item.digests.join() : ''];
-    }),
-  );
+  return [...new Set([...secrets, ...beside, ...signs, ...programParts(files, signs, paths)])];
 }
 
 /** For a folder whose content is not at hand. Certificates and textures have some of these names too. */

@@ -15,8 +15,14 @@ const nodeServerImport = new RegExp(
 const cloudFunction =
   /^(?:export (?:async )?(?:function|const) (?:handler|onRequest\w*|GET|POST)\b|(?:export default|module\.exports =) (?:async )?(?:function ?\w*)? ?\((?:req|request)\b)/m;
 
-/** Whether the text of a source file runs on a server, by the extension of the file. */
-const serverSources: readonly (readonly [extension: RegExp, isServer: (text: string, path: string) => boolean])[] = [
+/** No browser runs these. */
+const otherLanguages = /\.(?:py|rb|pl|pm|sh|tcl|lua|go|rs|java|kt|cs|fs|vb|exs?|inc|asa|asax|ashx|asmx)$/;
+
+/** Whether the text of a source file runs on a server, by the path of the file. */
+const serverSources: readonly (readonly [
+  name: RegExp,
+  isServer: (text: string, path: string, files: Files) => boolean,
+])[] = [
   [/\.(?:php|phtml|jsp|aspx?|cshtml|cgi|psgi|wsgi)$/, () => true],
   [
     /\.[cm]?[jt]s$/,
@@ -30,7 +36,7 @@ const serverSources: readonly (readonly [extension: RegExp, isServer: (text: str
   [
     /\.py$/,
     (text) =>
-      /^[ \t]*(?:from|import) (?:flask|django|fastapi|starlette|aiohttp|tornado|bottle|sanic|quart|cherrypy|falcon|streamlit|gradio|websockets)\b|^[ \t]+def do_[A-Z]+\(self|\bCGIHTTPRequestHandler\b|^import cgi\b/m.test(
+      /^[ \t]*(?:from|import) (?:flask|django|fastapi|starlette|aiohttp|tornado|bottle|sanic|quart|cherrypy|falcon|streamlit|gradio|websockets|telebot|telegram|aiogram|discord)\b|^[ \t]+def do_[A-Z]+\(self|\bCGIHTTPRequestHandler\b|^import cgi\b/m.test(
         text,
       ),
   ],
@@ -38,16 +44,52 @@ const serverSources: readonly (readonly [extension: RegExp, isServer: (text: str
   [/\.(?:java|kt)$/, (text) => /\b(?:HttpServer|ServerSocket|embeddedServer)\b/.test(text)],
   [/(?:^|\/)wrangler\.(?:toml|jsonc?)$/, (text) => /^[ \t]*(?:"?main"?\s*[=:]|\[vars\]|"vars")/m.test(text)],
   [/\.go$/, (text) => /^package main\b/m.test(text)],
+  [/\.pl$/, (text) => /^[ \t]*use (?:CGI|Mojolicious|Dancer2?|Plack)\b/m.test(text)],
+  [
+    /\.(?:cs|fs|vb)$/,
+    (text, path, files) =>
+      /\b(?:WebApplication|WebHost|HttpListener)\b/.test(text) || files.has(posix.join(path, '../appsettings.json')),
+  ],
+  [/(?:^|\/)cgi-bin\//, (text, path) => text.startsWith('#!') || otherLanguages.test(path)],
 ];
 
 /** These start a server only on the developer's machine. */
 const toolSources = /(?:^|\/)(?:gulpfile|gruntfile|[^/]*\.(?:config|conf|min|bundle))\.[cm]?[jt]s$/i;
 
 export function isServerSource(files: Files, path: string): boolean {
-  const isServer = serverSources.find(([extension]) => extension.test(path))?.[1];
-  if (isServer === undefined || toolSources.test(path)) return false;
+  const tests = serverSources.filter(([name]) => name.test(path));
+  if (tests.length === 0 || toolSources.test(path)) return false;
+  const text = sourceText(files, path);
+  return tests.some(([, isServer]) => isServer(text, path, files));
+}
+
+/** Empty for a bundle. */
+function sourceText(files: Files, path: string): string {
   const text = files.text(path);
-  return (text.length <= maxSourceLength || !/\.[cm]?js$/.test(path)) && isServer(text, path);
+  return text.length > maxSourceLength && /\.[cm]?js$/.test(path) ? '' : text;
+}
+
+const nodeModule = new RegExp(
+  String.raw`\brequire\(["']|\bmodule\.exports\b|^exports\.\w+ *=|\bprocess\.env\.(?!NODE_ENV)|\bfrom ["'](?:node:|(?:fs|pg|postgres|mysql2?|mongodb|mongoose|(?:io)?redis|(?:better-)?sqlite3|nodemailer|${nodeServerPackages})["'/])`,
+  'm',
+);
+/** Libraries for the browser test whether they run in Node.js. */
+const universalModule = /\btypeof (?:module|exports|define|require|process)\b/;
+
+/** The further sources among `paths` of the program that `signs` show. A site may have such files for its tools. */
+export function programParts(files: Files, signs: readonly string[], paths: readonly string[]): readonly string[] {
+  if (signs.length === 0) return [];
+  const scripts = new Set(paths.filter((path) => /\.[cm]?[jt]s$/.test(path) && !toolSources.test(path)));
+  const isForNode = (text: string): boolean => nodeModule.test(text) && !universalModule.test(text);
+  const parts = new Set([...scripts].filter((path) => signs.includes(path) || isForNode(sourceText(files, path))));
+  // The loop also visits what it adds.
+  for (const path of parts)
+    for (const [, name = ''] of sourceText(files, path).matchAll(/\b(?:require\(|from |import[ (])["'](\.[^"'\n]*)/g))
+      for (const ending of ['', '.js', '.ts', '/index.js', '/index.ts']) {
+        const imported = posix.join(path, '..', name + ending);
+        if (scripts.has(imported)) parts.add(imported);
+      }
+  return [...parts, ...paths.filter((path) => otherLanguages.test(path))];
 }
 
 /** Whether a command line only serves the files of a folder, as the router does. */
@@ -97,7 +139,7 @@ const toolLists: Readonly<Record<string, (files: Files, file: string, isTop: boo
   ruby: (files) =>
     files.has('config.ru') || /["'](?:rails|sinatra|rack|puma|roda|hanami)["']/.test(files.text('Gemfile')),
   python: (files, file) =>
-    ['manage.py', 'app.py', 'main.py', 'server.py'].some((path) => files.has(path)) ||
+    ['manage.py', 'app.py', 'main.py', 'server.py', 'bot.py'].some((path) => files.has(path)) ||
     /\b(?:flask|django|fastapi|starlette|aiohttp|gunicorn|uvicorn|streamlit)\b/i.test(files.text(file)),
   // The PHP files are signs of their own.
   php: (_, file) => file !== 'composer.json',

@@ -8,6 +8,7 @@ import { projectFiles } from './image/project-files.ts';
 import { appKeys } from './manifest/keys.ts';
 import { type Declared, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';
+import { siteFolder } from './private-files.ts';
 import { usualRoutes } from './program/exposed.ts';
 import { publicFoldersOf } from './public-folders.ts';
 import { routerOptionsOf } from './router-options.ts';
@@ -49,6 +50,12 @@ export async function routingOf(
   const files = Object.fromEntries(
     [...folders].map(([path, folder]) => [path, staticFolder(context, main, path, folder)]),
   );
+  const servesOutput =
+    context.project.starter?.isSite && (folders.size === 0 || Object.values(files).includes(siteFolder));
+  if (servesOutput && main.tree.find(`${siteFolder}/index.html`) === undefined)
+    context.warn(
+      `The built site has no index.html at its top, so its address answers 404. Let the build write that page, or name the folder that has it:  static: {/: ${siteFolder}/FOLDER}`,
+    );
   return {
     routes,
     redirects,

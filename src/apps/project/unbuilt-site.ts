@@ -5,7 +5,7 @@ import { someOf } from './image/incomplete.ts';
 import type { Item } from './image/tree.ts';
 import { matchesIn } from './kind-rules.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
-import { privateFiles, settingsAmong, type Unpublished } from './private-files.ts';
+import { privateFiles, type Unpublished } from './private-files.ts';
 import { hasBuildScript, programSigns } from './program-signs.ts';
 import { type Files, filesIn } from './starter/files.ts';
 
@@ -41,39 +41,47 @@ export async function judgeUnbuiltSite(
   // With `files`, the user may have left out the program and its settings. Otherwise, a file that git ignores shows it too.
   if (sent.length === 0 && (signs.length === 0 || manifest.keys.files !== null)) return {};
   const leftOut = [...(manifest.keys.files ?? []), ...sent.slice(0, maxNamed).map((each) => `!${each}`)];
-  const orWithout = sent.length === 0 || sent.length > maxNamed ? '' : `   or   files: ${JSON.stringify(leftOut)}`;
+  // No search finds all files of a program, so a list of them would promise too much.
+  const orWithout = signs.length > 0 || sent.length > maxNamed ? '' : `   or   files: ${JSON.stringify(leftOut)}`;
   const reason =
     signs.length === 0
       ? `The site contains private files: ${someOf(sent)}.`
       : signs[0] === 'package.json' && hasBuildScript(files)
         ? 'package.json has a build script, but this project is deployed without a build.'
         : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
+  const added = await unpublished(projectRoot, sent, sentAs);
   const advice = [
-    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs).catch(errorText)]),
+    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs, added !== null).catch(errorText)]),
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');
-  const added = await unpublished(projectRoot, sent, settingsAmong(files, sent, sentAs));
   if (added === null) return { refusal: `${reason} The whole folder would be public, with its sources.\n${advice}` };
   return added.length === 0
     ? { warning: `${reason} The whole folder is public, with its sources.\n${advice}` }
     : { refusal: `${reason} This deployment would publish ${someOf(added)}.\n${advice}` };
 }
 
-async function howToRun(files: Files, manifest: Manifest, signs: readonly string[]): Promise<string> {
+async function howToRun(
+  files: Files,
+  manifest: Manifest,
+  signs: readonly string[],
+  isServed: boolean,
+): Promise<string> {
   const [{ gapOf }, { starterFor }] = await Promise.all([
     import('./starter/languages.ts'),
     import('./starter/starter.ts'),
   ]);
   const { rule, file } = matchesIn(files)[0] ?? {};
   if (rule?.kind === 'compose') return `To run the program, write into ${manifestFile}:  compose: {files: ${file}}`;
-  if (rule?.kind === 'dockerfile' || starterFor(files) !== null)
-    return `To build and run it, write into ${manifestFile}${manifest.keys.static ? ', in place of static' : ''}:  build: .`;
+  const writeBuild = `write into ${manifestFile}${manifest.keys.static ? ', in place of static' : ''}:  build: .`;
+  if (rule?.kind === 'dockerfile' || starterFor(files) !== null) return `To build and run it, ${writeBuild}`;
   const folder = signs.map((each) => /^(.+)\/[^/]+$/.exec(each)?.[1]).find(Boolean);
-  return (
+  const first =
     gapOf(files) ??
     (folder === undefined
       ? 'To run the program, add a Dockerfile, or the list of its packages; see "stellwerk init --help".'
-      : `To run the program, add a Dockerfile, or deploy it from its own folder:  cd ${folder} && stellwerk deploy`)
-  );
+      : `To run the program, add a Dockerfile, or deploy it from its own folder:  cd ${folder} && stellwerk deploy`);
+  return isServed && rule?.kind !== 'generator'
+    ? `${first}\nTo build it here in place of the site, also ${writeBuild}`
+    : first;
 }

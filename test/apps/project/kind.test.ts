@@ -37,6 +37,7 @@ describe('a folder with index.html', () => {
     ['Node.js with npm', greeter],
     ['Node.js with npm', { 'package.json': '{}', 'app.js': '', 'server.js': nodeServer }],
     ['Python', { 'requirements.txt': '', 'app.py': '', Procfile: 'web: python app.py' }],
+    ['Python', { 'requirements.txt': '', 'bot.py': '' }],
     ['Go', { 'go.mod': 'module shop', 'main.go': 'package main' }],
     ['PHP', { 'index.php': '' }],
     ['Dockerfile project', { Dockerfile: 'FROM scratch' }],
@@ -59,6 +60,9 @@ describe('a folder with index.html', () => {
     ['api/chat.js', 'export default async function handler(req, res) {}'],
     ['netlify/functions/mail.js', 'exports.handler = () => {}'],
     ['cgi-bin/form.py', 'import cgi'],
+    ['cgi-bin/form.pl', ''],
+    ['cgi-bin/count', '#!/bin/sh'],
+    ['Program.cs', 'WebApplication.Create().Run();'],
     ['Server.java', 'HttpServer.create()'],
     ['wrangler.toml', '[vars]'],
     ['mix.exs', ''],
@@ -75,9 +79,9 @@ describe('a folder with index.html', () => {
       ...projectAt(folder),
       sentAs: (path: string) => (path === 'server.js' ? undefined : ({ kind: 'folder' } as const)),
     };
-    expect((await judgeUnbuiltSite(facts, whole, async () => null)).refusal).toContain(
-      'files: ["!server.js","!config.json"]',
-    );
+    const { refusal } = await judgeUnbuiltSite(facts, whole, async () => null);
+    expect(refusal).toContain('server.js shows a program');
+    expect(refusal).not.toContain('files:');
   });
 
   it.each(['id_rsa', 'prod.env'])('is refused with %s, also without a program', async (name) => {
@@ -134,6 +138,10 @@ it.each([
   ['env.production', 'KEY=a', true],
   ['secrets.yaml', '', true],
   ['backup.sql', '', true],
+  ['terraform.tfstate.backup', '', true],
+  ['infra/prod.tfvars', '', true],
+  ['web.config', '', false],
+  ['db.js', 'module.exports = {}', false],
   ['notes.txt', 'A key begins with\n-----BEGIN PRIVATE KEY-----', false],
   ['lessons/schema.sql', '', false],
 ])('in a plain site, %s with %j is private: %s', (name, text, isPrivate) => {
@@ -144,8 +152,30 @@ it('a bundle with the name of a page is not private', () => {
   expect(privateFiles(filesOf({ 'contact.php': '', 'assets/Settings-Bx_91aQz.js': '' }))).toEqual(['contact.php']);
 });
 
-it.each(['static/config-production.js', 'prod.env'])('%s is private beside a program', (name) => {
+it.each(['static/config-production.js', 'prod.env', 'web.config'])('%s is private beside a program', (name) => {
   expect(privateFiles(filesOf({ 'contact.php': '', [name]: '' }))).toEqual([name, 'contact.php']);
+});
+
+it('the sources of a server are private, and the scripts for the browser are not', () => {
+  const parts = {
+    'server.js': `import './lib/keys.js'; ${nodeServer}`,
+    'db.js': 'module.exports = {}',
+    'routes/admin.js': "import { Router } from 'express'",
+    'lib/keys.js': 'export default 1',
+    'mail.py': '',
+  };
+  const others = {
+    'app.js': "import './menu.js'",
+    'menu.js': '',
+    'slider.js': 'if (typeof module) module.exports = 1',
+  };
+  expect(privateFiles(filesOf({ ...parts, ...others })).toSorted()).toEqual(Object.keys(parts).sort());
+});
+
+it('an app that publishes a bare server is told both steps', async () => {
+  write({ ...page, 'server.js': nodeServer });
+  expect((await judged(whole)).warning).toMatch(/npm init -y\n.*build: \.\n/);
+  expect((await judged()).refusal).not.toContain('build: .');
 });
 
 describe('the decision', () => {
@@ -162,6 +192,8 @@ describe('the decision', () => {
 
   it.each([
     [{ 'mix.exs': '', 'package.json': '{}' }, /mix.exs shows a project in Elixir.*FROM elixir/],
+    [{ 'package.json': '{"scripts": {"dev": "bun --hot a.tsx"}}', 'a.tsx': '' }, /run: bun a\.tsx\n/],
+    [{ 'app.py': 'import os, yaml\nfrom flask import Flask' }, /' flask pyyaml > requirements\.txt/],
     [{ 'hugo.toml': '' }, /Run "hugo".*static: \{\/: public\}/],
     [{ 'public/index.html': '' }, /static: \{\/: public\}/],
     [{ 'package.json': '{"scripts": {"start": "vite"}}' }, /runs vite, which is only for development.*run: /],
@@ -180,6 +212,23 @@ describe('a generated site', () => {
       expect(completed.keys.static).toEqual(new Map([['/', '/site']]));
     },
   );
+
+  const cra = (homepage: string) => ({
+    'package.json': JSON.stringify({ homepage, scripts: { build: 'a' }, dependencies: { 'react-scripts': '5' } }),
+  });
+  it.each<[Record<string, string>, string | undefined]>([
+    [{ 'vite.config.ts': "export default {\n  base: '/shop/',\n}" }, 'vite.config.ts:2 names the base /shop/,'],
+    [{ 'vite.config.js': 'base: isBuild ? "https://a.test/" : "/"' }, 'names the base https://a.test/,'],
+    [{ 'vite.config.js': "base: '/shop/'", 'stellwerk.yaml': 'http: a.test/shop' }, undefined],
+    [{ 'vite.config.js': "base: './', // base: '/shop/'" }, undefined],
+    [cra('https://a.test/shop'), 'package.json:1 names the base /shop,'],
+    [cra('https://a.test/'), undefined],
+  ])('with %j gets the note %s', async (files, text) => {
+    const { starter } = await opened({ ...vite, ...files });
+    expect(starter?.notes.filter((note) => note.includes('the base'))).toEqual(
+      text ? [expect.stringContaining(text)] : [],
+    );
+  });
 
   it('keeps the nginx that serves it', async () => {
     const origins = [{ kind: 'base', name: 'nginx:stable-alpine', programs: ['web'] }] as const;

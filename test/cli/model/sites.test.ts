@@ -94,15 +94,15 @@ describe('an app that serves its folder', () => {
   });
 });
 
-it.each(['config.json', 'config.php'])(
+it.each(['config.json', 'conn.php', 'db.js'])(
   'an app that publishes %s gets no new password, and stops a strict deployment',
   async (name) => {
-    const files = { 'a.php': '', [name]: 'old', 'stellwerk.yaml': 'static: {/: .}\n' };
+    const files = { 'a.php': '', [name]: 'module.exports = 1', 'stellwerk.yaml': 'static: {/: .}\n' };
     const { deploy, exits, folder, cwd } = await site(files);
-    folder('site', { 'stellwerk.yaml': '', 'a.php': 'edited' });
+    folder('site', { 'stellwerk.yaml': '', 'index.html': 'edited' });
     expect(await exits(1, 'deploy --strict', { cwd })).toMatch(/whole folder is public.*--strict stops/s);
     await deploy({});
-    await expect(deploy({ [name]: 'new' })).rejects.toThrow(`This deployment would publish ${name}.`);
+    await expect(deploy({ [name]: 'module.exports = 2' })).rejects.toThrow(`This deployment would publish ${name}.`);
   },
 );
 
@@ -119,9 +119,22 @@ it('a rollback names the private files that it publishes again', async () => {
     'stellwerk.yaml': 'static: {/: .}\n',
   });
   for (const name of ['a/prod.env', 'old.html']) rmSync(join(cwd, name));
-  await deploy({});
+  expect(await deploy({})).toMatch(/2 removed files .* \/a\/prod.env looks private\. To end/);
+  expect(await exits(1, 'deploy --release r1 --strict', { cwd })).toMatch(/look private.*prod.env.*--strict stops/s);
   expect(await exits(0, 'rollback site')).toContain(
     'warning: r1 publishes files that look private, and that r2 does not publish: /a/prod.env.',
   );
-  expect(await exits(0, 'rollback site r2')).not.toContain('private');
+  expect(await exits(0, 'rollback site r2')).not.toContain('warning');
+});
+
+it('a promotion names the private files that only the stage publishes', async () => {
+  const { exits, folder, cwd } = await site({});
+  folder('site', { 'conn.php': '', 'stellwerk.yaml': 'static: {/: .}\n' });
+  await exits(0, 'deploy --stage test', { cwd });
+  expect(await exits(0, 'releases promote test production --strict --plan', { cwd })).not.toContain('look private');
+  folder('site', { 'stellwerk.yaml': '' });
+  await exits(0, 'deploy --stage test', { cwd });
+  expect(await exits(1, 'releases promote test production --strict', { cwd })).toMatch(
+    /look private.*conn.php.*--strict stops/s,
+  );
 });

@@ -104,7 +104,7 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
   }, 600_000);
 
   it('of a workspace is built from the root, as a server and as a site with build.args', async () => {
-    const build = 'mkdir dist && echo -n $API > dist/index.html';
+    const build = 'write-page';
     write('mono', {
       'package.json': { workspaces: ['apps/*', 'packages/*'] },
       'packages/words/package.json': { name: 'words', version: '1.0.0', scripts: { build: 'cp source.js index.js' } },
@@ -112,7 +112,9 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
       'apps/api/package.json': { name: 'api', scripts: { start: 'node server.js' }, dependencies: { words: '*' } },
       'apps/api/server.js': serverOf("require('words')"),
       'apps/api/stellwerk.yaml': quick,
-      'apps/page/package.json': { name: 'page', scripts: { build } },
+      'packages/writer/package.json': { name: 'writer', version: '1.0.0', bin: { 'write-page': 'write.sh' } },
+      'packages/writer/write.sh': '#!/bin/sh\nmkdir dist && echo -n $API > dist/index.html',
+      'apps/page/package.json': { name: 'page', scripts: { build }, devDependencies: { writer: '*' } },
       'apps/page/index.html': 'source',
       'apps/page/stellwerk.yaml': 'http: /\nenviron: {LEVEL: debug}\nbuild: {args: {API: api.test}}\n',
     });
@@ -124,5 +126,9 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
     await untilAnswer('api', '/', 'hello');
     expect(await output('mono/apps/page', 'deploy')).toContain('LEVEL has no effect');
     await untilAnswer('page', '/', 'api.test');
+    write('mono', { 'packages/writer/write.sh': '#!/bin/sh\nmkdir dist && touch dist/home.html' });
+    const again = await output('mono/apps/page', 'deploy');
+    expect(again).toContain('The built site has no index.html');
+    expect(again).not.toContain('RUN --mount=type=cache');
   }, 600_000);
 });

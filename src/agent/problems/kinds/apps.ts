@@ -78,7 +78,7 @@ export const appKinds = {
       const purge = stellwerk('apps', 'purge', app);
       return isFormer
         ? advice`Change the passwords and keys in these files. They stay for an hour after the deployment. To end that now: ${purge}`
-        : advice`If the project is a program, write "build: ." into stellwerk.yaml. From a site, remove the files, or write "static: {/: .}" if they are meant to be public. Change the passwords and keys in them, and deploy with version 0.5.0 or newer. Then run: ${purge}`;
+        : advice`If the files are meant to be public, write "static: {/: .}" into stellwerk.yaml. Otherwise, write "build: ." there for a program, or remove them from a site. Revoke the passwords and keys in them, but write no new ones into a file that stays public. Deploy with version 0.5.0 or newer. Then run: ${purge}`;
     },
     manual: 'the [static files](deploy-routing.md#private-files) of an app include the source of a program, or keys',
   }),

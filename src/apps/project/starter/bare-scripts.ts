@@ -1,7 +1,7 @@
 // Advice for a folder that has a script, but none of the files that show a language.
 import { posix } from 'node:path';
 import { isServerSource } from '../program-signs.ts';
-import type { Files } from './files.ts';
+import { type Files, sourcesIn } from './files.ts';
 import { writeRun } from './recipe.ts';
 
 /** `starts` matches the scripts that the recipe finds by itself. */
@@ -42,10 +42,39 @@ export function bareScriptGap(files: Files, hasPages: boolean): string | undefin
   if (script === undefined) return undefined;
   const language = languageOf(script);
   if (language === undefined) return shellGap(files, script);
+  const imported = language.title === 'Python' ? importedPackages(files) : [];
+  const create =
+    imported.length === 0
+      ? `Create that list, even if it stays empty:  ${language.create}`
+      : `Create that list, and add any further ones that it imports:  printf '%s\\n' ${imported.join(' ')} > requirements.txt`;
   return (
-    `${script} is a program in ${language.title}, but no file lists its packages. Create that list, even if it stays empty:  ${language.create}` +
+    `${script} is a program in ${language.title}, but no file lists its packages. ${create}` +
     (language.starts.test(script) ? '' : `\n${writeRun(`${language.program} ${script}`)}`)
   );
+}
+
+/** A guess at an unknown name could install a stranger's package. */
+const sameName =
+  /^(?:flask(?:_(?:sqlalchemy|login|cors|wtf|migrate|socketio|mail|bcrypt))?|django|fastapi|starlette|quart|bottle|aiohttp|tornado|sanic|streamlit|gradio|dash|uvicorn|requests|httpx|sqlalchemy|pydantic|jinja2|redis|pymongo|pymysql|numpy|pandas|aiogram)$/;
+const otherNames = new Map([
+  ['dotenv', 'python-dotenv'],
+  ['yaml', 'pyyaml'],
+  ['PIL', 'pillow'],
+  ['bs4', 'beautifulsoup4'],
+  ['psycopg2', 'psycopg2-binary'],
+  ['telebot', 'pyTelegramBotAPI'],
+  ['telegram', 'python-telegram-bot'],
+  ['discord', 'discord.py'],
+]);
+
+function importedPackages(files: Files): readonly string[] {
+  const modules = sourcesIn(files, '.', /^(?!v?env\/).*\.py$/)
+    .flatMap((path) => [...files.text(path).matchAll(/^[ \t]*(?:from (\w+)[\w.]* import|import ([\w., ]+))/gm)])
+    .flatMap(([, one, several = '']) => one ?? several.match(/(?<=^|, ?)\w+/g) ?? []);
+  return [...new Set(modules)]
+    .filter((name) => !files.has(name) && !files.has(`${name}.py`))
+    .flatMap((name) => otherNames.get(name) ?? (sameName.test(name) ? name.replace('_', '-') : []))
+    .sort();
 }
 
 function languageOf(name: string) {

@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import { programsOf } from '../shell-commands.ts';
 import { existing, type Files, jsonOf, type WorkspaceRoot } from './files.ts';
+import { commandFiles, madeExecutable, withPlaceholders } from './node-commands.ts';
 import { bunSetup, type Manager, type ManagerName, managerOf } from './node-managers.ts';
 import { type Member, membersOf, neededBy } from './node-workspace.ts';
 import type { PackageJson } from './package-json.ts';
@@ -122,7 +123,11 @@ function installLines(
   const inFolder = (folder: string, script: string): string =>
     `RUN ${folder === '.' ? '' : `cd ${folder} && `}${manager.name} run ${script}`;
   const afterwards = [
-    ...needed.flatMap(({ folder, json }) => (json.scripts?.build === undefined ? [] : inFolder(folder, 'build'))),
+    ...needed.flatMap((each) =>
+      each.json.scripts?.build === undefined
+        ? []
+        : [inFolder(each.folder, 'build'), ...madeExecutable(commandFiles(each))],
+    ),
     member !== undefined && `WORKDIR /app/${member}`,
   ];
   const linked = all.flatMap(({ folder, json }) =>
@@ -144,14 +149,18 @@ function installLines(
   const hooked = all.filter(({ json }) =>
     ['preinstall', 'prepare', ...manager.hooks].some((each) => json.scripts?.[each]),
   );
+  const commands = [...new Set(member === undefined ? members : [...needed, ...neededBy('.', all)])].flatMap(
+    commandFiles,
+  );
   return [
     `COPY ${inputs.join(' ')} ./`,
     ...paths.map((path) => `COPY ${path} ${path}`),
     hooked.length > 0 && '# The scripts of the installation need the sources, so they run after the next COPY.',
     hooked.length > 0 &&
       `${withoutScripts} ${hooked.map(({ folder }) => posix.join(folder, 'package.json')).join(' ')}`,
-    install,
+    ...withPlaceholders(root, commands, install),
     'COPY . .',
+    ...madeExecutable(commands.filter((path) => root.has(path))),
     ...installed.flatMap(({ folder, json: { scripts = {} } }) =>
       manager.hooks
         .filter((each) => scripts[each] && !gitHookScript.test(scripts[each]))
@@ -165,10 +174,14 @@ export function dependsOn({ json }: NodePackages, ...names: readonly string[]): 
   return names.some((name) => (json.dependencies?.[name] ?? json.devDependencies?.[name]) !== undefined);
 }
 
+export function configFiles(name: string): readonly string[] {
+  return ['js', 'mjs', 'cjs', 'ts', 'mts'].map((extension) => `${name}.config.${extension}`);
+}
+
 /** The text of `NAME.config.js` or a variant of it, without line comments. */
 export function configOf(files: Files, name: string): string {
-  return ['js', 'mjs', 'cjs', 'ts', 'mts']
-    .map((extension) => files.text(`${name}.config.${extension}`))
+  return configFiles(name)
+    .map(files.text)
     .join('')
     .replace(/^\s*\/\/.*/gm, '');
 }

@@ -132,8 +132,13 @@ function gapOf(files: Files, packages: NodePackages): Gap {
     scripts.build === undefined
       ? 'add a script build, or name the built folder:  static: {/: dist}'
       : `run "${manager} run build", and name its output:  static: {/: dist}`;
+  const runsBun = packages.hasBun || /^bun /.test(`${scripts.dev}`);
+  const named = `${scripts.dev} ${scripts.start}`.match(/[\w./-]+\.[cm]?[jt]sx?\b/g) ?? [];
+  const [entry = 'FILE'] = existing(files, [...named, 'src/index.ts', 'src/index.js']).filter(
+    (path) => !path.includes('.config.'),
+  );
   return {
-    gap: `${reason} ${writeRun(packages.hasBun ? 'bun src/index.ts' : 'node src/index.js')}\nFor a static site, ${forSite}`,
+    gap: `${reason} ${writeRun(`${runsBun ? 'bun' : 'node'} ${entry}`)}\nFor a static site, ${forSite}`,
   };
 }
 

@@ -6,6 +6,7 @@ export interface PackageJson {
   readonly name: string;
   readonly main: string;
   readonly module: string;
+  readonly bin: string | Readonly<Record<string, string>>;
   readonly scripts: Readonly<Record<string, string>>;
   readonly dependencies: Ranges;
   readonly devDependencies: Ranges;

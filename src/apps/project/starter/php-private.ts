@@ -7,7 +7,7 @@ import type { Lines } from './recipe.ts';
 /** Patterns for the names of files, which both Apache and JavaScript understand. */
 const privateNames = [
   // Settings and keys.
-  String.raw`^\.|\.(env|ini|conf|cfg|properties|neon|toml|pem|key|p12|pfx|jks)(\.(dist|example|sample|local|prod|production))?$|^id_(rsa|dsa|ecdsa|ed25519)$`,
+  String.raw`^\.|\.(env|ini|conf|cfg|properties|neon|toml|pem|key|p12|pfx|jks|tfstate|tfvars)(\.(dist|example|sample|local|prod|production))?$|^id_(rsa|dsa|ecdsa|ed25519)$`,
   String.raw`(^|[._-])(config|conf|settings|parameters|secrets?|credentials?|passwords?|database|auth|service-?account|compose)([._-].*)?\.(json|ya?ml)$`,
   // Data, logs and copies.
   String.raw`\.(sql|dump|db|db3|sqlite3?|rdb|log)(-wal|-shm|-journal|\.\d+)?(\.(gz|bz2|xz|zst|zip))?$|^error_log$|\.(bak|old|orig|save|swp)$|~$`,

@@ -1,4 +1,5 @@
 // Finds the program of a Python project. An app of a web framework gets a server for production.
+import { someOf } from '../image/incomplete.ts';
 import { codeOf, existing, type Files, placesOf, sourcesIn } from './files.ts';
 import type { Lines } from './recipe.ts';
 
@@ -81,16 +82,22 @@ function throughScript(files: Files, script: string, app: PythonProgram): Python
   );
   const addsRoutes = /^@/m.test(code) || own.some(([line]) => !line.trimEnd().endsWith(` import ${name}`));
   if (name === undefined) return app;
-  // A server would not run these statements.
-  const main = /^if __name__ *==.*\n((?:[ \t].*\n?|\n)*)/m.exec(code)?.[1] ?? '';
-  if (/^[ \t]+(?!(?:app|application)\.run\(|print\(|(?:app\.)?log(?:ger|ging)?\.)[\w.]+\(/m.test(main))
-    return undefined;
+  if (callsOfMain(code).length > 0) return undefined;
   if (!addsRoutes) return app;
   const isLoadable =
     new RegExp(String.raw`^(?:from .* import .*\b${name}\b|${name} *=)`, 'm').test(code) &&
     /^if __name__ *==/m.test(code);
   const start = app.start.replace(/(?:--factory )?\S+$/, `${script.replace(/\.py$/, '')}:${name}`);
   return isLoadable ? { ...app, start } : undefined;
+}
+
+/** The functions that the block for __main__ calls, apart from the start of the app. A server does not run them. */
+function callsOfMain(code: string): readonly string[] {
+  const main = /^if __name__ *==.*\n((?:[ \t].*\n?|\n)*)/m.exec(code)?.[1] ?? '';
+  const calls = main.matchAll(
+    /^[ \t]+(?!(?:app|application|uvicorn)\.run\(|print\(|(?:app\.)?log(?:ger|ging)?\.)([\w.]+)\(/gm,
+  );
+  return [...new Set([...calls].map(([, name]) => `${name}()`))];
 }
 
 /** Looks only at the usual names. */
@@ -124,8 +131,14 @@ function servedApp(files: Files, path: string, uses: (name: string) => boolean):
     .slice(isBelowSrc ? 'src/'.length : 0)
     .replace(/(?:\/__init__)?\.py$/, '')
     .replaceAll('/', '.');
+  const skipped = callsOfMain(code);
   return {
     title,
+    notes: [
+      skipped.length > 0 &&
+        `${placesOf(files, path, /^if __name__ *==/)[0]}: ${server} does not run the block for __main__, which calls ${someOf(skipped)}. ` +
+          'Move what the app needs out of that block.',
+    ],
     start:
       server === 'gunicorn'
         ? `gunicorn --bind 0.0.0.0:$PORT --threads 4 ${isBelowSrc ? '--pythonpath src ' : ''}${name ? `${module}:${name}` : `'${module}:create_app()'`}`

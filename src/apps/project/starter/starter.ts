@@ -5,6 +5,7 @@ import { manifestFile } from '../manifest/manifest.ts';
 import type { ManifestValues } from '../manifest/read.ts';
 import { siteFolder } from '../private-files.ts';
 import { assetNote } from './asset-note.ts';
+import { baseNote } from './base-note.ts';
 import { withBuildVariables } from './build-variables.ts';
 import { developmentNotes } from './development-notes.ts';
 import { existing, type Files } from './files.ts';
@@ -86,6 +87,7 @@ export function starterFor(files: Files, form: DatabaseForm = 'key', wishes: Wis
       ...(recipe.notes ?? []).filter((note) => note !== postgresNote || !wishes.hasDatabase),
       ...runNotes(recipe, wishes),
       database !== null && databaseNotes[database],
+      recipe.site !== undefined && baseNote(files, wishes.paths ?? ['/']),
       ...generalNotes(files, recipe),
     ]),
     needsPostgres: database !== null,

@@ -18,6 +18,7 @@ import { toBytes } from '../../../base/byte-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
+import { republishedText } from '../releases/republished.ts';
 import { appView, patiently } from '../requests.ts';
 import { type BuildWish, buildRelease } from './build-release.ts';
 import { buildText, historyText } from './changes.ts';
@@ -139,14 +140,17 @@ async function deployStored(session: Session, number: number, request: DeployReq
   const plan = await planOf(session, { release, bytes: 0 });
   const dataChanges = await warnOfData(session, view, old, { release, replaces: plan.replaces });
   await warnOfFormerSecrets(session, number);
+  // This command must be able to replace a release that no host can read.
+  const republished = await republishedText(session.cluster, app, number).catch(() => null);
+  if (republished !== null) report.warn(republished);
   if (request.isPlan) {
     const from = view?.release;
     const changes = from && (await keptComparison(session.cluster, app, from, number))?.changes;
     const code = printPlan(session, [], { ...plan, release: number }, from && changes ? { from, changes } : null);
-    await confirmWarnings(plan, request, dataChanges);
+    await confirmWarnings(plan, request, dataChanges, republished !== null);
     return code;
   }
-  await confirmWarnings(plan, request, dataChanges);
+  await confirmWarnings(plan, request, dataChanges, republished !== null);
   await requireSoundImages(session, number);
   if (plan.refusal === null) await alignPasswords(session, view, old, release);
   if (view?.sites) report.note(`This deploys only the site ${view.sites.here}. Each site numbers its own releases.`);

@@ -1,8 +1,10 @@
 // Says that the routers continue to serve the static files that a release has removed.
 import type { Comparison } from '../../../apps/changes/compare.ts';
+import { someOf } from '../../../apps/project/image/incomplete.ts';
 import { counted } from '../../../base/quantities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { keptRelease } from '../kept-release.ts';
+import { privateUrls, withFolders } from '../releases/republished.ts';
 
 /** Null: the update removes no such file. */
 export async function formerFilesNote(
@@ -13,9 +15,16 @@ export async function formerFilesNote(
 ): Promise<string | null> {
   if (removedStatic === 0) return null;
   const stay = `from r${from} for an hour, for pages that are open in a browser.`;
-  if (removedStatic !== undefined)
-    return `The routers still serve ${counted(removedStatic, 'removed file')} ${stay} To end that now:  stellwerk apps purge ${app}`;
   const [old, now] = await Promise.all([from, to].map((each) => keptRelease(cluster, app, each).catch(() => null)));
+  if (removedStatic !== undefined) {
+    const kept = old && withFolders(old, (path) => now?.static[path] === old.static[path]);
+    const urls =
+      kept && now
+        ? await privateUrls(cluster, { number: from, release: kept }, { number: to, release: now }).catch(() => [])
+        : [];
+    const named = urls.length === 0 ? '' : ` ${someOf(urls)} ${urls.length === 1 ? 'looks' : 'look'} private.`;
+    return `The routers still serve ${counted(removedStatic, 'removed file')} ${stay}${named} To end that now:  stellwerk apps purge ${app}`;
+  }
   if (!old || !now) return null;
   // Version 0.4.0 also keeps the files of a path that gets another folder.
   const isPossible = Object.entries(old.static).some(

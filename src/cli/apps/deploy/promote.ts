@@ -21,6 +21,7 @@ import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { scanOfIndex } from '../../../sync/push/index-scan.ts';
+import { publishedText, withFolders } from '../releases/republished.ts';
 import { appNamed, appsView, appView, patiently } from '../requests.ts';
 import { warnOfData } from './data-changes.ts';
 import { alignPasswords, requireSameDatabases, withPasswords } from './databases.ts';
@@ -156,8 +157,13 @@ async function checkPromotion(
   const isUnchanged = view !== null && isServing;
   const checked = { session: target, release, view, isUnchanged };
   const shown = { ...plan, release: reused ?? plan.release, unchanged: isUnchanged };
+  const unchosen = withFolders(release, (path) => !release.publicFolders?.includes(path));
+  const serving = old && view?.release ? { number: view.release, release: old } : null;
+  const published = await publishedText(cluster, { number: shown.release, release: unchosen, images }, serving);
+  if (published !== null) report.warn(published);
   const confirmed = async (): Promise<void> => {
-    if (!isUnchanged) await confirmWarnings(plan, consentOf(options), dataChanges, doubts.length > 0);
+    if (!isUnchanged)
+      await confirmWarnings(plan, consentOf(options), dataChanges, doubts.length > 0 || published !== null);
   };
   if (sign === null) {
     const run = async (): Promise<number> => {

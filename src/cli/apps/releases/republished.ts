@@ -1,7 +1,8 @@
-// Finds the private files that a rollback would publish again.
+// Finds the private files that a release publishes, and another one does not.
 import { posix } from 'node:path';
 import type { Release } from '../../../apps/model/release.ts';
 import { someOf } from '../../../apps/project/image/incomplete.ts';
+import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { probablyPrivate } from '../../../apps/project/private-files.ts';
 import { fromBytes } from '../../../base/byte-text.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -20,14 +21,38 @@ export async function republishedText(cluster: Cluster, app: string, to?: number
     keptRelease(cluster, app, number),
     keptRelease(cluster, app, view.release),
   ]);
-  if (Object.keys(earlier.static).length === 0) return null;
-  const isPublic = new Set((await servedBy(cluster, view.release, serving)).flatMap(urlsOf));
-  const added = (await servedBy(cluster, number, earlier))
-    .flatMap(({ path, files }) => urlsOf({ path, files: probablyPrivate(files) }))
-    .filter((url) => !isPublic.has(url));
-  return added.length === 0
-    ? null
-    : `r${number} publishes files that look private, and that r${view.release} does not publish: ${someOf(added)}.`;
+  return publishedText(cluster, { number, release: earlier }, { number: view.release, release: serving });
+}
+
+interface Numbered {
+  readonly number: number;
+  readonly release: Release;
+  /** Its images, if the cluster does not have the release yet. */
+  readonly images?: readonly PackedImage[];
+}
+
+type Client = Pick<Cluster, 'get'>;
+
+/** Null: `next` publishes nothing further that looks private. */
+export async function publishedText(cluster: Client, next: Numbered, serving: Numbered | null): Promise<string | null> {
+  const added = await privateUrls(cluster, next, serving);
+  const unlike = serving === null ? '' : `, and that r${serving.number} does not publish`;
+  return added.length === 0 ? null : `r${next.number} publishes files that look private${unlike}: ${someOf(added)}.`;
+}
+
+/** The paths in URLs that look private, and that `other` does not serve. */
+export async function privateUrls(cluster: Client, one: Numbered, other: Numbered | null): Promise<readonly string[]> {
+  const found = (await servedBy(cluster, one)).flatMap(({ path, files }) =>
+    urlsOf({ path, files: probablyPrivate(files) }),
+  );
+  if (found.length === 0 || other === null) return found;
+  const served = new Set((await servedBy(cluster, other)).flatMap(urlsOf));
+  return found.filter((url) => !served.has(url));
+}
+
+/** The release with only those folders of `static` whose paths are wanted. */
+export function withFolders(release: Release, isWanted: (path: string) => boolean): Release {
+  return { ...release, static: Object.fromEntries(Object.entries(release.static).filter(([path]) => isWanted(path))) };
 }
 
 interface ServedFolder {
@@ -40,9 +65,9 @@ function urlsOf({ path, files }: ServedFolder): readonly string[] {
   return files.map((file) => posix.join(path, file));
 }
 
-async function servedBy(cluster: Cluster, number: number, release: Release): Promise<readonly ServedFolder[]> {
+async function servedBy(cluster: Client, { number, release, images = [] }: Numbered): Promise<readonly ServedFolder[]> {
   if (Object.keys(release.static).length === 0) return [];
-  const index = await (await imageReader(cluster, { number, release }, [], [release.image])).index(release.image);
+  const index = await (await imageReader(cluster, { number, release }, images, [release.image])).index(release.image);
   const all = (index === null ? [] : readIndex(index)).flatMap(({ kind, path }) =>
     kind === 'file' ? fromBytes(path) : [],
   );

@@ -76,3 +76,23 @@ it('leaves a package in /app if it has a volume there, or else says that the pat
   expect(built({ ...npm, ...manifest, ...alone }).context).toBe('.');
   expect(built({ ...npm, ...manifest }).said).toContain('works in /app/apps/api, but stellwerk.yaml names /app/data');
 });
+
+it('links the commands of the needed members without their sources', () => {
+  const words = { name: 'words', scripts: { build: 'tsc' }, bin: { say: './say.sh', count: 'dist/count.js' } };
+  const { lines } = built({ ...npm, 'packages/words/package.json': words, 'packages/words/say.sh': '#!/bin/sh\necho' });
+  expect(
+    lines.slice(
+      lines.findIndex((line) => line.startsWith('RUN')),
+      lines.indexOf('WORKDIR /app/apps/api'),
+    ),
+  ).toEqual([
+    "RUN mkdir -p packages/words && echo '#!/bin/sh' > packages/words/say.sh",
+    "RUN mkdir -p packages/words/dist && echo '#!/usr/bin/env node' > packages/words/dist/count.js",
+    expect.stringContaining('npm ci'),
+    'RUN rm packages/words/say.sh packages/words/dist/count.js',
+    'COPY . .',
+    'RUN chmod -f +x packages/words/say.sh || true',
+    'RUN cd packages/words && npm run build',
+    'RUN chmod -f +x packages/words/say.sh packages/words/dist/count.js || true',
+  ]);
+});

@@ -199,3 +199,15 @@ describe('Django', () => {
     expect(lines).toContain('from config.settings.production import *');
   });
 });
+
+it('names the calls of the block for __main__ that a server does not run', () => {
+  const said = (calls: string) =>
+    starter({
+      'requirements.txt': 'flask',
+      'app.py': `${flask['app.py']}\nif __name__ == '__main__':\n${calls}  app.run()`,
+    }).said;
+  expect(said('  with app.app_context():\n    db.create_all()\n')).toMatch(
+    /^app.py:2: gunicorn does not run .* db.create_all\(\)/,
+  );
+  expect(said('')).toBe('');
+});
