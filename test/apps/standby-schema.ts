@@ -7,6 +7,7 @@ import type {
   Gap,
   LeftVolume,
   PairedVolume,
+  SeenProgress,
   SiteRouters,
   StandbyState,
   SwitchState,
@@ -72,5 +73,17 @@ export const standby = record<StandbyState>({
   backup: optional(text),
   restored: optional(table(number)),
   recovered: optional(oneOf(true)),
+  reset: optional(oneOf(true)),
+  ahead: optional(oneOf(true)),
+  unheard: optional(oneOf(true)),
+  resumed: optional(number),
+  settled: optional(number),
+  settling: optional(
+    record<NonNullable<StandbyState['settling']>>({
+      revision: number,
+      mark: record<Mark>({ serial: number, since: number }),
+    }),
+  ),
+  seen: optional(record<SeenProgress>({ resumed: number, settled: number, secrets: number })),
   stems: optional(table(text)),
 });

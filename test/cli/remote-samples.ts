@@ -70,6 +70,7 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
   'hosts undrain': ['web1'],
   'hosts remove': ['web1'],
   'backups setup': ['/mnt/backups'],
+  'backups accept': ['shop/data'],
   'backups forget': ['0123abcd', '--yes'],
   'backups restore': ['shop/data'],
   'sync push': ['.:/images/a'],

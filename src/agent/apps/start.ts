@@ -213,6 +213,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       certificates: router.certificateExchange,
       imagePart: async (path, piece) => Buffer.from(await parts.part(path, piece), 'base64'),
       signer: () => deployAuthority(options).sign,
+      recordsVersion: (kind) => records.version(kind),
       onCleared: () => loop.wake(),
     },
     { stops, warn },

@@ -1,6 +1,7 @@
 import { drillText } from '../../apps/model/drill.ts';
-import type { TaskView } from '../../apps/storage/backup/api.ts';
+import type { LeftBackup, TaskView } from '../../apps/storage/backup/api.ts';
 import { formatDuration } from '../../base/quantities.ts';
+import { utcText } from '../../base/time-text.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
@@ -14,7 +15,23 @@ const titles: Readonly<Record<string, string>> = {
 /** Tasks of backups that have failed or are overdue, or the drill that has none. */
 export function backupFindings({ backups, nowMs }: Pick<NodeFacts, 'backups' | 'nowMs'>): readonly Finding[] {
   if (backups?.drill) return [{ ...declared('drill'), host: null, message: drillText, sinceMs: backups.drill.atMs }];
-  return Object.entries(backups?.tasks ?? {}).flatMap(([name, task]) => findingsOf(name, task, nowMs));
+  return Object.entries(backups?.tasks ?? {}).flatMap(([name, task]) => [
+    ...resetFindings(name, task.left ?? []),
+    ...findingsOf(name, task, nowMs),
+  ]);
+}
+
+function resetFindings(subject: string, left: readonly LeftBackup[]): readonly Finding[] {
+  const [first] = left;
+  if (first === undefined) return [];
+  const named = left.map(({ id, atMs }) => `${id} of ${utcText(atMs)}`).join(', ');
+  const [app = '', volume] = subject.split('/');
+  const message =
+    volume === undefined
+      ? `The cluster was reset to an earlier disk, and lacks the changes in the backup ${named}. People, keys and hosts that were removed since that disk are back, later deployments and secrets are missing, and jobs may have run again.`
+      : `The volume ${subject} was reset to an earlier disk, and lacks the writes in the backup ${named}.`;
+  const ofApp = volume !== undefined && { role: app, app };
+  return [{ host: null, subject, ...ofApp, ...declared('backup-ahead', { subject, backup: first.id }), message }];
 }
 
 function findingsOf(name: string, { failure, isOverdue, last, obstacle }: TaskView, nowMs: number): readonly Finding[] {

@@ -66,6 +66,8 @@ export interface StandbyView
   readonly upTo: number | null;
   /** Why the standby is not ready, as sentences. Null: it is. */
   readonly lack: string | null;
+  /** The active site was reset to an earlier disk. `lack` has the ways out. */
+  readonly isAhead?: true;
   readonly isHeard: boolean;
   /** Both sites are standbys, and neither will start the app by itself. */
   readonly runsNowhere?: true;

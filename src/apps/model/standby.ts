@@ -28,6 +28,24 @@ export interface PairState {
   readonly obstacle?: string;
   /** The site is active only according to a backup. It keeps the app stopped, and its standby takes nothing from it. */
   readonly recovered?: true;
+  /** With `recovered`: the cause is no backup, but a reset to a disk from an earlier epoch. */
+  readonly reset?: true;
+  /** This standby has heard of a later state than the active site has, and takes no releases, settings or secrets from it. */
+  readonly ahead?: true;
+}
+
+/** Within an epoch, these numbers of the active site fall only if it is reset to an earlier disk. */
+export interface SeenProgress {
+  /** When an operator has last chosen the state of that site, or 0. The other numbers then begin again. */
+  readonly resumed: number;
+  /** The last revision of the app that its hosts have. */
+  readonly settled: number;
+  /** The version of its stored secrets. */
+  readonly secrets: number;
+}
+
+export interface PairProgress extends SeenProgress {
+  readonly revision: number;
 }
 
 /** A pair that the active site has ended before it has heard the other one as its standby. */
@@ -67,6 +85,15 @@ export interface StandbyState extends PairState {
   readonly backup?: string;
   /** By volume: the generations that were restored while it is `recovered`, until a program runs. */
   readonly restored?: Table<number>;
+  /** It has not heard its standby since that recovery. */
+  readonly unheard?: true;
+  /** These two are as in `SeenProgress`. */
+  readonly resumed?: number;
+  readonly settled?: number;
+  /** The revision that is settled when the hosts have the mark. */
+  readonly settling?: { readonly revision: number; readonly mark: Mark };
+  /** What this standby has last accepted. */
+  readonly seen?: SeenProgress;
 }
 
 export interface LeftVolume extends Pick<VolumeState, 'id' | 'formers' | 'forks'> {
@@ -162,6 +189,8 @@ export interface PairReport extends PairState {
   /** By origin: the highest number. A later release with the same content has another signature. */
   readonly distrusted: Table<number>;
   readonly settings: ToldSettings;
+  /** Of the active site. Version 0.4.0 omits it. */
+  readonly progress?: PairProgress;
 }
 
 /** A report, with what the agent of the leader knows about it. */
@@ -207,6 +236,15 @@ export function targetOf(site: string): string {
 
 export function siteOfTarget(target: string): string | null {
   return target.startsWith('@') ? target.slice(1) : null;
+}
+
+/** Whether a standby must take nothing from this report. The scheduler sets `ahead` only in its next round. */
+export function isAhead({ seen, ahead, epoch }: StandbyState, told: PairReport | undefined): boolean {
+  const now = told?.progress;
+  if (told?.role === 'active' && told.epoch !== epoch) return told.epoch < epoch;
+  if (now === undefined || seen === undefined) return ahead === true;
+  if (now.resumed !== seen.resumed) return now.resumed < seen.resumed;
+  return ahead === true || now.revision < seen.settled || now.secrets < seen.secrets;
 }
 
 /** Whether a switch or the role of this site keeps the app stopped. */

@@ -36,6 +36,7 @@ import place from './apps/place.lua';
 import plan from './apps/plan.lua';
 import ports from './apps/ports.lua';
 import priority from './apps/priority.lua';
+import progress from './apps/progress.lua';
 import promote from './apps/promote.lua';
 import publish from './apps/publish.lua';
 import rebalance from './apps/rebalance.lua';
@@ -114,6 +115,7 @@ const steps = {
   plan,
   ports,
   priority,
+  progress,
   promote,
   publish,
   rebalance,

@@ -9,7 +9,7 @@ import { pairsOf } from './report.ts';
 /** Whether the leader has heard the other site of each pair or has waited long enough, and the schedule shows the result. */
 export function isCleared(state: AppsState | null, view: StandbysView | null): boolean {
   return pairsOf(state).every(({ name, standby, instances }) =>
-    standby.role === 'active'
+    standby.role === 'active' && !standby.reset
       ? view?.apps[name]?.role === 'active' && view.apps[name].isUndisputed
       : Object.values(instances).every(({ stopping }) => stopping !== undefined),
   );

@@ -88,7 +88,9 @@ export function pairView(app: PairedApp, known: Knowledge, stored: Table<number 
   const obstacle = (isActive ? told?.obstacle : app.standby.obstacle) ?? null;
   const release = (isActive ? told?.release : app.release) ?? null;
   const times = volumes.map(({ upTo }) => upTo ?? 0);
+  const reset = resetLack(app, known.here, told);
   const lack =
+    reset ??
     recoveryLack(app, told) ??
     (known.isCurrent ? ownEntry(known.refusals, app.name) : null) ??
     pairLack(app, known, told !== undefined) ??
@@ -106,6 +108,7 @@ export function pairView(app: PairedApp, known: Knowledge, stored: Table<number 
     ...{ site, role, since, ...(cause && { cause }), ...(handed && { handed }), ...(stayed && { stayed }) },
     ...(switching && { switching: switching.phase }),
     ...(recovered && { recovered }),
+    ...(reset !== null && { isAhead: true }),
     here: known.here,
     release,
     hasRoom: release === null && obstacle === null ? null : obstacle === null,
@@ -126,6 +129,18 @@ export function pairView(app: PairedApp, known: Knowledge, stored: Table<number 
 /** During a switch, one of them has `handed`. */
 function areBothStandbys(own: PairState, told: PairState | undefined): boolean {
   return [own, told].every((each) => each?.role === 'standby' && !each.handed && !each.recovered);
+}
+
+/** The active site was reset to an earlier disk. */
+function resetLack({ name, standby: own }: PairedApp, here: string, told: PairReport | undefined): string | null {
+  const isActive = own.role === 'active';
+  const [active, standby] = isActive ? [own, told] : [told, own];
+  if (told?.role === own.role || !(active?.reset || standby?.ahead)) return null;
+  const [reset, other] = isActive ? [here, own.site] : [own.site, here];
+  const effect = active?.reset
+    ? `It has missed a change of roles, and keeps ${name} stopped.`
+    : `${other} keeps its later releases, settings and secrets of ${name}, and takes no new ones.`;
+  return `The site ${reset} was reset to an earlier disk. ${effect} To continue with what ${other} has, which drops the changes since the reset: stellwerk sites takeover ${name} --to ${other}. To continue with what ${reset} has, which drops the later releases, settings and secrets: stellwerk apps start ${name} --to ${reset}`;
 }
 
 /** The states that only the recovery of a site from a backup can cause. */

@@ -4,7 +4,7 @@ import pLimit from 'p-limit';
 import type { PeerRelay } from '../../http/peers/peer-http.ts';
 import type { HostNotes } from '../host/notes.ts';
 import { sandboxOf } from '../model/names.ts';
-import { type SiteRouters, targetOf } from '../model/standby.ts';
+import { isAhead, type SiteRouters, targetOf } from '../model/standby.ts';
 import type { AppState, AppsState } from '../model/state.ts';
 import { Conversation } from './conversation.ts';
 import { certificateStamp, credentialsDigest } from './credentials.ts';
@@ -26,6 +26,7 @@ export interface PartnershipOptions extends FetcherSources, SupplySources {
   readonly state: () => AppsState | null;
   /** As in `Viewpoint`. */
   readonly isRecovering: () => boolean;
+  readonly secretsVersion: () => number;
   readonly roles: () => readonly string[];
   readonly notes: () => ReadonlyMap<string, HostNotes>;
   readonly imageBytes: (app: AppState) => number;
@@ -91,7 +92,11 @@ export class Partnership {
     const pairs = pairsOf(state(), site);
     const refusals = this.#refusals();
     const wanted = pairs.filter(
-      ({ name, standby }) => standby.role === 'standby' && !standby.handed && !Object.hasOwn(refusals, name),
+      ({ name, standby }) =>
+        standby.role === 'standby' &&
+        !standby.handed &&
+        !Object.hasOwn(refusals, name) &&
+        !isAhead(standby, told?.apps[name]),
     );
     for (const [name, fetcher] of this.#fetchers) {
       if (wanted.some((app) => app.name === name)) continue;
@@ -154,7 +159,8 @@ export class Partnership {
   #report(told: SiteReport | null): SiteReport {
     const viewpoint = this.#viewpoint(told);
     if (viewpoint === null) throw new Error(`the leader of ${this.#options.here()} has no schedule yet`);
-    const own = ownReport({ ...viewpoint, isRecovering: this.#options.isRecovering() });
+    const { isRecovering, secretsVersion } = this.#options;
+    const own = ownReport({ ...viewpoint, isRecovering: isRecovering(), secretsVersion: secretsVersion() });
     return { ...own, figures: this.#figures(), routers: this.#options.ownRouters() };
   }
 

@@ -55,8 +55,9 @@ function settingsOf(app: AppState): ToldSettings {
   };
 }
 
-function pairReport(app: PairedApp): PairReport {
-  const { pair, role, epoch, handed, bases, obstacle, recovered, volumes } = app.standby;
+function pairReport(app: PairedApp, secrets: number): PairReport {
+  const { pair, role, epoch, handed, bases, obstacle, recovered, reset, ahead, volumes } = app.standby;
+  const { resumed = 0, settled = 0 } = app.standby;
   const held = Object.keys(app.volumes).flatMap((name) => {
     const identity = identityOf(app, name);
     if (identity === undefined) return [];
@@ -73,6 +74,9 @@ function pairReport(app: PairedApp): PairReport {
       ...(handed && { handed }),
       ...(obstacle && { obstacle }),
       ...(recovered && { recovered }),
+      ...(reset && { reset }),
+      ...(ahead && { ahead }),
+      ...(role === 'active' && { progress: { resumed, settled, secrets, revision: app.revision } }),
     },
     volumes: role === 'active' ? Object.fromEntries(held) : volumes,
     releases: served.map((each) => {
@@ -99,10 +103,12 @@ export interface Viewpoint {
   readonly told: SiteReport | null;
   /** The state is that of a backup, and `backups recover` has not marked all its pairs yet. */
   readonly isRecovering?: boolean;
+  /** It rises with each change of a stored secret. */
+  readonly secretsVersion?: number;
 }
 
 export function ownReport(viewpoint: Viewpoint): Omit<SiteReport, 'figures' | 'routers'> {
-  const { state, site, limits, told, isRecovering } = viewpoint;
+  const { state, site, limits, told, isRecovering, secretsVersion = 0 } = viewpoint;
   const isTold = ({ standby: { mark, role, recovered } }: PairedApp): boolean =>
     !mark && !(isRecovering && role === 'active' && !recovered);
   const pairs = pairsOf(state, site);
@@ -116,7 +122,9 @@ export function ownReport(viewpoint: Viewpoint): Omit<SiteReport, 'figures' | 'r
     (name) => !names.includes(name) && acceptsApp(limits, name),
   );
   return {
-    apps: Object.fromEntries(pairs.flatMap((app) => (isTold(app) ? [[app.name, pairReport(app)]] : []))),
+    apps: Object.fromEntries(
+      pairs.flatMap((app) => (isTold(app) ? [[app.name, pairReport(app, secretsVersion)]] : [])),
+    ),
     names,
     ended: Object.fromEntries(ended),
     unpaired: Object.fromEntries(asked.map((name) => [name, unpairedOf(viewpoint, name)])),

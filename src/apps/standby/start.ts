@@ -16,6 +16,7 @@ import { imagePath } from '../model/missing-images.ts';
 import type { StandbyFacts } from '../model/standby.ts';
 import type { StandbysView } from '../model/standby-view.ts';
 import type { AppState, AppsState } from '../model/state.ts';
+import { secretsKind } from '../model/stored-secrets.ts';
 import { unfinishedRecovery } from '../storage/backup/context.ts';
 import type { Lifetime, StorageOptions } from '../storage/context.ts';
 import { encryptedChannel } from '../storage/replication/wire.ts';
@@ -34,6 +35,8 @@ export interface StandbyOptions
   readonly sites: { name(): string | null; ownView(): DatacentersView; readonly direct: DirectAccess };
   readonly settings: () => HostSettings | null;
   readonly state: () => AppsState | null;
+  /** It rises with each change of a shared record of this kind. */
+  readonly recordsVersion: (kind: string) => number;
   /** `isCleared` has become true. */
   readonly onCleared: () => void;
   readonly notes: (hosts: readonly string[]) => Promise<ReadonlyMap<string, HostNotes>>;
@@ -121,6 +124,7 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
         const recovery = unfinishedRecovery(options.settings);
         return recovery !== null && !recovery.isHeld;
       },
+      secretsVersion: () => options.recordsVersion(secretsKind),
       roles: () => Object.keys(verwalter.schedule()?.data.roles ?? {}),
       notes: () => notes,
       ownRouters: () => ownRouters(state(), readSettings(records), options.settings()),

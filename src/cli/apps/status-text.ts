@@ -91,7 +91,7 @@ export function notesOf(app: AppView, now: number): readonly string[] {
       `the switch to ${standby.site} has failed at ${clockText(standby.stayed.at, now)}: ${standby.stayed.text}`,
     stopped &&
       !isKeptStopped(standby) &&
-      !(standby?.recovered && stopped.by === 'backups recover') &&
+      !(standby?.recovered && (standby.isAhead || stopped.by === 'backups recover')) &&
       `stopped by ${stopped.by} at ${timeText(stopped.since).slice(0, 16)}${stopped.reason === undefined ? '. To start it' : ` for ${stopped.reason}. It starts again after that. To give it up`}:  stellwerk apps start ${app.name}`,
     app.starting && 'is starting after a stop',
     paused &&
@@ -127,7 +127,7 @@ export function checkAnswerLines({ name, checkAnswer }: ProcessView): readonly s
 }
 
 export function hasProblem({ processes, settled, warnings, release, removing, standby }: AppView): boolean {
-  if (standby?.runsNowhere && !removing) return true;
+  if ((standby?.runsNowhere || standby?.isAhead) && !removing) return true;
   const lacks = ({ ready, wanted, unplaced, instances }: ProcessView): boolean =>
     unplaced !== null ||
     (ready < wanted && (settled || instances.some(({ state }) => ['failing', 'lost'].includes(state))));

@@ -92,7 +92,7 @@ function warn(texts: readonly string[]): void {
 async function start(session: Session, app: string, { deadline }: WaitOptions): Promise<number> {
   const { cluster, print } = session;
   const before = appNamed(await appsView(cluster, app), app);
-  if (before.stopped) await spreadAction(cluster, app, { action: 'start' }, deadline);
+  if (before.stopped || before.standby?.isAhead) await spreadAction(cluster, app, { action: 'start' }, deadline);
   const after = (await appView(cluster, app)) ?? before;
   if (after.release === null) {
     print({ app, stopped: false, done: false }, `No release of ${app} serves. See:  stellwerk status ${app}`);

@@ -4,7 +4,13 @@ import { backupFindings } from '../../../src/agent/problems/backups.ts';
 import type { StorageView } from '../../../src/apps/model/api.ts';
 import type { AppState, AppsState } from '../../../src/apps/model/state.ts';
 import { checkedAccess, locationOf } from '../../../src/apps/storage/backup/access.ts';
-import { usualPolicy } from '../../../src/apps/storage/backup/api.ts';
+import {
+  type Ancestry,
+  lastNumbered,
+  nextAncestry,
+  undecidedSubjects,
+} from '../../../src/apps/storage/backup/ancestry.ts';
+import { type LeftBackup, usualPolicy } from '../../../src/apps/storage/backup/api.ts';
 import {
   type Backup,
   type Catalog,
@@ -13,6 +19,7 @@ import {
   receiptTags,
   viewOf,
 } from '../../../src/apps/storage/backup/catalog.ts';
+import { Comparisons } from '../../../src/apps/storage/backup/comparison.ts';
 import { isTaskOf, planTasks, setRulesOf, type Task } from '../../../src/apps/storage/backup/plan.ts';
 import { changedPolicy, type Result, type Shared } from '../../../src/apps/storage/backup/records.ts';
 import { chooseVolumes } from '../../../src/apps/storage/backup/recovery-point.ts';
@@ -469,21 +476,116 @@ describe('the settings', () => {
 
 it('a leader that has lost its schedule does not back up its state', async () => {
   const target = { repository: '/repository', repositoryId: 'r', cluster: 'ours', sealed: 'sealed', sinceMs: 0 };
-  async function attempts(lacksSchedule: boolean): Promise<readonly string[]> {
+  async function attempts(lacksSchedule: boolean, isConfirmed = true): Promise<readonly string[]> {
     const results: string[] = [];
     const set = async (values: object) => void results.push(...Object.keys(values));
     const all = (kind: string) => new Map(kind === 'backups' ? [['target', target]] : []);
     const context = {
       records: { all, get: () => null, set, setWithoutMajority: set },
       peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
-      ...{ state: () => null, settings: () => null, lacksSchedule: () => lacksSchedule },
+      ...{
+        state: () => null,
+        settings: () => null,
+        lacksSchedule: () => lacksSchedule,
+        isConfirmed: () => isConfirmed,
+      },
       ...{ signal: new AbortController().signal, log: () => {} },
     } as never;
     expect(backupsView(context, 0).tasks.state?.obstacle).toEqual(
       lacksSchedule ? expect.stringContaining('no schedule') : null,
     );
-    await runNext(context);
+    await runNext(context, new Comparisons());
     return results;
   }
   expect([await attempts(true), await attempts(false)]).toEqual([[], ['backup-result/state']]);
+  expect(await attempts(false, false)).toEqual([]);
+});
+
+describe('after a reset to an earlier disk', () => {
+  const numbered = (serial: number, more: Partial<Backup> = {}, generation = 1): Backup => ({
+    ...backup(start + serial * day, { generation }),
+    serial,
+    ...more,
+  });
+  const known = (serial: number, left: readonly LeftBackup[] = []) => ({ cluster: 'ours', serial, left });
+  const holding = { host: 'web1', id: 'v', generation: 1, serial: 5, descends: undefined, snapshots: [] };
+  const leftOf = ({ id, atMs, serial = 0 }: Backup) => ({ id, atMs, serial });
+  const last = numbered(5);
+
+  it.each([
+    ['the last backup is known', 5, {}, false],
+    ['a crash has followed the number', 6, { serial: 6 }, false],
+    ['the volume has moved', 5, { host: 'web2', generation: 2, serial: 0 }, false],
+    ['a new host of the same name has a new volume', 5, { id: 'w', serial: 0 }, false],
+    ['it was restored', 5, { generation: 2 }, false],
+    ['only the disk without the pool was reset', 3, { serial: 3, descends: true }, false],
+    ['the cluster was reset', 3, { serial: 3 }, true],
+    ['the cluster was reset to another generation', 3, { generation: 2 }, true],
+    ['the host of a plain volume was reset', 5, { serial: 3 }, true],
+    ['only the pool was reset', 5, { descends: false }, true],
+  ])('judges the last backup if %s', (_, serial, more, isLeft) => {
+    const next = nextAncestry(known(serial), last, { ...holding, ...more });
+    expect([next.serial, next.left.map(({ id }) => id)]).toEqual([Math.max(serial, 5), isLeft ? [last.id] : []]);
+  });
+
+  it('ignores the backups of version 0.4.0', () => {
+    expect(lastNumbered([backup(9 * day), last])).toBe(last);
+    expect(nextAncestry(known(0), lastNumbered([backup(1)]))).toEqual(known(0));
+  });
+
+  it('remembers the backup through later ones and a second reset, until it is restored', () => {
+    const { left } = nextAncestry(known(3), last, holding);
+    const later = numbered(6, { left });
+    const moved = { ...holding, serial: 6, generation: 2 };
+    const snapshots = [`backup-${last.id}01234567`];
+    expect(nextAncestry(known(6, left), later, moved).left).toEqual(left);
+    expect(nextAncestry(known(6, left), later, { ...moved, generation: 1, snapshots }).left).toEqual(left);
+    expect(nextAncestry(known(6, left), later, { ...moved, snapshots }).left).toEqual([]);
+    expect(nextAncestry(known(3), later).left.map(({ id }) => id)).toEqual([last.id, later.id]);
+  });
+
+  it('prunes nothing of an undecided volume, and nothing at all for an undecided state', () => {
+    const left = [leftOf(last)];
+    const all = [numbered(7, { left }), numbered(6, { left }), last];
+    const expired = (list: readonly Backup[], subject: string, ancestry: Ancestry) =>
+      expiredBackups(
+        list,
+        'ours',
+        onlyLast,
+        new Set(),
+        undecidedSubjects(list, 'ours', new Map([[subject, ancestry]])),
+      );
+    expect(expired(all, 'wiki/data', known(7, left))).toEqual([]);
+    expect(expired(all, 'wiki/data', known(3))).toEqual([]);
+    expect(expired(all, 'wiki/data', known(7))).toEqual(all.slice(1));
+    const stage: Backup = { ...backup(1), expires: true };
+    expect(expired([stateAt(2, { serial: 5 }), stage], 'state', known(3))).toEqual([]);
+    expect(expired([stateAt(2, { serial: 5 }), stage], 'state', known(5))).toEqual([stage]);
+    expect(expiredDespiteForgery(all, { ...onlyLast, keepWithinMs: 1 }, start + 99 * day)).toEqual([all[1]]);
+  });
+
+  it('takes the new backups of an earlier generation, but not those of a former holder', () => {
+    const [before, after] = [numbered(5, {}, 3), numbered(6)];
+    expect(newestOf([after, before], 'ours', 'wiki/data')).toBe(after);
+    expect(newestOf([backup(start + 7 * day), before], 'ours', 'wiki/data')).toBe(before);
+  });
+
+  it('restores and recovers no old data silently', () => {
+    const later = numbered(6, { left: [leftOf(last)] });
+    const views = [viewOf(later), { ...viewOf(last), isLeft: true as const }];
+    const restored = (more: object) => chooseBackups(views, ['wiki/data'], { cluster: 'ours', ...more }).backups;
+    expect(() => restored({})).toThrow(`add --backup ${last.id}. To take the newest, add --backup ${later.id}`);
+    expect(restored({ at: last.atMs }).get('wiki/data')?.id).toBe(last.id);
+
+    const before = stateAt(last.atMs, { serial: 5 });
+    const after = stateAt(later.atMs, { serial: 6, left: [leftOf(before)] });
+    const backups = [after, later, before, last];
+    expect(() => chooseState(backups, {})).toThrow(`add --backup ${before.id}`);
+    expect(olderStateLines(backups, chooseState(backups, { backup: after.id }))[0]).toContain('was reset');
+    const ids = new Map([['wiki/data', 'v']]);
+    expect(chooseVolumes({ backups, state: before }, ids).backups.get('wiki/data')?.id).toBe(last.id);
+    expect(chooseVolumes({ backups, state: after }, ids).warnings.join()).toContain(`--backup ${last.id}`);
+    const accepted = stateAt(later.atMs + 1, { serial: 7 });
+    expect(chooseState([accepted, ...backups], {})).toBe(accepted);
+  });
 });

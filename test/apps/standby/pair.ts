@@ -10,7 +10,7 @@ import { withDb } from '../scheduled.ts';
 import { volume } from './host.ts';
 import { Site } from './site.ts';
 
-export type Invariant = 'one writer' | 'no lost write' | 'no deleted data' | 'recovery';
+export type Invariant = 'one writer' | 'no lost write' | 'no deleted data' | 'recovery' | 'no false reset';
 
 export class Violation extends Error {
   readonly invariant: Invariant;
@@ -34,6 +34,7 @@ export class Pair {
   isLate: () => boolean = () => false;
   /** It may leave two writers, and lose the writes since the last copy. */
   hasTakenOver = false;
+  wasReset = false;
   acknowledged = 0;
   readonly log: string[] = [];
 
@@ -65,6 +66,8 @@ export class Pair {
       if (site === at) answer = answers[0] as ActionAnswer | undefined;
     }
     this.hasTakenOver ||= this.sites.some(({ app }) => app?.standby?.cause === 'takeover');
+    const alarmed = this.sites.find(({ app }) => app?.standby?.ahead || app?.standby?.reset);
+    if (alarmed && !this.wasReset) throw new Violation('no false reset', alarmed.name);
     this.#write();
     for (const site of this.sites) this.#deliver(site, this.otherOf(site));
     return answer;

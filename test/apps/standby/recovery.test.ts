@@ -5,12 +5,14 @@ import type { AppsFacts } from '../../../src/agent/problems/facts.ts';
 import { standbyFindings } from '../../../src/agent/problems/standby.ts';
 import { changeIn } from '../../../src/apps/ingress/dns/plan.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
+import { isAhead } from '../../../src/apps/model/standby.ts';
 import { hasCopies } from '../../../src/apps/model/standby-view.ts';
 import { stanceOf } from '../../../src/apps/standby/clearance.ts';
 import { hasProblem } from '../../../src/cli/apps/status-text.ts';
 import { awaitApps } from '../../../src/cli/host/backup/recover-apps.ts';
 import { answering } from '../../cli/answering.ts';
-import { Pair, release } from './pair.ts';
+import { edited } from '../data-model/defects.ts';
+import { Pair, type PairDefects, release } from './pair.ts';
 import type { Site } from './site.ts';
 
 const stanceIn = (site: Site) =>
@@ -153,6 +155,84 @@ describe('a site that is recovered from a backup', () => {
     expect(await awaitApps(cluster, 0, say, isDrill)).toMatchObject({ isHeld });
     expect(say.mock.calls.join()).toMatch(words);
   });
+});
+
+describe('an active site that is reset to an earlier disk', () => {
+  const deploy = async (pair: Pair) => {
+    await pair.tick(pair.fra, pair.fra.upload(release('b')));
+    await pair.until('r2', () => pair.active() && pair.ams.app?.release === 2);
+  };
+  async function switchAndBack(pair: Pair) {
+    for (const to of [pair.ams, pair.fra]) {
+      await pair.tick(pair.otherOf(to), { action: 'site-switch', site: to.name });
+      await pair.until('the switch', () => pair.active() === to);
+    }
+    await deploy(pair);
+  }
+  async function reset(change: (pair: Pair) => unknown) {
+    const pair = await new Pair({}, 1).start();
+    const { fra, ams } = pair;
+    const machine = fra.machines.get('h1')!;
+    const disk = structuredClone({ held: machine.held, folder: machine.folder, snapshots: machine.snapshots });
+    await change(pair);
+    await pair.pass(10);
+    await pair.lose(fra);
+    [pair.wasReset, pair.hasTakenOver, fra.secretsVersion] = [true, true, 0];
+    Object.assign(machine, disk);
+    fra.host('h1').running.clear();
+    fra.switchOn('h1');
+    fra.elect('h1');
+    expect(isAhead(ams.app!.standby!, fra.report().apps.shop)).toBe(true);
+    await pair.pass(30);
+    for (const site of pair.sites)
+      expect(standbyFindings({ apps: { standbys: site.standbys() } } as never)).toMatchObject([
+        { kind: 'standby-ahead', message: expect.stringMatching(/takeover shop --to ams.*start shop --to fra$/) },
+      ]);
+    return pair;
+  }
+
+  it.each([
+    ['a deployment', deploy, 1],
+    ['a switch and back', switchAndBack, 0],
+  ])('from before %s leaves the standby its release until an operator decides', async (_, change, writers) => {
+    for (const isTaken of [true, false]) {
+      const pair = await reset(change);
+      const { fra, ams } = pair;
+      expect([pair.writers(fra).length, ams.app?.release]).toEqual([writers, 2]);
+      expect(await pair.tick(fra, { action: 'site-switch', site: 'ams' })).toHaveProperty('error');
+      const answer = await pair.tick(isTaken ? ams : fra, { action: isTaken ? 'takeover' : 'start' });
+      expect(answer).not.toHaveProperty('error');
+      await pair.pass(10);
+      await pair.until('the pair', () => pair.active() === (isTaken ? ams : fra));
+      for (const site of pair.sites)
+        expect([site.app?.release, site.standbys().apps.shop?.isAhead]).toEqual([isTaken ? 2 : 1, undefined]);
+    }
+  });
+
+  it('from before a new secret stays behind, whatever changes there afterwards', async () => {
+    const pair = await reset(({ fra }) => Object.assign(fra, { secretsVersion: 1 }));
+    pair.fra.secretsVersion = 2;
+    await pair.tick(pair.fra, pair.fra.upload(release('c')));
+    await pair.pass(30);
+    expect([pair.ams.app?.standby?.ahead, pair.ams.app?.release]).toEqual([true, 1]);
+  });
+});
+
+it('a new leader that lacks the last revision is not taken for a reset', async () => {
+  async function play(defects?: PairDefects) {
+    const pair = await new Pair(defects).start();
+    const { fra } = pair;
+    pair.isLate = () => true;
+    await pair.tick(fra, { action: 'lock', reason: 'a test' });
+    await pair.pass(2);
+    fra.switchOff(fra.leader);
+    fra.elect(fra.living[0]![0]);
+    pair.isLate = () => false;
+    await pair.pass(5);
+  }
+  await play();
+  const broken = edited('progress', 'settled = told.settled', 'settled = told.revision');
+  await expect(play(broken)).rejects.toThrow('no false reset');
 });
 
 it('a standby protects a volume only if its copy is there or on its way', () => {

@@ -18,6 +18,7 @@ export class Site extends Shop {
   readonly machines = new Map<string, SimulatedHost>();
   limits: PartnerLimits = {};
   isRecovering = false;
+  secretsVersion = 0;
   /** By host: how far the clock of its scheduler is ahead. */
   readonly skewMs = new Map<string, number>();
   /** What its leader has in memory. */
@@ -144,6 +145,7 @@ export class Site extends Shop {
       limits: this.limits,
       roles: [],
       isRecovering: this.isRecovering,
+      secretsVersion: this.secretsVersion,
       told: this.memory.told,
     };
   }

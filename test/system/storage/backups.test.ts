@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, createWriteStream, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -18,6 +18,7 @@ import { type Restic, withRestic } from '../../../src/apps/storage/backup/restic
 import { checkBackup } from '../../../src/apps/storage/backup/state/read.ts';
 import { restoreBackup } from '../../../src/apps/storage/backup/state/restore.ts';
 import { noServices } from '../../../src/apps/storage/backup/state/services.ts';
+import { mountPool, poolFileOf } from '../../../src/apps/storage/pool/pool.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
 import { isObject } from '../../../src/base/json.ts';
 import { post } from '../../../src/cli/apps/backups/change.ts';
@@ -202,6 +203,49 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       image: expect.stringMatching(/^.apps.notes/),
     });
   });
+
+  if (kind === 'a folder')
+    step('from before a reset of the cluster stay, and are reported until an operator decides', async () => {
+      const [root, storage] = [host.path('data/volumes'), host.path('storage')];
+      const [pool, image] = [poolFileOf(root), host.path('pool.img')];
+      const save = 'fsfreeze -f "$1"; cp --sparse=always "$2" "$3"; code=$?; fsfreeze -u "$1"; exit $code';
+      execFileSync('sh', ['-c', save, 'sh', root, pool, image]);
+      execFileSync('cp', ['-a', storage, `${storage}.image`]);
+      await inApp('echo newer > /data/note');
+      await succeed(backups('run'));
+      const { tasks } = await view();
+      const [ofVolume = '', ofState = ''] = ['notes/data', 'state'].map((name) => tasks[name]?.last?.id);
+      await host.switchOff();
+      host.detachPool();
+      // Other namespaces may still have the former file system, so the image needs another id.
+      execFileSync('btrfstune', ['-f', '-m', image]);
+      renameSync(image, pool);
+      await mountPool(root);
+      renameSync(storage, `${storage}.newer`);
+      renameSync(`${storage}.image`, storage);
+      await host.switchOn();
+
+      await expect.poll(problems, { timeout: 120_000 }).toHaveLength(2);
+      const { output } = await cluster.run(['status']);
+      expect(output).toContain(`stellwerk backups restore notes/data --backup ${ofVolume}`);
+      expect(output).toMatch(new RegExp(`cluster was reset.*${ofState}.*stellwerk backups accept state`, 's'));
+      await succeed(backups('run'));
+      const before = (await succeed(backups('list'))).output;
+      expect(before.match(/^\w+(?=.*from before a reset)/gm)?.sort()).toEqual([ofVolume, ofState].sort());
+      await succeed(backups('prune'));
+      expect((await succeed(backups('list'))).output).toContain(before);
+      expect(await backups('restore', 'notes/data')).toMatchObject({
+        code: 1,
+        output: expect.stringContaining(ofVolume),
+      });
+
+      await succeed(backups('restore', 'notes/data', '--backup', ofVolume));
+      expect(await inApp('cat /data/note; echo third > /data/note')).toBe('newer\n');
+      await succeed(backups('accept', 'state'));
+      await expect.poll(problems, patiently).toEqual([]);
+      await succeed(backups('run'));
+      await succeed(backups('status'));
+    });
 
   step('store nothing of a broken stream, and hold back the end of a wrong one', async () => {
     async function* broken(): AsyncGenerator<Buffer> {

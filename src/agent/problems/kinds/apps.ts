@@ -150,6 +150,17 @@ export const appKinds = {
       advice`${age}. It is repeated every few minutes. Correct the cause, then try it at once with: ${stellwerk('backups', action)}`,
     manual: 'the last [backup](backups.md), test restore or pruning has failed',
   }),
+  'backup-ahead': kind<{ readonly subject: string; readonly backup: string }>({
+    severity: 'error',
+    page: 'peers',
+    advice({ subject, backup }) {
+      const accept = stellwerk('backups', 'accept', subject);
+      return subject === 'state'
+        ? advice`No backup is pruned until you decide. To return to that backup, which loses all changes since the reset, switch all hosts off and run on a new one: ${stellwerk('backups', 'recover', 'REPOSITORY', '--backup', backup)}. To continue without its changes, repeat those removals, and run: ${accept}`
+        : advice`Its backups are not pruned until you decide. To return to that backup, which sets the writes since the reset aside: ${stellwerk('backups', 'restore', subject, '--backup', backup)}. To continue without its writes: ${accept}`;
+    },
+    manual: 'a backup has changes that a volume or the cluster lacks [since a reset](backups.md#after-a-reset)',
+  }),
   drill: kind({
     severity: 'warning',
     page: 'peers',

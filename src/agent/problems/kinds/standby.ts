@@ -22,6 +22,13 @@ export const standbyKinds = {
     manual:
       'both sites of a pair are [standbys](standby.md#is-the-standby-ready), so the app runs nowhere; both report it',
   }),
+  'standby-ahead': kind<OfPair>({
+    severity: 'error',
+    page: 'app',
+    advice: ({ app }) => advice`Compare in both sites: ${stellwerk('status', app)}`,
+    manual:
+      'the active site of an app [was reset](standby.md#the-active-site-was-reset), and its standby has a later state',
+  }),
   'standby-handover': kind<OfPair>({
     severity: 'critical',
     afterMs: 30_000,

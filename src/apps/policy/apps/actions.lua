@@ -308,7 +308,7 @@ end
 of_app['keep-run'], of_app['end-run'] = lease(run_lease_ms), lease(0)
 of_app['run-detached'], of_app['run-job'], of_app['cancel-job'] = controls.detached(of_app.run), controls.run, controls.cancel
 of_app['suspend-job'], of_app['resume-job'] = controls.suspend, controls.resume
-of_app.stop, of_app.start, of_app['keep-stopped'] = halt.stop, halt.start, halt.renew
+of_app.stop, of_app.start, of_app['keep-stopped'] = halt.stop, standby.start, halt.renew
 
 local function on_hosts(round, button)
   if button.action == 'connection' then

@@ -7,6 +7,7 @@ local json = require 'stellwerk/json'
 local mirror = require 'stellwerk/apps/mirror'
 local pairing = require 'stellwerk/apps/pairing'
 local plan = require 'stellwerk/apps/plan'
+local progress = require 'stellwerk/apps/progress'
 local switchover = require 'stellwerk/apps/switchover'
 local takeover = require 'stellwerk/apps/takeover'
 local transfer = require 'stellwerk/apps/transfer'
@@ -48,6 +49,31 @@ local function interrupt(round, app, reason)
   transfer.cancel(round, app, func.keys(app.identities), reason)
 end
 
+--- Keeps an active site stopped until an operator has chosen between its state and that of the standby.
+---@param round Round
+---@param app AppState
+---@param reason string
+---@param by string
+local function hold(round, app, reason, by)
+  local own = app.standby --[[@as StandbyState]]
+  interrupt(round, app, reason)
+  if not app.halt or app.halt.token or own.switching then halt.impose(round, app, by) end
+  own.recovered, own.switching = true, nil
+  progress.resume(round, own)
+end
+
+--- The action `start`. For an app that runs, it overrules a standby that is ahead.
+---@param round Round
+---@param app AppState
+---@param button { token: any }
+---@return Answer
+function standby.start(round, app, button)
+  local told = app.standby and not app.halt and not button.token and pairing.report(round, app)
+  if not (told and told.ahead) then return halt.start(round, app, button) end
+  progress.resume(round, app.standby)
+  return {}
+end
+
 --- The action `recovered`. Unlike after a boot, the wait has no bound: the other site may not know the new address.
 ---@param round Round
 ---@param app AppState
@@ -59,9 +85,8 @@ function standby.hold_recovered(round, app, button)
   app.ended_pairs = nil
   local own = app.standby
   if not own or own.role ~= 'active' or own.backup == button.backup then return { repeated = true } end
-  interrupt(round, app, 'the cluster was recovered from a backup')
-  if not app.halt or app.halt.token or own.switching then halt.impose(round, app, 'backups recover') end
-  own.recovered, own.backup, own.switching = true, button.backup, nil
+  hold(round, app, 'the cluster was recovered from a backup', 'backups recover')
+  own.backup, own.unheard, own.reset = button.backup, true, nil
   return {}
 end
 
@@ -103,8 +128,13 @@ local function as_active(round, app, told)
   if partner.unpaired[app.name] or partner.refusals[app.name] then
     own.volumes = {}
   elseif told and told.role == 'standby' and not told.handed then
-    -- The epoch is higher there if this site has continued from a backup of its schedule.
-    own.epoch, own.volumes = math.max(own.epoch, told.epoch), {}
+    -- The epoch is higher there if this site has continued from a backup of its schedule, or from an earlier disk.
+    if told.epoch > own.epoch and not (own.recovered or own.unheard) then
+      hold(round, app, 'the site was reset to an earlier disk', 'the site ' .. own.site)
+      own.reset = true
+      entries.revise(round, app)
+    end
+    own.epoch, own.volumes, own.unheard = math.max(own.epoch, told.epoch), {}, nil
     for name, each in pairs(told.volumes) do
       -- Nothing may replace its copy before it has heard of the gap. After a recovery, the generation does not prove that.
       local gap = (app.identities[name] or {}).gap
@@ -112,6 +142,7 @@ local function as_active(round, app, told)
       own.volumes[name] = is_aware and { id = each.id, generation = each.generation, host = each.host, current = each.current } or nil
     end
   end
+  progress.settle(round, app)
   if own.switching then switchover.step(round, app) end
 end
 
@@ -166,9 +197,11 @@ local function as_standby(round, app, told)
   local claim = active or ended_there(round, app)
   if claim and (claim.epoch > own.epoch or own.handed and claim.epoch == own.epoch) then
     own.epoch, own.handed, own.offered, own.bases = claim.epoch, nil, nil, func.copy(claim.bases)
+    own.seen, own.ahead = nil, nil
     entries.revise(round, app)
   end
-  local is_source = active and not active.recovered and not pairing.partner(round, own.site).refusals[app.name]
+  if active then progress.follow(own, active.progress) end
+  local is_source = active and not own.ahead and not active.recovered and not pairing.partner(round, own.site).refusals[app.name]
   if not own.handed then mirror.step(round, app, is_source and active or nil) end
 end
 
@@ -178,7 +211,7 @@ function standby.step(round, app)
   local own = app.standby
   if app.ended_pairs then pairing.forget_ended(round, app) end
   if not own then return end
-  if not app.halt then own.recovered, own.restored = nil, nil end
+  if not app.halt then own.recovered, own.reset, own.restored = nil, nil, nil end
   -- `stellwerk run` can write to the volumes of a stopped app.
   for _, instance in pairs(own.restored and app.instances or {}) do
     if instance.kind and not instance.lost then own.restored = nil end

@@ -44,6 +44,7 @@ local function standby_obstacle(round, app)
   if not (told and told.role == 'standby' and told.epoch == app.standby.epoch and not told.handed) then
     return ('The site %s is not heard as the standby.'):format(site)
   end
+  if told.ahead then return ('The site %s has a later state than this one. See: stellwerk status %s'):format(site, app.name) end
   return told.obstacle and ('It cannot start in %s: %s'):format(site, told.obstacle)
 end
 

@@ -850,6 +850,9 @@
 --- The standby has the present secrets and certificates of this active site.
 ---@field has_credentials? true
 
+---@class PairProgress: SeenProgress
+---@field revision number
+
 ---@class PairReport: PairState
 --- The active site lists all volumes of the app, and the standby those that it receives.
 ---@field volumes table<string, PairedVolume>
@@ -861,6 +864,8 @@
 --- By origin: the highest number. A later release with the same content has another signature.
 ---@field distrusted table<string, number>
 ---@field settings ToldSettings
+--- Of the active site. Version 0.4.0 omits it.
+---@field progress? PairProgress
 
 --- What both sites store about their pair, and tell each other.
 ---@class PairState
@@ -877,6 +882,10 @@
 ---@field obstacle? string
 --- The site is active only according to a backup. It keeps the app stopped, and its standby takes nothing from it.
 ---@field recovered? true
+--- With `recovered`: the cause is no backup, but a reset to a disk from an earlier epoch.
+---@field reset? true
+--- This standby has heard of a later state than the active site has, and takes no releases, settings or secrets from it.
+---@field ahead? true
 
 ---@class PairedVolume: VolumeIdentity
 --- The host of the standby that gets the copy.
@@ -1222,6 +1231,15 @@
 ---@field user number
 ---@field group number
 
+--- Within an epoch, these numbers of the active site fall only if it is reset to an earlier disk.
+---@class SeenProgress
+--- When an operator has last chosen the state of that site, or 0. The other numbers then begin again.
+---@field resumed number
+--- The last revision of the app that its hosts have.
+---@field settled number
+--- The version of its stored secrets.
+---@field secrets number
+
 ---@class SentFacts
 ---@field token string
 ---@field phase 'copy'|'stop'
@@ -1326,6 +1344,19 @@
 ---@field backup? string
 --- By volume: the generations that were restored while it is `recovered`, until a program runs.
 ---@field restored? table<string, number>
+--- It has not heard its standby since that recovery.
+---@field unheard? true
+--- These two are as in `SeenProgress`.
+---@field resumed? number
+---@field settled? number
+--- The revision that is settled when the hosts have the mark.
+---@field settling? StandbyState.settling
+--- What this standby has last accepted.
+---@field seen? SeenProgress
+
+---@class StandbyState.settling
+---@field revision number
+---@field mark Mark
 
 ---@class StandbyState.stayed
 ---@field text string

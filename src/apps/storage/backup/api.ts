@@ -48,7 +48,18 @@ export interface TaskView {
   readonly isRequested: boolean;
   /** Why it cannot start, as a clause. */
   readonly obstacle: string | null;
+  /** The backups that wait for a decision, oldest first. Absent: there are none. */
+  readonly left?: readonly LeftBackup[];
 }
+
+/** A backup with changes that the present data lacks, because a disk was reset to an earlier state. */
+export type LeftBackup = {
+  readonly id: string;
+  readonly atMs: number;
+  readonly serial: number;
+  /** That of the volume when this was noticed. */
+  readonly generation?: number;
+};
 
 export type Success = {
   /** A backup has all writes up to this time. */
@@ -115,6 +126,10 @@ export interface BackupView extends Success {
   readonly volume?: { readonly id: string; readonly generation: number };
   /** Of the state of a recovered cluster. */
   readonly origin?: Origin;
+  /** As in its receipt. */
+  readonly serial?: number;
+  /** It has changes that the later backups lack, and nobody has decided about it. */
+  readonly isLeft?: true;
 }
 
 /** POST /v1/cluster-backups/repository */

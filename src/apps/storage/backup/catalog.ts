@@ -4,7 +4,8 @@
 // no backup by itself. A second snapshot, the receipt, names the complete ones with their digests.
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import type { SnapshotMeta } from '../pool/api.ts';
-import type { BackupView, Origin } from './api.ts';
+import type { BackupView, LeftBackup, Origin } from './api.ts';
+import { withoutSuperseded } from './sets.ts';
 
 /** A stream in the repository. */
 export interface Part {
@@ -37,6 +38,10 @@ export interface Receipt {
   readonly origin?: Origin;
   /** Of a volume whose stage has an expiry. */
   readonly expires?: true;
+  /** Counts the backups of the subject; see ancestry.ts. Absent in version 0.4.0, and without a majority of the hosts. */
+  readonly serial?: number;
+  /** The earlier backups with changes that this one lacks, until an operator has decided. */
+  readonly left?: readonly LeftBackup[];
 }
 
 export interface Backup extends Receipt {
@@ -102,6 +107,8 @@ function readReceipt(id: string, head: string, tags: readonly string[]): Backup 
   const hasHead =
     [receipt.cluster, receipt.subject, receipt.host].every((each) => typeof each === 'string') &&
     isTime(receipt.atMs) &&
+    Number.isSafeInteger(receipt.serial ?? 0) &&
+    (receipt.left === undefined || (Array.isArray(receipt.left) && receipt.left.every(isLeftBackup))) &&
     (receipt.origin === undefined || isOrigin(receipt.origin));
   const isValid = format === 1 && hasHead && parts.length > 0 && parts.length === count && parts.every(isPart);
   return isValid ? ({ ...receipt, parts, id } as unknown as Backup) : null;
@@ -110,6 +117,11 @@ function readReceipt(id: string, head: string, tags: readonly string[]): Backup 
 /** A compromised cluster can write any receipt. */
 function isTime(value: unknown): boolean {
   return typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
+}
+
+function isLeftBackup(value: unknown): boolean {
+  if (!isObject(value) || typeof value.id !== 'string') return false;
+  return /^[\da-f]{8}$/.test(value.id) && isTime(value.atMs) && Number.isSafeInteger(value.serial);
 }
 
 export function isOrigin(value: unknown): value is Origin {
@@ -130,7 +142,7 @@ export function shortId(id: string): string {
   return id.slice(0, shortIdLetters);
 }
 
-export function viewOf({ id, cluster, subject, host, atMs, parts, meta, origin }: Backup): BackupView {
+export function viewOf({ id, cluster, subject, host, atMs, parts, meta, origin, serial }: Backup): BackupView {
   const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
   return {
     id: shortId(id),
@@ -141,16 +153,16 @@ export function viewOf({ id, cluster, subject, host, atMs, parts, meta, origin }
     bytes,
     ...(meta?.volume && { volume: meta.volume }),
     ...(origin && { origin }),
+    ...(serial !== undefined && { serial }),
   };
 }
 
-/** A former holder that is cut off may still write backups, so a later generation of a volume takes precedence. */
 export function newestOf(backups: readonly Backup[], cluster: string, subject: string): Backup | undefined {
   const own = backups.filter((each) => each.cluster === cluster && each.subject === subject);
-  const generationOf = ({ meta }: Backup): number => meta?.volume?.generation ?? 0;
-  return own
-    .filter(({ meta }) => meta?.volume?.id === own[0]?.meta?.volume?.id)
-    .sort((a, b) => generationOf(b) - generationOf(a))[0];
+  const series = own.filter(({ meta }) => meta?.volume?.id === own[0]?.meta?.volume?.id);
+  const views = series.map(viewOf);
+  const [newest] = withoutSuperseded(views);
+  return newest && series[views.indexOf(newest)];
 }
 
 export function backupNamed(backups: readonly Backup[], id: string): Backup {

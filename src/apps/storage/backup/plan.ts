@@ -74,17 +74,21 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
     name: string,
     kind: RequestKind,
     everyMs: number,
-    { sinceMs = 0, version, ...more }: Partial<Task> & { readonly sinceMs?: number; readonly version?: string },
+    { sinceMs = 0, version: own, ...more }: Partial<Task> & { readonly sinceMs?: number; readonly version?: string },
   ): Task => {
     const series = `${target.cluster} ${more.volume?.id ?? ''}`.trim();
     const result = results.get(name)?.series === series ? results.get(name) : undefined;
     const { last = null, failure = null } = result ?? {};
     const request = requests[kind];
+    const { left = [] } = shared.ancestries?.get(name) ?? {};
+    // A recovery learns of a reset, and of the decision about it, only from the next receipt.
+    const version = left.length === 0 ? own : [own, ...left.map(({ id }) => id)].join(' ');
     const isRequested = request !== undefined && request !== result?.request;
     const nextMs = nextRunMs(result, { everyMs, isRequested, isChanged: version !== result?.version, nowMs });
     const waitedMs = nowMs - (last?.atMs ?? Math.max(target.sinceMs, sinceMs));
     return {
       ...{ name, kind, host: null, obstacle: null, last, failure, isRequested, nextMs, ...more },
+      ...(left.length > 0 && { left }),
       isDue: nextMs <= nowMs && more.obstacle == null,
       isOverdue: waitedMs > everyMs + Math.max(everyMs / 2, minGraceMs),
       stamp: { series, ...(request !== undefined && { request }), ...(version !== undefined && { version }) },

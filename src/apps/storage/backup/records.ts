@@ -2,6 +2,7 @@
 import type { Json } from '../../../base/json.ts';
 import type { Records } from '../../certificates/catalog.ts';
 import { drillOf } from '../../model/drill.ts';
+import type { Ancestry } from './ancestry.ts';
 import { type Failure, type Origin, type Policy, type RequestKind, type Success, usualPolicy } from './api.ts';
 
 export type Target = {
@@ -15,6 +16,8 @@ export type Target = {
   /** The cluster deletes nothing there. */
   readonly isAppendOnly?: true;
   readonly origin?: Origin;
+  /** `cluster` is still the id of the lost cluster from which this one was recovered. */
+  readonly isInherited?: true;
   /** restic's ids of the passwords that were replaced, and are not removed yet. */
   readonly formerKeys?: readonly string[];
 };
@@ -38,11 +41,19 @@ export interface Shared {
   readonly requests: Readonly<Partial<Record<RequestKind, string>>>;
   /** By task. */
   readonly results: ReadonlyMap<string, Result>;
+  /** By subject, without the backups that an operator has given up. */
+  readonly ancestries?: ReadonlyMap<string, Ancestry>;
+  /** By subject: the number up to which an operator has given them up. */
+  readonly accepted?: ReadonlyMap<string, number>;
 }
 
 export const targetKey = 'backups/target';
 export const policyKey = 'backups/policy';
 const resultKind = 'backup-result';
+/** Version 0.4.0 would drop these fields from a result. */
+export const ancestryKind = 'backup-ancestry';
+/** Another host may write the ancestry at the same time. */
+const acceptedKind = 'backup-accepted';
 
 export function requestKey(kind: RequestKind): string {
   return `backup-request/${kind}`;
@@ -52,10 +63,30 @@ export function resultKey(task: string): string {
   return `${resultKind}/${task.replace('/', ':')}`;
 }
 
+export function ancestryKey(subject: string): string {
+  return `${ancestryKind}/${subject.replace('/', ':')}`;
+}
+
+export function acceptedKey(subject: string): string {
+  return `${acceptedKind}/${subject.replace('/', ':')}`;
+}
+
 export function readShared(records: Pick<Records, 'all'>): Shared {
   const settings: ReadonlyMap<string, Json> = records.all('backups');
+  const target = (settings.get('target') as Target | undefined) ?? null;
+  const ofCluster = (kind: string) =>
+    [...records.all(kind)]
+      .map(([name, value]) => [name.replace(':', '/'), value as Ancestry] as const)
+      .filter(([, { cluster }]) => cluster === target?.cluster);
+  const accepted = new Map(ofCluster(acceptedKind).map(([name, { serial }]) => [name, serial]));
+  const ancestries = ofCluster(ancestryKind).map(([name, each]) => {
+    const left = each.left.filter(({ serial }) => serial > (accepted.get(name) ?? 0));
+    return [name, { ...each, left }] as const;
+  });
   return {
-    target: (settings.get('target') as Target | undefined) ?? null,
+    target,
+    accepted,
+    ancestries: new Map(ancestries),
     drill: drillOf(records),
     policy: { ...usualPolicy, ...(settings.get('policy') as Partial<Policy> | undefined) },
     requests: Object.fromEntries(records.all('backup-request')),

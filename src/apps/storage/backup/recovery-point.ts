@@ -1,5 +1,6 @@
 // Decides which backups a recovery of the whole cluster takes.
 import { formatDuration } from '../../../base/quantities.ts';
+import { leftIds } from './ancestry.ts';
 import { type Backup, shortId, viewOf } from './catalog.ts';
 import { type Chosen, chooseSets, type SetRules, setOf, withoutSuperseded } from './sets.ts';
 
@@ -20,7 +21,12 @@ const maxRunMs = 3_600_000;
 /** The newest state gets the newest backups, and an earlier one those of its own time. */
 export function chooseVolumes(point: RecoveryPoint, ids: VolumeIds, rules: SetRules = {}): Chosen {
   const { backups, state, untilMs } = point;
-  const own = backups.filter(({ cluster }) => cluster === state.cluster);
+  const left = leftIds(backups);
+  const isLeft = ({ id }: Backup): boolean => left.has(shortId(id));
+  // The state from before a reset gets the volumes from before it.
+  const own = backups.filter(
+    (each) => each.cluster === state.cluster && !(isLeft(state) && each.left && each.atMs > state.atMs),
+  );
   const isNewest = own.find(({ subject }) => subject === state.subject)?.id === state.id;
   const volumes = [...ids].map(([name, id]) => ({ name, series: own.filter((each) => isOf(each, name, id)) }));
   const sets = new Set(
@@ -47,6 +53,14 @@ export function chooseVolumes(point: RecoveryPoint, ids: VolumeIds, rules: SetRu
     new Map(candidates.map(([name, all]) => [name, all.length > 0 ? all : inherited(name)])),
     rules,
   );
+  for (const { name, series } of volumes) {
+    const taken = chosen.backups.get(name);
+    const lacked = series.find((each) => isLeft(each) && each.atMs < (taken?.atMs ?? 0));
+    if (lacked !== undefined)
+      warnings.push(
+        `${name} gets the data of a host that was reset to an earlier disk. To take the last backup from before that: stellwerk backups restore ${name} --backup ${shortId(lacked.id)}`,
+      );
+  }
   return { ...chosen, warnings: [...warnings, ...chosen.warnings] };
 }
 

@@ -1,7 +1,8 @@
 // Decides which snapshots of a repository are deleted.
 import { groupBy } from '../../../base/group-by.ts';
+import { leftIds } from './ancestry.ts';
 import type { Policy } from './api.ts';
-import type { Backup, Catalog } from './catalog.ts';
+import { type Backup, type Catalog, shortId, stateSubject } from './catalog.ts';
 import { setOf } from './sets.ts';
 
 const dayMs = 86_400_000;
@@ -11,21 +12,26 @@ const unfinishedMs = 7 * dayMs;
 /**
  * The rules count backups instead of measuring their age, so a series that has ended keeps its last ones. Backups of
  * other clusters never expire. `volumeIds` are those that the cluster has; null: they are unknown.
+ *
+ * `undecided` subjects keep all backups. If the state is one, the policy and the list of volumes are outdated too.
  */
 export function expiredBackups(
   backups: readonly Backup[],
   cluster: string,
   policy: Policy,
   volumeIds: ReadonlySet<string> | null = null,
+  undecided: ReadonlySet<string> = new Set(),
 ): readonly Backup[] {
+  if (undecided.has(stateSubject)) return [];
   const own = backups.filter((each) => each.cluster === cluster);
+  const spared = new Set(own.filter(({ subject }) => undecided.has(subject)).map(setOf));
   const hasExpired = ([last]: readonly Backup[]): boolean =>
     last?.expires === true && volumeIds?.has(last.meta?.volume?.id ?? '') === false;
   const sets = keptSets(
     seriesOf(own).filter((series) => !hasExpired(series)),
     policy,
   );
-  return own.filter((each) => !sets.has(setOf(each)));
+  return own.filter((each) => !sets.has(setOf(each)) && !spared.has(setOf(each)));
 }
 
 /**
@@ -53,7 +59,9 @@ export function expiredDespiteForgery(
     return !isDropped(backup) && (isWeekly || isMonthly);
   };
   const counted = keptSets(seriesOf(backups.filter((each) => each.atMs <= nowMs && !isDropped(each))), policy);
-  return backups.filter((each) => !isProtected(each) && !counted.has(setOf(each)));
+  const left = leftIds(backups);
+  const spared = new Set(backups.filter(({ id }) => left.has(shortId(id))).map(setOf));
+  return backups.filter((each) => !isProtected(each) && !counted.has(setOf(each)) && !spared.has(setOf(each)));
 }
 
 /** The stages with an expiry that have had no backup since `sinceMs`. */

@@ -2,13 +2,22 @@ import { randomUUID } from 'node:crypto';
 import { errorText } from '../../../base/error-text.ts';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import { json, problem, RequestFailure, type Route } from '../../../http/route.ts';
-import { type BackupsView, backupsPath, type FetchRequest, requestKinds, type SetupRequest } from './api.ts';
-import { backupNamed, viewOf } from './catalog.ts';
+import { type Ancestry, leftIds } from './ancestry.ts';
+import {
+  type BackupsView,
+  type BackupView,
+  backupsPath,
+  type FetchRequest,
+  type LeftBackup,
+  requestKinds,
+  type SetupRequest,
+} from './api.ts';
+import { type Backup, backupNamed, shortId, stateSubject, viewOf } from './catalog.ts';
 import { type BackupContext, inRepository, patienceMs } from './context.ts';
 import { fetcher } from './fetches.ts';
 import { retirePasswords, usePassword } from './password.ts';
 import { planTasks, volumesOfCluster } from './plan.ts';
-import { changedPolicy, policyKey, readShared, requestKey, type Target, targetKey } from './records.ts';
+import { acceptedKey, changedPolicy, policyKey, readShared, requestKey, type Target, targetKey } from './records.ts';
 import { forget, listBackups } from './repository.ts';
 import { ResticError } from './restic.ts';
 import { snapshotsToForget } from './retention.ts';
@@ -22,8 +31,11 @@ export function backupsView({ records, state, settings, lacksSchedule }: BackupC
   const target = shared.target?.sealed == null ? null : shared.target;
   const common = lacksSchedule() ? 'this host has no schedule; see stellwerk status' : null;
   const tasks = planTasks(shared, state(), nowMs).map(
-    ({ name, host, last, failure, nextMs, isOverdue, isRequested, obstacle }) =>
-      [name, { host, last, failure, nextMs, isOverdue, isRequested, obstacle: common ?? obstacle }] as const,
+    ({ name, host, last, failure, nextMs, isOverdue, isRequested, obstacle, left }) =>
+      [
+        name,
+        { host, last, failure, nextMs, isOverdue, isRequested, obstacle: common ?? obstacle, ...(left && { left }) },
+      ] as const,
   );
   return {
     repository: target?.repository ?? null,
@@ -54,10 +66,27 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
         'the repository is append-only. On a machine that may delete there, run: stellwerk backups expire REPOSITORY',
       );
   };
+  const marked = (backups: readonly Backup[]): readonly BackupView[] => {
+    const { target, drill, ancestries = new Map<string, Ancestry>() } = readShared(records);
+    // The records learn of a reset and of a decision before the receipts do.
+    const left = new Set([
+      ...leftIds(backups.filter(({ cluster }) => drill !== undefined || cluster !== target?.cluster)),
+      ...[...ancestries.values()].flatMap((each) => each.left.map(({ id }) => id)),
+    ]);
+    return backups.map(viewOf).map((each) => (left.has(each.id) ? { ...each, isLeft: true } : each));
+  };
+  const giveUp = (left: readonly (readonly [string, readonly LeftBackup[]])[]): Promise<unknown> => {
+    const cluster = view().cluster;
+    const values = left.map(([subject, all]) => [
+      acceptedKey(subject),
+      { cluster, serial: Math.max(...all.map(({ serial }) => serial)) },
+    ]);
+    return records.set(Object.fromEntries(values));
+  };
   return [
     route('GET', backupsPath, 'read', 'the repository for backups, and the last backup of each volume', view),
     route('GET', `${backupsPath}/list`, 'admin', 'all backups in the repository', () =>
-      inRepository(context, patienceMs.request, async (restic) => (await listBackups(restic)).backups.map(viewOf)),
+      inRepository(context, patienceMs.request, async (restic) => marked((await listBackups(restic)).backups)),
     ),
     admin('repository', '{sealed} → opens or creates a repository, and starts backups', (body) => {
       if (typeof body.sealed !== 'string') throw new RequestFailure(400, 'sealed: the credentials are missing');
@@ -101,6 +130,20 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
       await records.set({ [requestKey(kind)]: randomUUID() });
       return view();
     }),
+    admin('accept', '{subject} → gives up the backups that the present data lacks since a reset', async (body) => {
+      refuseChange(false);
+      const left = [...(readShared(records).ancestries ?? [])]
+        .filter(
+          ([name, each]) =>
+            each.left.length > 0 &&
+            (name === body.subject || (body.subject !== stateSubject && name.startsWith(`${body.subject}/`))),
+        )
+        .map(([name, each]) => [name, each.left] as const);
+      if (left.length === 0)
+        throw new Error(`no backup of ${body.subject} waits for a decision; see: stellwerk backups status`);
+      await giveUp(left);
+      return Object.fromEntries(left);
+    }),
     admin('forget', '{id} → deletes a backup, or all backups of another cluster', ({ id }) =>
       inRepository(context, patienceMs.request, async (restic, { cluster }) => {
         refuseChange(true);
@@ -108,6 +151,11 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
         const catalog = await listBackups(restic);
         const ofCluster = catalog.backups.filter((each) => each.cluster === id);
         const doomed = ofCluster.length > 0 ? ofCluster : [backupNamed(catalog.backups, String(id))];
+        const left = marked(catalog.backups).find((each) => each.isLeft && each.id === shortId(doomed[0]?.id ?? ''));
+        if (left?.cluster === cluster)
+          throw new Error(
+            `${left.id} has changes that the cluster lacks. First run: stellwerk backups accept ${left.subject}`,
+          );
         await forget(restic, snapshotsToForget(catalog, doomed, { cluster, nowMs: Date.now() }));
         return doomed.map(viewOf);
       }),

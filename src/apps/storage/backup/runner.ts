@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import type { Success } from './api.ts';
 import { type Backup, stateSubject, viewOf } from './catalog.ts';
+import { type Comparisons, catchUp, numberBackup } from './comparison.ts';
 import { type BackupContext, inRepository, isRecovering, patienceMs, resticOptions } from './context.ts';
 import { isTaskOf, planTasks, runOf, type Task } from './plan.ts';
 import { type Result, readShared, resultKey } from './records.ts';
@@ -19,19 +20,27 @@ const lookMs = 2_000;
 const maxFailureLetters = 1_000;
 
 /** Does the next task that is due. Returns the pause until the next call, or null while backups are off. */
-export async function runNext(context: BackupContext): Promise<number | null> {
+export async function runNext(context: BackupContext, comparisons: Comparisons): Promise<number | null> {
   const { records, peers } = context;
-  const shared = readShared(records);
-  const tasks = planTasks(shared, context.state(), Date.now());
-  if (tasks.length === 0) return null;
+  const plan = () => planTasks(readShared(records), context.state(), Date.now());
+  if (plan().length === 0) return null;
   // A cluster that is being recovered is incomplete, and must not add to the backups from which it comes.
   if (isRecovering(context)) return lookMs;
   // The newest backup of the state would lack all apps, and displace the ones that can bring them back.
-  if (context.lacksSchedule()) return lookMs;
+  if (context.lacksSchedule() || !context.isConfirmed()) return lookMs;
   const { role } = peers.leadership();
   // Without a leader, this host may have an outdated schedule.
   const self = { ...peers.self, isLeader: role === 'leader' };
-  const due = role === 'none' ? [] : tasks.filter((task) => task.isDue && isTaskOf(task, self));
+  if (role === 'none') return lookMs;
+  const waiting = await comparisons.run(
+    context,
+    plan().filter((task) => isTaskOf(task, self)),
+  );
+  // The volumes of an app are saved together.
+  const mustWait = ({ name, volume }: Task): boolean =>
+    volume !== undefined && waiting.some((each) => dirname(each.name) === dirname(name));
+  const tasks = plan();
+  const due = tasks.filter((task) => task.isDue && isTaskOf(task, self) && !mustWait(task));
   // The one that has waited longest goes first, so that a large volume cannot keep the others from their turn.
   const triedMs = ({ failure, last }: Task): number => (failure ?? last)?.atMs ?? 0;
   const [task] = due.sort((a, b) => triedMs(a) - triedMs(b));
@@ -60,7 +69,7 @@ export async function runNext(context: BackupContext): Promise<number | null> {
           signal,
           before: task.last,
         });
-      await pruneBackups(restic, cluster, shared.policy, state);
+      await pruneBackups(restic, cluster, () => catchUp(context).then(() => readShared(records)), state);
       return { atMs: Date.now(), bytes: 0 };
     });
     await share(context, task, result);
@@ -118,7 +127,8 @@ async function attempt(
     });
     const last = await inRepository(context, stalledMs, async (restic, { cluster, origin }) => {
       const { workDir } = resticOptions(context, stalledMs);
-      return work({ restic, cluster, host, workDir, run, origin }).catch(async (error: unknown) => {
+      const number: Writer['number'] = (backups) => numberBackup(context, task, backups);
+      return work({ restic, cluster, host, workDir, run, origin, number }).catch(async (error: unknown) => {
         // This removes only the locks of programs that have ended.
         if (isLocked(error)) await restic.run(['unlock']);
         if (!(error instanceof ResticError && error.kind === 'undeletable')) throw error;

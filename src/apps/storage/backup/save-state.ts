@@ -9,7 +9,7 @@ import type { SyncView } from '../../../sync/api.ts';
 import { imagePath } from '../../model/missing-images.ts';
 import { type AppsState, appsOf, specOf } from '../../model/state.ts';
 import type { Origin } from './api.ts';
-import { type Backup, newestOf, type Part, stateSubject } from './catalog.ts';
+import { type Backup, newestOf, type Part, type Receipt, stateSubject } from './catalog.ts';
 import { listBackups, reusablePart, savePart, saveReceipt } from './repository.ts';
 import type { Restic } from './restic.ts';
 
@@ -31,6 +31,8 @@ export interface Writer {
   readonly workDir: string;
   readonly run: string;
   readonly origin: Origin | undefined;
+  /** Call it once, before the receipt is written. */
+  readonly number: (backups: readonly Backup[]) => Promise<Pick<Receipt, 'serial' | 'left'>>;
 }
 
 /** Throws after it has saved the rest if a serving image is missing. */
@@ -39,6 +41,7 @@ export async function saveState(writer: Writer, sources: StateSources): Promise<
   const atMs = Date.now();
   const catalog = await listBackups(restic);
   const earlier = newestOf(catalog.backups, cluster, stateSubject);
+  const ancestry = await writer.number(catalog.backups);
   const dir = mkdtempSync(join(workDir, 'tmp', 'state-'));
   try {
     const file = join(dir, 'state.backup');
@@ -75,6 +78,7 @@ export async function saveState(writer: Writer, sources: StateSources): Promise<
       parts,
       agents,
       run,
+      ...ancestry,
       ...(origin && { origin }),
     });
     if (missing.length > 0) throw new Error(`the state is saved without ${missing.join(', ')}, which this host lacks`);

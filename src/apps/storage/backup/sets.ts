@@ -22,10 +22,15 @@ export function setOf({
   return [cluster, subject.split('/')[0], host, atMs].join(' ');
 }
 
-/** Of one volume, newest first. Leaves out what a former holder has written after the next generation had a backup. */
+/**
+ * Of one volume, newest first. Leaves out what a former holder has written after the next generation had a backup. Such
+ * a holder gets no further number, unlike a cluster that was reset to an earlier generation.
+ */
 export function withoutSuperseded(series: readonly BackupView[]): readonly BackupView[] {
   const generationOf = ({ volume }: BackupView): number => volume?.generation ?? 0;
-  return series.filter((each, index) => !series.slice(index).some((older) => generationOf(older) > generationOf(each)));
+  const supersedes = (older: BackupView, each: BackupView): boolean =>
+    generationOf(older) > generationOf(each) && (older.serial ?? 0) >= (each.serial ?? 0);
+  return series.filter((each, index) => !series.slice(index).some((older) => supersedes(older, each)));
 }
 
 export interface SetRules {

@@ -46,7 +46,7 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
         isCreated = true;
         return repositoryId(restic);
       });
-      const isSame = before?.repositoryId === id && !request.isNewCluster;
+      const isSame = before?.repositoryId === id && !request.isNewCluster && !before.isInherited;
       const cluster = isSame ? before.cluster : randomBytes(6).toString('hex');
       const written = await proveAccess(restic, cluster);
       const wasAppendOnly = before?.repositoryId === id && before.isAppendOnly === true;
@@ -99,7 +99,7 @@ export async function readFrom(context: BackupContext, sealed: string, repositor
     throw new Error('this cluster is not being recovered; use: stellwerk backups setup REPOSITORY');
   if (target === null) throw new Error('the restored state names no repository');
   const { repository } = openAccess(sealed, context.secretsKeyFile);
-  await context.records.set({ [targetKey]: { ...target, repository, repositoryId, sealed } });
+  await context.records.set({ [targetKey]: { ...target, repository, repositoryId, sealed, isInherited: true } });
 }
 
 function checkFolder({ repository }: Access): void {

@@ -9,6 +9,7 @@ import { keyFileOf } from '../../setup/keys.ts';
 import type { StorageContext } from '../context.ts';
 import type { StopRequest } from '../model/state.ts';
 import type { BackupsView } from './api.ts';
+import { Comparisons } from './comparison.ts';
 import type { BackupContext } from './context.ts';
 import { backupRoutes, backupsView } from './routes.ts';
 import { runNext } from './runner.ts';
@@ -30,9 +31,15 @@ export function startBackups(storage: StorageContext): Backups {
   const { configDir, syncDir, storageDir, lithosMaster } = storage;
   const stopped = new AbortController();
   const backupStops = new Stops({ peers: cluster, state, signal: stopped.signal, onChange });
+  const comparisons = new Comparisons();
+  let wasConfirmed = false;
   const context: BackupContext = {
     ...{ records, http, peers: cluster, settings, state, keeper, signal: stopped.signal, log: warn },
     lacksSchedule: () => verwalter.schedule() === null && verwalter.status().phase !== 'leading',
+    isConfirmed() {
+      wasConfirmed ||= verwalter.status().scheduleStatus === 'ok';
+      return wasConfirmed;
+    },
     sync: () => sync.summary,
     withImage: (path, use) => withBorrowedImage({ images, sync, signal: stopped.signal }, path, use),
     stops: backupStops,
@@ -48,7 +55,7 @@ export function startBackups(storage: StorageContext): Backups {
   const folder = settings()?.state;
   if (folder !== undefined) rmSync(join(folder, 'backups', 'tmp'), { recursive: true, force: true });
   const loop = repeater(
-    async () => (storage.dryRun ? null : runNext(context)),
+    async () => (storage.dryRun ? null : runNext(context, comparisons)),
     (problem) => warn(`backups: ${problem}`),
   );
   loop.wake();

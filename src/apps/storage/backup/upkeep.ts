@@ -1,8 +1,10 @@
 // The test restore, and the deletion of expired backups.
 import { type Database, databasesOf } from '../../databases/of-release.ts';
 import { type AppsState, appsOf, specOf } from '../../model/state.ts';
-import type { DatabaseTest, Policy, Success } from './api.ts';
+import { undecidedSubjects } from './ancestry.ts';
+import type { DatabaseTest, Success } from './api.ts';
 import { newestOf, shortId } from './catalog.ts';
+import type { Shared } from './records.ts';
 import { forget, listBackups, readPart } from './repository.ts';
 import type { Restic } from './restic.ts';
 import { expiredBackups, snapshotsToForget } from './retention.ts';
@@ -93,15 +95,17 @@ async function readWhole<T>(
 export async function pruneBackups(
   restic: Restic,
   cluster: string,
-  policy: Policy,
+  shared: () => Promise<Shared>,
   state: () => AppsState | null,
 ): Promise<void> {
   const catalog = await listBackups(restic);
-  // Read after the list, so that it has each volume that a listed backup belongs to.
+  // Read after the list, so that they have the number and the volume of each listed backup.
+  const { policy, ancestries = new Map() } = await shared();
+  const undecided = undecidedSubjects(catalog.backups, cluster, ancestries);
   const apps = state()?.apps;
   const ids =
     apps && Object.values(apps).flatMap(({ identities = {} }) => Object.values(identities).map(({ id }) => id));
-  const expired = expiredBackups(catalog.backups, cluster, policy, ids ? new Set(ids) : null);
+  const expired = expiredBackups(catalog.backups, cluster, policy, ids ? new Set(ids) : null, undecided);
   await forget(restic, snapshotsToForget(catalog, expired, { cluster, nowMs: Date.now() }));
   await restic.run(['prune']);
 }

@@ -1,6 +1,6 @@
 // The way of a volume from the keeper to the repository, and back.
 import { Readable } from 'node:stream';
-import type { Keeper } from '../pool/api.ts';
+import type { Keeper, SnapshotMeta } from '../pool/api.ts';
 import { type Backup, newestOf } from './catalog.ts';
 import type { Task } from './plan.ts';
 import { listBackups, readPart, reusablePart, savePart, saveReceipt } from './repository.ts';
@@ -9,28 +9,34 @@ import type { Writer } from './save-state.ts';
 import type { Source } from './sources.ts';
 
 export async function saveVolume(
-  { restic, cluster, host, run }: Writer,
+  { restic, cluster, host, run, number }: Writer,
   keeper: Keeper,
   { name, volume, expires }: Task,
   source: Source,
 ): Promise<Backup> {
-  const head = { cluster, subject: name, atMs: source.atMs, host, run, ...(expires && { expires }) };
-  // A restore or a move changes the generation, but may keep the snapshot.
-  const identity = { volume: volume === undefined ? null : { id: volume.id, generation: volume.generation } };
+  // The stream may fail before restic has started. Reading it then throws the error.
+  if ('exported' in source) source.exported.stream.on('error', () => {});
+  const catalog = await listBackups(restic);
+  const ancestry = await number(catalog.backups);
+  const head = { cluster, subject: name, atMs: source.atMs, host, run, ...ancestry, ...(expires && { expires }) };
+  // A restore or a move changes the generation, but may keep the snapshot. Its lineage is then that of another generation.
+  const identified = ({ lineage, ...meta }: SnapshotMeta): SnapshotMeta => ({
+    ...meta,
+    ...(lineage && meta.volume?.generation === volume?.generation && { lineage }),
+    volume: volume === undefined ? null : { id: volume.id, generation: volume.generation },
+  });
   if ('snapshot' in source) {
-    const catalog = await listBackups(restic);
     const earlier = newestOf(catalog.backups, cluster, name);
     const part = reusablePart(catalog, earlier, source.snapshot);
     if (part !== undefined && earlier?.meta !== undefined)
-      return saveReceipt(restic, { ...head, parts: [part], meta: { ...earlier.meta, ...identity } });
+      return saveReceipt(restic, { ...head, parts: [part], meta: identified(earlier.meta) });
   }
   const { meta, stream } =
     'snapshot' in source ? await keeper.export(name, { snapshot: source.snapshot }) : source.exported;
-  // The stream may fail before restic has started. Reading it then throws the error.
   stream.on('error', () => {});
   const part = await savePart(restic, cluster, `${name.replace('/', '.')}.tar`, stream).finally(() => stream.destroy());
   const parts = [{ ...part, ...('snapshot' in source && { source: source.snapshot }) }] as const;
-  return saveReceipt(restic, { ...head, parts, meta: { ...meta, ...identity } });
+  return saveReceipt(restic, { ...head, parts, meta: identified(meta) });
 }
 
 /** Makes a snapshot of `volume` from a backup, and returns its id. The live folder stays as it is. */

@@ -6,11 +6,13 @@ import {
   type BackupsView,
   type BackupView,
   backupsPath,
+  type LeftBackup,
   type Policy,
   type RequestKind,
   type SetupAnswer,
   type SetupRequest,
 } from '../../../apps/storage/backup/api.ts';
+import { utcText } from '../../../base/time-text.ts';
 import { type AgentClient, accepted, type ClientReply } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
@@ -137,6 +139,18 @@ export async function runTasks({ cluster, print }: Session, kind: RequestKind, w
   const started = kind === 'verify' && tasks[0]?.[1].failure === null ? databaseLines(await backupsView(cluster)) : [];
   print({ tasks: Object.fromEntries(tasks) }, ...taskLines(tasks), ...started);
   return tasks.every(([, { isRequested, failure }]) => !isRequested && failure === null) ? exits.fine : exits.notFine;
+}
+
+export async function acceptPresent({ cluster, print }: Session, subject: string): Promise<number> {
+  const reply = await post(cluster, 'accept', { subject });
+  if (reply.status === 404)
+    throw new Error('this needs version 0.5.0 on the host; see: stellwerk hosts upgrade --help');
+  const given = accepted(reply) as Readonly<Record<string, readonly LeftBackup[]>>;
+  const lines = Object.entries(given).flatMap(([name, left]) =>
+    left.map(({ id, atMs }) => `${name} continues without the changes in the backup ${id} of ${utcText(atMs)}.`),
+  );
+  print({ accepted: given }, ...lines, 'The usual retention applies again.');
+  return exits.fine;
 }
 
 export async function forgetBackup(

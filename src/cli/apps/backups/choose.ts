@@ -31,6 +31,11 @@ export function chooseBackups(all: readonly BackupView[], volumes: readonly stri
     const own = all.filter(
       (each) => each.subject === volume && each.cluster === cluster && each.atMs <= (at ?? each.atMs),
     );
+    const left = own.find(({ isLeft }) => isLeft);
+    if (left !== undefined && left !== own[0])
+      throw new Error(
+        `${volume} was reset to an earlier disk, so its later backups lack writes that the one of ${utcText(left.atMs)} has. To take that one, add --backup ${left.id}. To take the newest, add --backup ${own[0]?.id}`,
+      );
     if (own.length > 0) return withoutSuperseded(own.filter((each) => each.volume?.id === own[0]?.volume?.id));
     const until = at === undefined ? '' : ` up to ${utcText(at)}`;
     const other = all.find((each) => each.subject === volume && each.atMs <= (at ?? each.atMs));

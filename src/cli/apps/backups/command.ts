@@ -11,7 +11,7 @@ import { duration } from '../../remote/duration-option.ts';
 import { type RemoteOptions, withRemoteOptions, withWaiting } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 import { parseMoment } from '../volume/time.ts';
-import { changePolicy, forgetBackup, type PolicyOptions, runTasks, setUp, switchOff } from './change.ts';
+import { acceptPresent, changePolicy, forgetBackup, type PolicyOptions, runTasks, setUp, switchOff } from './change.ts';
 import type { ExpireOptions } from './direct.ts';
 import { restoreVolumes } from './restore.ts';
 import { listBackups, showStatus } from './show.ts';
@@ -112,6 +112,12 @@ export function backupsCommand(): Command {
     .argument('<id>', 'of a backup or a cluster, as "list --all" shows it')
     .option('-y, --yes', 'do not ask', false);
   remote(withRemoteOptions(forget), (session, options, [id = '']) => forgetBackup(session, id, options));
+
+  const accept = add(
+    'accept',
+    'After a reset to an earlier disk: keep the present data, and let the newer backups expire',
+  ).argument('<subject>', 'APP, APP/VOLUME or state');
+  remote(withRemoteOptions(accept), (session, _options, [subject = '']) => acceptPresent(session, subject));
 
   const restore = add('restore', 'Take volumes back to a backup; their present files are kept')
     .argument(

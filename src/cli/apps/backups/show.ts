@@ -18,6 +18,8 @@ const titles: Readonly<Record<string, string>> = {
   prune: 'pruning',
 };
 
+export const leftText = 'from before a reset; has changes that later backups lack';
+
 export async function backupsView(cluster: Pick<AgentClient, 'get' | 'clock'>): Promise<BackupsView> {
   const reply = await patiently(clockOf(cluster), () => cluster.get(backupsPath));
   return offered(reply, 'backups') as BackupsView;
@@ -43,7 +45,7 @@ export function policyText({ policy, isAppendOnly }: BackupsView): string {
 
 export function taskLines(tasks: readonly (readonly [string, TaskView])[], excluded: readonly string[] = []) {
   const nowMs = Date.now();
-  const rows = tasks.map(([name, { host, last, failure, nextMs, isOverdue, obstacle }]) => {
+  const rows = tasks.map(([name, { host, last, failure, nextMs, isOverdue, obstacle, left }]) => {
     const next = nextMs <= nowMs ? 'due' : `next in ${formatDuration(nextMs - nowMs)}`;
     const failed = failure && `${failure.isWaiting ? 'waits' : 'failed'} ${failure.text}`;
     return [
@@ -53,6 +55,7 @@ export function taskLines(tasks: readonly (readonly [string, TaskView])[], exclu
       last?.bytes ? formatBytes(last.bytes) : '',
       [
         isOverdue && 'overdue',
+        left && `lacks the changes of ${left.map(({ id }) => id).join(', ')} since a reset (see stellwerk status)`,
         obstacle ?? failed ?? next,
         last?.hasStopped && 'needs a stop, because it has no snapshots',
       ]
@@ -94,7 +97,9 @@ export async function showStatus({ cluster, print }: Session): Promise<number> {
   const tasks = Object.entries(view.tasks);
   const head = `Backups of the cluster ${view.cluster} go to ${view.repository}`;
   print(view, head, policyText(view), ...taskLines(tasks, view.excluded), ...databaseLines(view));
-  const isFine = tasks.every(([, { failure, isOverdue }]) => !isOverdue && (failure === null || failure.isWaiting));
+  const isFine = tasks.every(
+    ([, { failure, isOverdue, left }]) => !isOverdue && !left && (failure === null || failure.isWaiting),
+  );
   return isFine ? exits.fine : exits.notFine;
 }
 
@@ -103,6 +108,7 @@ export function backupLines(backups: readonly BackupView[], withCluster: boolean
     backups.map((each) => [
       ...[each.id, ...(withCluster ? [`cluster ${each.cluster}`] : []), utcText(each.atMs)],
       ...[each.subject, each.host, formatBytes(each.bytes), ...(withCluster && each.origin ? [originText(each)] : [])],
+      ...(each.isLeft ? [leftText] : []),
     ]),
   );
 }

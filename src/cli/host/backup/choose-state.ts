@@ -1,10 +1,11 @@
 // Chooses the backup of the state from which a cluster is recovered.
 
+import { leftIds } from '../../../apps/storage/backup/ancestry.ts';
 import { type Backup, backupNamed, shortId, stateSubject, viewOf } from '../../../apps/storage/backup/catalog.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { utcText } from '../../../base/time-text.ts';
 import { aligned } from '../../../terminal/table.ts';
-import { originText } from '../../apps/backups/show.ts';
+import { leftText, originText } from '../../apps/backups/show.ts';
 
 export interface StateWishes {
   readonly backup?: string | undefined;
@@ -32,15 +33,30 @@ export function chooseState(backups: readonly Backup[], { backup, cluster, at }:
     throw new Error([head, ...stateLines(newest).map((line) => `  ${line}`)].join('\n'));
   }
   const state = states.find(({ atMs }) => atMs <= (at ?? atMs));
+  const left = state && leftBefore(states, state);
+  if (state !== undefined && left !== undefined)
+    throw new Error(
+      `the cluster was reset to an earlier disk, so its backup ${shortId(state.id)} of ${utcText(state.atMs)} lacks changes that the one of ${utcText(left.atMs)} has. To return to the time before the reset, add --backup ${shortId(left.id)}. To continue with the reset cluster, add --backup ${shortId(state.id)}`,
+    );
   if (state !== undefined) return state;
   throw new Error(`the oldest backup of the state is of ${utcText(states.at(-1)?.atMs ?? 0)}`);
 }
 
+/** The last state from before a reset that `state` has followed. */
+function leftBefore(states: readonly Backup[], state: Backup): Backup | undefined {
+  const left = leftIds(states);
+  return states.find((each) => left.has(shortId(each.id)) && each.atMs < state.atMs);
+}
+
 /** A state knows nothing of later changes, so it gives access back to those who have lost it since. */
 export function olderStateLines(backups: readonly Backup[], state: Backup): readonly string[] {
-  if (!statesOf(backups, state.cluster).some(({ atMs }) => atMs > state.atMs)) return [];
+  const states = statesOf(backups, state.cluster);
+  const left = leftBefore(states, state);
+  if (left === undefined && !states.some(({ atMs }) => atMs > state.atMs)) return [];
   return [
-    `warning: this is not the newest state. People, keys, rights and secrets are those of ${utcText(state.atMs)}.`,
+    left === undefined
+      ? `warning: this is not the newest state. People, keys, rights and secrets are those of ${utcText(state.atMs)}.`
+      : `warning: this state is from a disk that was reset, and lacks changes that the backup ${shortId(left.id)} has.`,
     'A key that was removed since then is admitted again, and releases that were distrusted since then may run.',
     'After the recovery, repeat each later change of rights and secrets, and each of these commands:',
     '  stellwerk users remove NAME',
@@ -51,11 +67,16 @@ export function olderStateLines(backups: readonly Backup[], state: Backup): read
 }
 
 export function stateLines(states: readonly Backup[]): readonly string[] {
+  const left = leftIds(states);
   return aligned(
     states.map((state) => {
       const apps = new Set(state.parts.flatMap(({ image }) => image?.split('/')[2] ?? []));
       const head = [shortId(state.id), `cluster ${state.cluster}`, utcText(state.atMs), state.host];
-      return [...head, `apps: ${[...apps].join(', ') || 'none'}`, originText(viewOf(state))];
+      return [
+        ...head,
+        `apps: ${[...apps].join(', ') || 'none'}`,
+        [originText(viewOf(state)), left.has(shortId(state.id)) && leftText].filter(Boolean).join('; '),
+      ];
     }),
   );
 }

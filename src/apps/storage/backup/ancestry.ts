@@ -1,0 +1,83 @@
+// Decides whether the present data descends from the last backup. It does not after a reset to an earlier disk.
+//
+// The cluster numbers the backups of each subject, and stores a number before it uses it. So no crash leaves a receipt
+// with a number that the cluster does not know.
+import { groupBy } from '../../../base/group-by.ts';
+import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
+import type { LeftBackup } from './api.ts';
+import { type Backup, shortId } from './catalog.ts';
+
+/** What the cluster remembers of one subject. */
+export type Ancestry = {
+  readonly cluster: string;
+  /** The last number that it has used or seen. */
+  readonly serial: number;
+  /** The backups with changes that the present data lacks, oldest first. */
+  readonly left: readonly LeftBackup[];
+};
+
+/** What the holder of a volume knows. The cluster's records outlast the reset of a single host. */
+export interface Holding extends VolumeIdentity {
+  readonly host: string;
+  /** The last number on the disk of this host. */
+  readonly serial: number;
+  /** What the snapshots show about the last backup. Undefined: nothing. */
+  readonly descends: boolean | undefined;
+  /** The ids of the volume's snapshots. */
+  readonly snapshots: readonly string[];
+}
+
+/** A record has at most 4 KiB. */
+const maxLeft = 8;
+
+/** Among those of one subject. Version 0.4.0 numbers none. */
+export function lastNumbered(series: readonly Backup[]): Backup | undefined {
+  return series.reduce<Backup | undefined>(
+    (last, each) => ((each.serial ?? 0) > (last?.serial ?? 0) ? each : last),
+    undefined,
+  );
+}
+
+export function isOfHolder({ host, meta }: Backup, holding: Holding): boolean {
+  return host === holding.host && meta?.volume?.id === holding.id && meta.volume.generation === holding.generation;
+}
+
+/** `last` is the result of `lastNumbered`. The state has no `holding`. */
+export function nextAncestry(known: Ancestry, last: Backup | undefined, holding?: Holding): Ancestry {
+  const isRestored = ({ id, generation = 0 }: LeftBackup): boolean =>
+    holding !== undefined &&
+    holding.generation > generation &&
+    holding.snapshots.some((snapshot) => snapshot.startsWith(`backup-${id}`));
+  // The restore of one of them is a decision against the others.
+  const left = known.left.some(isRestored) ? [] : known.left;
+  if (last?.serial === undefined) return { ...known, left };
+  const { id, atMs, serial } = last;
+  const seen = holding && isOfHolder(last, holding) ? Math.min(holding.serial, known.serial) : known.serial;
+  const next = { ...known, serial: Math.max(known.serial, serial), left };
+  if (holding?.descends ?? serial <= seen) return next;
+  // After a second reset, the last backup may itself have old data.
+  const found = [...(last.left ?? []).filter((each) => each.serial > seen), { id: shortId(id), atMs, serial }]
+    .filter((each) => !left.some((other) => other.id === each.id))
+    .map((each) => ({ ...each, ...(holding && { generation: holding.generation }) }));
+  return { ...next, left: [...left, ...found].slice(0, maxLeft) };
+}
+
+/** The short ids of the backups about which nobody has decided, as far as the repository tells. */
+export function leftIds(backups: readonly Backup[]): ReadonlySet<string> {
+  const all = [...groupBy(backups, ({ cluster, subject }) => `${cluster} ${subject}`).values()];
+  return new Set(all.flatMap((series) => lastNumbered(series)?.left?.map(({ id }) => id) ?? []));
+}
+
+/** The subjects of `cluster` that wait for a decision, or whose holder has yet to notice a reset. */
+export function undecidedSubjects(
+  backups: readonly Backup[],
+  cluster: string,
+  ancestries: ReadonlyMap<string, Ancestry>,
+): ReadonlySet<string> {
+  const undecided = backups.filter((each) => {
+    const { serial = 0, left = [] } = ancestries.get(each.subject) ?? {};
+    const isLeft = left.some(({ id }) => id === shortId(each.id));
+    return each.cluster === cluster && (isLeft || (each.serial ?? 0) > serial);
+  });
+  return new Set(undecided.map(({ subject }) => subject));
+}
