@@ -181,6 +181,14 @@ describe('a change', () => {
     expect(valuesOf(all)).toEqual([null, null, null]);
   });
 
+  test('that follows from an outdated value is refused, and brings no removed person back', async () => {
+    const { all } = nodes(3);
+    const removal = newRecord([key], new Map(), 'people/bob', null, Date.now());
+    await Promise.all([1, 2].map((n) => all[n]?.route.handle({ body: { records: [removal] } } as never)));
+    await expect(all[0]?.set({ 'people/bob': 2 }, 'derived')).rejects.toThrow('had missed an earlier change');
+    expect([valuesOf(all), all[0]?.hasCompared()]).toEqual([[null, null, null], true]);
+  });
+
   test('has no effect if this node cannot store it, or if one of its values is invalid', async () => {
     const { all, folders } = nodes(3);
     await expect(all[0]?.set({ 'people/bob': 1, 'people/x': 'x'.repeat(5000) })).rejects.toThrow('nothing was changed');

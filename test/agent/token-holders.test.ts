@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { doubtedAtBoot } from '../../src/agent/access/boot-doubt.ts';
 import { peopleOf, tokenHolders } from '../../src/agent/access/token-holders.ts';
 import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
 import { digestOf, readTokens } from '../../src/http/access/token.ts';
@@ -75,4 +76,19 @@ describe('the accepted tokens', () => {
         .map(({ name }) => name),
     ).toEqual(['anna']);
   });
+});
+
+it.each(['hasCompared', 'isAlone'] as const)('people are doubted after a boot until the host %s', async (end) => {
+  await records.set({ 'people/anna': person });
+  const [known, stops] = [{ hasCompared: false, isAlone: false }, []];
+  const people = doubtedAtBoot(
+    peopleOf(records, [key]),
+    { hasCompared: () => known.hasCompared },
+    () => !known.isAlone,
+    { stops },
+  );
+  expect(people.now()).toMatchObject([{ isDoubted: true }]);
+  known[end] = true;
+  await new Promise<void>((resolve) => people.onChange(resolve));
+  expect(people.now()[0]).not.toHaveProperty('isDoubted');
 });

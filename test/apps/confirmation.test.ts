@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { dueConfirmation } from '../../src/apps/host/confirmation.ts';
+import { containerFacts, hasForgottenRun } from '../../src/apps/host/containers.ts';
 import type { AppsState } from '../../src/apps/model/state.ts';
 
 function rendered(hosts: readonly string[], failed: readonly string[] = []) {
@@ -38,4 +39,20 @@ describe('the confirmation of the process configs', () => {
   it('is not sent to a tree of version 0.3.0', () => {
     expect(dueConfirmation(rendered(two), { containers: [] })).toBe(null);
   });
+});
+
+it('a job that has run before a reset of its host ends without a second start', () => {
+  const status = { containers: [{ name: 'app@shop/bill.7', phase: 'waiting', unconfirmed: true }] } as never;
+  const outcomes = [{ was_ready: true }, {}].map((seen) => {
+    const instance = { kind: 'job', process: 'bill', release: 1, ...seen };
+    const locals = [
+      { app: { name: 'shop', specs: {} }, name: 'bill', container: 'app@shop/bill.7', instance },
+    ] as never;
+    const facts = containerFacts(locals, status, { result: () => undefined }, new Map(), 0);
+    return [hasForgottenRun(locals, status), facts['shop/bill']?.result?.ok];
+  });
+  expect(outcomes).toEqual([
+    [true, false],
+    [false, undefined],
+  ]);
 });

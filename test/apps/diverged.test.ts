@@ -43,6 +43,21 @@ describe('a former host', () => {
     expect(duePromotions({ ...cluster.state, apps: { shop } }, home.id)).toMatchObject([{ keepAs: 'diverged', fork }]);
   });
 
+  it('reports a folder that it has used after the volume had started empty elsewhere', async () => {
+    const { cluster, home, identity } = await deployed();
+    const { id, generation } = identity();
+    home.link = 'off';
+    await cluster.pass(2);
+    const other = cluster.machines.find((each) => each !== home)!;
+    await cluster.round({ action: 'move', process: 'data', host: other.name, data: 'empty' });
+    const kindsAfter = (ms: number) => {
+      const folders = { 'shop/data': { id, generation, state: 'original', used: identity().gap!.at + ms } };
+      const apps = { held: cluster.state, folders, paths: { hostname: home.name } };
+      return divergedFindings({ apps } as never).map(({ kind }) => kind);
+    };
+    expect([kindsAfter(-1), kindsAfter(1)]).toEqual([[], ['folder-diverged']]);
+  });
+
   it('has nothing to report after a move with the data', async () => {
     const { cluster, home, identity } = await deployed();
     await cluster.round({ action: 'move', process: 'data', careful: true });

@@ -1,5 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { storageViews, storageWarnings } from '../../src/apps/storage/model/copy-view.ts';
+import { lostVolumes } from '../../src/apps/storage/model/volume-view.ts';
+import { dueOrders } from '../../src/apps/storage/replication/plan.ts';
+import { mayStart, type Verdict, verdictMs } from '../../src/apps/storage/replication/standing.ts';
 import {
   awaitsCopies,
   awaitsHandover,
@@ -321,5 +324,62 @@ describe('a rollback with data', () => {
     await until(cluster, () => cluster.app?.updates[0]?.outcome === 'done');
     expect(cluster.app?.updates[0]?.unsaved).toBe('no snapshot of "data": the pool is full');
     expect((await cluster.round({ action: 'rollback', withData: true })).error).toContain('No snapshot');
+  });
+});
+
+describe('a holder that is behind its copy', () => {
+  async function behind() {
+    const found = await clusterWith();
+    const { cluster, home, copy } = found;
+    const say = async (verdict: 'ahead' | 'accepted' | null, generation = identity(cluster).generation) => {
+      home.pool!.reports.set('data', verdict ? { verdicts: { generation, copies: { [copy.name]: verdict } } } : {});
+      await cluster.pass(4);
+    };
+    await say('ahead');
+    return { ...found, say };
+  }
+
+  it('stays lost after a restart of its agent, and offers the copy and the folder with what they lose', async () => {
+    const { cluster, home, copy, say } = await behind();
+    await say(null);
+    expect(identity(cluster)).toMatchObject({ lost: 'outdated', ahead: { [copy.name]: true } });
+    expect(lostVolumes(cluster.app!, { hosts: cluster.state.hosts })[0]?.text).toMatch(
+      new RegExp(
+        `older on ${home.name} than its copy on ${copy.name}.*from its copy.*without the writes.*--use-copy`,
+        's',
+      ),
+    );
+    expect((await move(cluster, { host: home.name })).error).toContain('outdated');
+    expect(dueOrders(cluster.state, home.id)).toMatchObject([{ target: copy.name, isUnused: true }]);
+  });
+
+  it('is sound again when its newer disk is back', async () => {
+    const { cluster, say } = await behind();
+    await say('accepted');
+    expect([identity(cluster).lost, identity(cluster).ahead]).toEqual([undefined, undefined]);
+  });
+
+  it('continues with its folder on request, whatever it still reports of the former generation', async () => {
+    const { cluster, home, say } = await behind();
+    const { generation } = identity(cluster);
+    await move(cluster, { host: home.name, data: 'copy' });
+    await say('ahead', generation);
+    expect(identity(cluster)).toMatchObject({ generation: generation + 1, host: home.name });
+    expect(identity(cluster).lost).toBeUndefined();
+  });
+
+  it('lets no program start until the schedule has withdrawn it, or all copies have accepted it', async () => {
+    const { cluster, home } = await clusterWith();
+    const [order] = dueOrders(cluster.state, home.id, true);
+    const starts = (verdict: Verdict | undefined, waitedMs = 0, hostId = home.id, state = cluster.state) =>
+      mayStart(state, hostId, hostId === home.id ? [{ order: order!, verdict }] : [], waitedMs);
+    expect([starts('accepted'), starts(undefined), starts(undefined, verdictMs), starts('ahead', verdictMs)]).toEqual([
+      true,
+      false,
+      true,
+      false,
+    ]);
+    const hosts = { ...cluster.state.hosts, [home.name]: { ...cluster.state.hosts[home.name]!, id: 'replacement' } };
+    expect(starts(undefined, 0, 'replacement', { ...cluster.state, hosts })).toBe(false);
   });
 });

@@ -34,6 +34,7 @@ import type {
 } from '../../src/apps/model/state.ts';
 import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/storage/model/orders.ts';
 import type { BackupStop, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
+import type { Branch } from '../../src/apps/storage/pool/lineage.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import { endedPair, forkRecord, formerHosts, standby } from './standby-schema.ts';
 import {
@@ -379,6 +380,8 @@ const volume = record<VolumeState>({
   host: text,
   host_id: optional(text),
   used: optional(number),
+  ahead: optional(table(oneOf(true))),
+  branches: optional(list(record<Branch>({ id: text, from: number }))),
   claim: optional(oneOf('create', 'adopt', 'keep', 'empty', 'promote')),
   snapshot: optional(text),
   pending: optional(mark),

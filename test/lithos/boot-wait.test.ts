@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, describe, expect, it } from 'vitest';
+import { admissionOf } from '../../src/lithos/floating/admission.ts';
 import { confirmationWait } from '../../src/lithos/supervise/confirmation.ts';
 import { parseConfirmation } from '../../src/lithos/tree/boot-wait.ts';
 
@@ -12,6 +13,7 @@ afterAll(() => rmSync(top, { recursive: true }));
 function host() {
   const processesDir = mkdtempSync(join(top, 'host-'));
   const runtimeDir = join(processesDir, 'run');
+  const others = { found: null as string | null };
   function startTree(limitMs = 600_000, booted = Promise.resolve()) {
     const seen: string[] = [];
     const log = { info: () => {}, warn: (text: string) => void seen.push(text) };
@@ -19,6 +21,7 @@ function host() {
     const wait = confirmationWait({ master: { processesDir, runtimeDir }, log, nowMs: Date.now }, dispatch, {
       limitMs,
       endOfBoot: () => booted,
+      company: async () => others.found,
     });
     wait.start();
     return { ...wait, seen };
@@ -28,7 +31,7 @@ function host() {
     mkdirSync(runtimeDir);
     return startTree(limitMs, booted);
   }
-  return { boot, startTree };
+  return { boot, startTree, others, folders: { processesDir, runtimeDir } };
 }
 
 describe('the wait for a confirmation', () => {
@@ -77,10 +80,41 @@ describe('the wait for a confirmation', () => {
     // The limit has begun by then, but no timer has run.
     await Promise.resolve();
     tree.refuse();
+    await expect.poll(() => tree.seen).toHaveLength(2);
     await sleep(20);
-    expect([tree.isRefused(), tree.seen]).toEqual([true, ['booted', expect.stringContaining('without a limit')]]);
+    expect([tree.status().isRefused, tree.seen]).toEqual([
+      true,
+      ['booted', expect.stringContaining('without a limit')],
+    ]);
     tree.confirm({ waitsAtBoot: true });
-    expect([tree.isRefused(), tree.seen.at(-1)]).toEqual([false, 'confirmed']);
+    expect([tree.status().isRefused, tree.seen.at(-1)]).toEqual([undefined, 'confirmed']);
+  });
+
+  it('has no limit while the host reaches another one, also after a restart of the tree', async () => {
+    const { boot, startTree, others } = host();
+    boot().confirm({ waitsAtBoot: true });
+    others.found = 'web2 answers';
+    boot(1).close();
+    const tree = startTree(1);
+    await expect.poll(() => tree.status().obstacle).toBe('web2 answers');
+    await sleep(20);
+    expect(tree.seen).not.toContain('confirmed');
+    others.found = null;
+    await expect.poll(tree.status).toEqual({ isWaiting: false, waitsAtBoot: true, isAlone: true });
+  });
+
+  it('ends on request, and the host competes for all floating addresses only after a confirmation', () => {
+    const { boot, folders } = host();
+    boot().confirm({ waitsAtBoot: true });
+    const tree = boot();
+    const after = (act: () => void) => {
+      act();
+      return admissionOf(folders, null);
+    };
+    const acts = [() => {}, tree.overrule, tree.refuse, () => tree.confirm({ waitsAtBoot: true }), tree.refuse];
+    expect(acts.map(after)).toEqual(['unanswered', 'unanswered', 'none', 'all', 'all']);
+    expect(tree.seen.indexOf('confirmed')).toBe(2);
+    expect(admissionOf(folders, 'a copy')).toBe('none');
   });
 
   it('refuses a confirmation without the setting', () => {

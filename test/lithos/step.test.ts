@@ -704,6 +704,13 @@ describe('after a boot', () => {
     expect(acts(play(...booted, confirmed).effects)).toEqual(['start box/db.0']);
   });
 
+  it('nothing starts on a copy of another disk, until the machine is known', () => {
+    const [copy, known] = [true, false].map((isCopy): Event => ({ kind: 'machine', isCopy, nowMs: 0 }));
+    expect(acts(play(copy!, ...booted).effects)).toEqual([]);
+    expect(acts(play(copy!, ...booted, confirmed).effects)).toEqual([]);
+    expect(acts(play(copy!, ...booted, known!).effects)).toEqual([`start ${name}`]);
+  });
+
   it('never starts an instance that the current configs lack', () => {
     expect(acts(play(...booted, configured(), confirmed).effects)).toEqual([]);
   });

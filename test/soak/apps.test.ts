@@ -267,7 +267,7 @@ describe('the reasons in the output of status', () => {
   });
   const idle = (name: string, kind: 'unused' | 'old-copy') => ({
     ...statusOf({}),
-    idleVolumes: [{ app: 'ledger', name, kind }],
+    idleVolumes: [{ app: 'ledger', name, host: 'web1', kind }],
   });
 
   it.each([

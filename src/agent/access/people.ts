@@ -49,7 +49,7 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
         409,
         `${lockoutText(loss)}. Add another administrator first, or send "allowLockout": true`,
       );
-    return { ...answer, untold: await records.set(changes) };
+    return { ...answer, untold: await records.set(changes, 'derived') };
   }
 
   async function signed({ params: { name = '' }, body }: HttpRequest): Promise<SignedView> {

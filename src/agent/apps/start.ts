@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { availableParallelism, totalmem } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AppHost } from '../../apps/host/app-host.ts';
@@ -24,7 +25,7 @@ import { type StandbyOptions, startStandbys } from '../../apps/standby/start.ts'
 import type { StorageOptions } from '../../apps/storage/context.ts';
 import { leaseMs } from '../../apps/storage/replication/lease.ts';
 import { type Storage, startStorage } from '../../apps/storage/start.ts';
-import { joinAddr, localIpOf } from '../../base/address.ts';
+import { isWildcard, joinAddr, localIpOf } from '../../base/address.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { onNews } from '../../base/on-news.ts';
 import { repeater } from '../../base/repeater.ts';
@@ -32,6 +33,7 @@ import type { Remote } from '../../cantal/remote/remote.ts';
 import type { Cantal } from '../../cantal/shell.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { Route } from '../../http/route.ts';
+import { hasAddress } from '../../lithos/machine/present.ts';
 import { roundMs } from '../../lithos/paths/streak.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { Sync } from '../../sync/shell.ts';
@@ -44,6 +46,7 @@ import type { TreeAccess } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
 import { drainedKind } from '../peers/drain.ts';
+import { isShutOut, otherKeys, refusesKeys } from '../peers/other-keys.ts';
 import type { AppsFacts } from '../problems/facts.ts';
 import type { RecordStore } from '../records/store.ts';
 import { removalOf, removedKind } from '../removal/follow.ts';
@@ -51,6 +54,8 @@ import { AppChanges } from './app-changes.ts';
 import { contentsRoutes } from './contents-routes.ts';
 import { databaseTrial } from './database-trial.ts';
 import { imageParts, imageRoutes } from './image-routes.ts';
+import { machineRecorder } from './machine-record.ts';
+import { otherHosts } from './other-hosts.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
 import { betterLeaders, growHeapForUpdates, hurryRounds } from './rounds.ts';
@@ -166,10 +171,15 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     onChange: () => loop.wake(),
     warn,
   });
+  const strangers = otherKeys(
+    (addr) => refusesKeys(addr, options.keys),
+    () => loop.wake(),
+  );
   const host = new AppHost({
     witness,
-    isRemoved,
-    isCleared: () => standbys.isCleared(),
+    isRemoved: () => isRemoved() || isShutOut(strangers.hosts(), otherHosts(state(), peers).length),
+    isCleared: (): boolean => standbys.isCleared(),
+    mayStart: (state): boolean => storage.mayStart(state),
     images,
     peers,
     verwalter,
@@ -190,6 +200,8 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       images,
       isDrained,
       folders: () => folders,
+      // The first offer may precede the first answer of the tree.
+      isBooting: (): boolean => host.status === null || host.status.boot?.isWaiting === true,
       trial: databaseTrial(options),
       onChange: () => loop.wake(),
     },
@@ -237,10 +249,15 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     if (better.length > 0) verwalter.standAside();
   }
 
+  const recordMachine = machineRecorder(options, warn);
   const loop = repeater(async () => {
     // Changes come in bursts, and verwalter must not be called from its own listeners.
     await sleep(burstMs);
     const current = settings();
+    const held = current && state();
+    if (held) recordMachine(held);
+    const silent = otherHosts(held, peers).filter(({ isSilent }) => isSilent);
+    strangers.follow(new Map(silent.map(({ hostname, addr }) => [hostname, addr])));
     const pass = current && (await host.pass(current, Date.now()));
     folders = pass?.facts.volumes;
     const scheduler = verwalter.schedulerKind();
@@ -366,12 +383,20 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),
       absences: witness.absences(),
+      otherKeys: strangers.hosts(),
+      // A host that hears another one has its address, and listing the interfaces is expensive.
+      missingAddress: peers.leadership().role === 'none' && isMissing(options.host) ? options.host : undefined,
       isDrained,
       ingress: ingress.facts(),
       standbys: standbys.ownView(),
       kept: storage.kept(),
+      folders,
     }),
   };
+}
+
+function isMissing(address: string): boolean {
+  return isIP(address) !== 0 && !isWildcard(address) && !hasAddress(address);
 }
 
 /** What a pass reads from the other parts. They also report each round and each of its stamps as a change. */

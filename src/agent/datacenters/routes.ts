@@ -45,7 +45,8 @@ export function datacenterRoutes(part: DatacenterPart, records: RecordStore, opt
         const changesLinks = differs('name') || differs('keys') || differs('targets');
         if (changesLinks && options.datacenter !== undefined)
           return problem(409, 'this agent has the option datacenter; change the options instead');
-        const untold = changesLinks || differs('forgotten') ? await records.set({ [linkRecord]: after }) : [];
+        const untold =
+          changesLinks || differs('forgotten') ? await records.set({ [linkRecord]: after }, 'derived') : [];
         const byOptions = options.datacenter ?? null;
         return json({ ...after, byOptions, port: linkPortOf(options), untold } satisfies LinkAnswer);
       }),

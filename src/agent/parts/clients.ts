@@ -4,6 +4,7 @@ import type { Audit } from '../../http/access/audit.ts';
 import { json, type Route } from '../../http/route.ts';
 import type { AuditLog } from '../../verwalter/log/audit-log.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
+import { bootWaitOf, doubtedAtBoot } from '../access/boot-doubt.ts';
 import { startSessions } from '../access/sessions/start.ts';
 import { peopleOf } from '../access/token-holders.ts';
 import type { Apps } from '../apps/start.ts';
@@ -48,11 +49,11 @@ export function serveClients(verwalter: Verwalter, apps: Apps, log: AuditLog): S
 
 /** The tokens and the sessions of the people of the cluster. */
 export function servePeople(
-  { records, keys, cluster: peers, http }: AgentNode,
+  { options, records, keys, cluster: peers, http }: AgentNode,
   { verwalter, apps, audit }: { readonly verwalter: Verwalter; readonly apps: Apps; readonly audit: AuditLog },
-  { warn }: Stops,
+  { stops, warn }: Stops,
 ): Pick<MoreToServe, 'people' | 'startSessions'> {
-  const people = peopleOf(records, keys);
+  const people = doubtedAtBoot(peopleOf(records, keys), records, bootWaitOf(options.lithosMaster), { stops });
   return {
     people,
     startSessions: (tokens) =>

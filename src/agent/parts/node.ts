@@ -6,6 +6,7 @@ import type { Cluster } from '../../cluster/shell.ts';
 import type { OpenReaders } from '../../http/access/access.ts';
 import { type Identity, readIdentity } from '../access/identity.ts';
 import { hasUsualLogin, listSshLogins, loginsFolder } from '../access/ssh-logins.ts';
+import { refuseCopy } from '../apps/machine-record.ts';
 import { type TreeAccess, treeOf } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentOptions } from '../options/agent.ts';
@@ -25,6 +26,7 @@ export interface AgentNode extends Pick<CantalPart, 'http' | 'connector'>, Pick<
 
 export async function startNode(options: AgentOptions, ends: Stops): Promise<AgentNode> {
   const { storageDir } = options;
+  refuseCopy(options.lithosMaster, ends.warn);
   const identity = readIdentity({ ...options, gossips: true });
   for (const warning of identity.warnings) ends.warn(warning);
   if (options.debugForceLeader)

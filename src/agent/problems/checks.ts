@@ -7,6 +7,7 @@ import { damageFindings } from './damage.ts';
 import { datacenterFindings } from './datacenters.ts';
 import { diskFindings } from './disks.ts';
 import { divergedFindings } from './diverged.ts';
+import { withCauses } from './estranged.ts';
 import { exposureFindings } from './exposure.ts';
 import type { ClusterFacts, NodeFacts } from './facts.ts';
 import { freezeFindings } from './freezes.ts';
@@ -75,5 +76,8 @@ export function nodeFindings(facts: NodeFacts): readonly Finding[] {
 }
 
 export function clusterFindings(facts: ClusterFacts): readonly Finding[] {
-  return ofCluster.flatMap((check) => check(facts));
+  return withCauses(
+    ofCluster.flatMap((check) => check(facts)),
+    facts,
+  );
 }

@@ -1,6 +1,7 @@
 import { type AppsState, appsOf } from '../../apps/model/state.ts';
 import { doubledOn, leasedOn } from '../../apps/storage/model/writers.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
 import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
 import { type Declared, declared } from './kinds/all.ts';
 import { plannedAbsenceMs } from './kinds/cluster.ts';
@@ -113,11 +114,16 @@ export function clockFindings({ hostname, members }: Pick<ClusterFacts, 'hostnam
     const byMs = clock.skewMs - middle.skewMs;
     if (Math.abs(byMs) <= maxSkewMs) return [];
     const seconds = (Math.abs(byMs) / 1_000).toFixed(1);
+    // Two clocks can be too far apart although each is close enough to the median.
+    const isRefused = clocks.some(({ skewMs }) => Math.abs(skewMs - clock.skewMs) > clockToleranceMs);
+    const effect = isRefused
+      ? `. Agents refuse requests beyond ${clockToleranceMs / 1_000} s, so this host exchanges no schedules, reports or copies of volumes`
+      : '';
     return [
       {
-        ...declared('clock-difference'),
+        ...declared('clock-difference', { isRefused }),
         host: clock.hostname,
-        message: `The clock of ${clock.hostname} is ${seconds} s ${byMs > 0 ? 'ahead of' : 'behind'} that of ${middle.hostname}`,
+        message: `The clock of ${clock.hostname} is ${seconds} s ${byMs > 0 ? 'ahead of' : 'behind'} that of ${middle.hostname}${effect}`,
       },
     ];
   });

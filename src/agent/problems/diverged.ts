@@ -1,11 +1,43 @@
 import { divergencesOn } from '../../apps/storage/model/diverged.ts';
+import { appOf } from '../../apps/storage/pool/context.ts';
+import { identityAt } from '../../apps/storage/replication/plan.ts';
 import { utcText } from '../../base/time-text.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
+type Facts = Pick<NodeFacts, 'apps'>;
+
+export function divergedFindings(facts: Facts): readonly Finding[] {
+  return [...markedFindings(facts), ...folderFindings(facts)];
+}
+
+/** The folders that the keeper does not turn into diverged snapshots: without a pool, or after `--empty` or a copy by hand. */
+function folderFindings({ apps }: Facts): readonly Finding[] {
+  const { held = null, folders = {}, kept, paths } = apps ?? {};
+  const host = paths?.hostname ?? '';
+  return Object.entries(folders).flatMap(
+    ([volume, { id, generation = 0, used = 0, busy, state }]): readonly Finding[] => {
+      const identity = identityAt(held, volume);
+      if (identity?.gap === undefined || identity.host === host || identity.id !== id || state !== 'original')
+        return [];
+      const isRetiring =
+        identity.forks?.[held?.hosts[host]?.id ?? ''] && kept?.volumes[volume]?.live?.obstacle === null;
+      if (generation >= identity.generation || used <= identity.gap.at || busy || isRetiring) return [];
+      const app = appOf(volume);
+      return [
+        {
+          ...declared('folder-diverged', { volume, host }),
+          ...{ role: app, app, subject: volume },
+          message: `${host} has run the program of ${volume} until ${utcText(used)}, although the volume had continued on ${identity.host} at ${utcText(identity.gap.at)}. Its writes are only in the old copy on ${host}`,
+        },
+      ];
+    },
+  );
+}
+
 /** The keeper's marks outlast restarts, and need neither a leader nor the schedule. */
-export function divergedFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
+function markedFindings({ apps }: Facts): readonly Finding[] {
   if (!apps?.kept) return [];
   const host = apps.paths?.hostname ?? 'A host';
   return divergencesOn(apps.kept).map(({ app, parts, fork, keptAtMs }) => {

@@ -1,3 +1,4 @@
+import type { AppFacts } from '../../apps/host/facts.ts';
 import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
 import type { Absence } from '../../apps/host/silence/decide.ts';
 import type { IngressFacts } from '../../apps/ingress/start.ts';
@@ -113,6 +114,8 @@ export interface ClusterFacts {
   readonly uptimeMs?: number;
   readonly absences?: AppsFacts['absences'];
   readonly isDrained?: AppsFacts['isDrained'];
+  readonly otherKeys?: AppsFacts['otherKeys'];
+  readonly missingAddress?: AppsFacts['missingAddress'];
   /** The state in the schedule that this node holds. */
   readonly apps?: AppsFacts['held'];
   /** The notes in the newest schedule. */
@@ -154,8 +157,14 @@ export interface AppsFacts {
   readonly held?: AppsState | null;
   /** By the name of a host with apps that gossip does not hear. */
   readonly absences?: ReadonlyMap<string, Absence> | undefined;
+  /** The hosts whose agent refuses the key of this one. */
+  readonly otherKeys?: readonly string[] | undefined;
+  /** The address on which the agent listens, if no interface has it. */
+  readonly missingAddress?: string | undefined;
   /** Null unless this node watches the routers. */
   readonly ingress?: IngressFacts | null;
   /** The last answer of the keeper. */
   readonly kept?: KeeperList | null;
+  /** The folders of volumes on this host, by `APP/VOLUME`. */
+  readonly folders?: AppFacts['volumes'];
 }

@@ -10,9 +10,20 @@ export function tunnelFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Find
   const state = apps?.state ?? null;
   if (state === null || Object.keys(state.hosts).length < 2) return [];
   return Object.entries(state.hosts).flatMap(([host, entry]) => {
-    const found = findingOf(entry, state);
+    const found = sharedKey(host, entry, state) ?? findingOf(entry, state);
     return found === null ? [] : [{ ...found, host }];
   });
+}
+
+/** The `setup` of version 0.4.0 has left a copy of a disk with the key of the original. */
+function sharedKey(name: string, { tunnel }: HostState, { hosts }: AppsState): Finding | null {
+  const twin =
+    tunnel?.key && Object.keys(hosts).find((each) => each !== name && hosts[each]?.tunnel?.key === tunnel.key);
+  if (!twin) return null;
+  return {
+    ...declared('tunnel-key-twice'),
+    message: `This host has the same tunnel key as ${twin}, as copies of one disk do. Connections of apps to both fail.`,
+  };
 }
 
 function findingOf(host: HostState, { hosts }: AppsState): Finding | null {

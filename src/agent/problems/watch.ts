@@ -4,6 +4,7 @@ import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import type { Cantal } from '../../cantal/shell.ts';
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { Cluster } from '../../cluster/shell.ts';
+import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { type Alert, alertOf, groupIdOf } from '../alerts/alert.ts';
@@ -104,6 +105,8 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       uptimeMs: nowMs() - startMs,
       absences: apps?.absences,
       isDrained: apps?.isDrained,
+      otherKeys: apps?.otherKeys,
+      missingAddress: apps?.missingAddress,
       apps: apps?.held,
       notes,
     });
@@ -146,7 +149,12 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
         .map((problem) => ({ ...problem, page: problem.page ?? pageOf(problem) }));
       const heard = nodes.flatMap(({ hostname, report }) => (report === null ? [] : hostname));
       memory = forget(memory, 'agent-silent', heard);
-      const { problems } = known([...ofCluster(), ...reportFindings(nodes, nowMs())]);
+      // `clock-difference` explains why these refuse requests.
+      const skewed = (cluster?.peerViews() ?? []).filter(({ skewMs }) => Math.abs(skewMs ?? 0) > clockToleranceMs);
+      const asked = nodes.filter(
+        ({ hostname, report }) => report !== null || !skewed.some((each) => each.hostname === hostname),
+      );
+      const { problems } = known([...ofCluster(), ...reportFindings(asked, nowMs())]);
       const silences = options.silences();
       return sortProblems(
         groupByCause([...told, ...problems]).map(({ cause, symptoms }) => {

@@ -30,9 +30,12 @@ export interface RecordStore {
   all(kind: string): ReadonlyMap<string, Json>;
   /**
    * Makes the changes together. Resolves once a majority of the nodes has stored them, with the names of the hosts that
-   * have not. Those get them later. Rejects with a RequestFailure that says whether anything was changed.
+   * have not. Those get them later. Rejects with a RequestFailure that says whether anything was changed. With `derived`, the
+   * values follow from the present ones, so it also rejects if another node has newer ones.
    */
-  set(changes: Changes): Promise<readonly string[]>;
+  set(changes: Changes, origin?: 'derived'): Promise<readonly string[]>;
+  /** Whether this node has taken the newer records of another one since its start. */
+  hasCompared(): boolean;
   /** Like `set`, but this node's disk is enough. For changes that are needed to regain a majority, or cannot be repeated. */
   setWithoutMajority(changes: Changes): Promise<readonly string[]>;
   /**
@@ -106,6 +109,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   let isAhead = files?.wasStored === false;
   let writeFailure: string | null = null;
   let stopped = false;
+  let hasCompared = false;
 
   function digestOf(): string {
     const versions = [...records.values()].map(({ key, at, mac }) => `${key} ${at} ${mac}`).sort();
@@ -165,8 +169,9 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   /** Exchanges differing records with another node. */
   async function compareWith(addr: string): Promise<void> {
     const reply = (await http.postJson(addr, peerPath, { digest }, timeoutMs, maxBytes)) as { records?: unknown };
+    if (reply?.records !== undefined) await merge(reply.records);
+    hasCompared = true;
     if (reply?.records === undefined) return;
-    await merge(reply.records);
     const theirs = new Map(readRecords(keys, reply.records).map((record) => [record.key, record]));
     await send(addr, newerThan(theirs, [...records.values()]) ?? []);
   }
@@ -187,7 +192,8 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     return { count: 1 + told.length, missing: namesOf(members.filter((member) => !told.includes(member))) };
   }
 
-  async function set(changes: Changes): Promise<readonly string[]> {
+  async function set(changes: Changes, origin?: 'derived'): Promise<readonly string[]> {
+    const read = Object.keys(changes).map((key) => [key, records.get(key)] as const);
     const [members, needed] = [peers.members(), options.needed()];
     // The comparison also brings every change that a majority has, so the new records are later than those.
     const reached = await answersUntil(needed - 1, members, ({ addr }) => compareWith(addr));
@@ -195,6 +201,8 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       const silent = members.filter((member) => !reached.includes(member));
       throw minorityFailure({ count: 1 + reached.length, needed, missing: namesOf(silent) });
     }
+    if (origin === 'derived' && read.some(([key, record]) => records.get(key) !== record))
+      throw new RequestFailure(409, 'nothing was changed, because this host had missed an earlier change. Try again');
     const { count, missing } = await spread(changes, reached);
     if (count < needed) throw unconfirmedFailure({ count, needed, missing });
     return missing;
@@ -256,6 +264,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
     },
     set,
+    hasCompared: () => hasCompared,
     rewrite,
     setWithoutMajority: async (changes) => (await spread(changes, [])).missing,
     version: (kind) => newestOf(records, kind),

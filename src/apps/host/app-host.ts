@@ -10,7 +10,7 @@ import type { Peers } from '../../verwalter/ports.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
-import type { AppState } from '../model/state.ts';
+import type { AppState, AppsState } from '../model/state.ts';
 import type { Router } from '../router/start.ts';
 import { HostVolumes } from '../storage/claims.ts';
 import { appliedAfter } from './applied.ts';
@@ -18,6 +18,7 @@ import { hostArchitectures } from './architecture.ts';
 import { Cleaner, type CleanerOptions } from './cleaner.ts';
 import { dueConfirmation } from './confirmation.ts';
 import { affectedImages, withDamage } from './damaged-images.ts';
+import { hasForgottenRun } from './containers.ts';
 import type { AppFacts } from './facts.ts';
 import { Feedback } from './feedback/feedback.ts';
 import { imageFacts } from './images.ts';
@@ -38,10 +39,12 @@ export interface AppHostOptions extends CleanerOptions, MeasurementOptions {
   /** Whether a change of a container causes a pass. */
   readonly isTreeWatched: () => boolean;
   readonly router: Pick<Router, 'requests' | 'takeAnswers' | 'sample' | 'isServing' | 'appsWithoutFiles' | 'versions'>;
-  /** Whether this host was removed from the cluster. */
+  /** Whether this host was removed from the cluster, or the others refuse its key. */
   readonly isRemoved: () => boolean;
   /** Whether no app can have been taken over by its standby. */
   readonly isCleared: () => boolean;
+  /** Whether the copies have accepted the volumes of this host since its boot. */
+  readonly mayStart: (state: AppsState) => boolean;
   readonly sync: () => SyncView;
   readonly witness: Pick<Witness, 'absences' | 'sightings'>;
 }
@@ -97,11 +100,15 @@ export class AppHost {
     this.#applied = appliedAfter(this.#applied, { serial, hasDoors, hasRoles, hasRoutes, lagging });
 
     const confirmed = scheduleStatus === 'ok' ? state : null;
+    const isDoubted =
+      status?.boot?.isWaiting === true &&
+      confirmed !== null &&
+      (!this.#options.mayStart(confirmed) || hasForgottenRun(locals, status));
     const confirmation = dueConfirmation(
       {
         isCurrent: isRendered && scheduleStatus === 'ok',
         isRemoved: this.#options.isRemoved(),
-        isCleared: this.#options.isCleared(),
+        isCleared: this.#options.isCleared() && !isDoubted,
         state,
         roles,
       },

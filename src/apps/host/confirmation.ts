@@ -9,7 +9,7 @@ export interface Rendered {
   readonly isCurrent: boolean;
   /** It was removed from the cluster, whose volumes have probably continued elsewhere. */
   readonly isRemoved: boolean;
-  /** False: the standby of an app may have taken it over. */
+  /** False: the standby of an app may have taken it over, or a copy may be ahead of its volume. */
   readonly isCleared?: boolean;
   readonly state: AppsState | null;
   readonly roles: readonly Pick<RoleStatus, 'role' | 'error'>[];
@@ -22,12 +22,12 @@ export function dueConfirmation(
 ): Confirmation | 'outdated' | null {
   if (tree?.boot === undefined) return null;
   const { boot, containers } = tree;
-  if (isRemoved) return boot.isWaiting && !boot.isRefused ? 'outdated' : null;
+  if (isRemoved) return (boot.isWaiting || boot.isAlone) && !boot.isRefused ? 'outdated' : null;
   if (!isCurrent || (boot.isWaiting && !isCleared)) return null;
   // A role that has failed still has its former process configs.
   const stale = roles.flatMap(({ role, error }) => (error ? sandboxOf(role) : []));
   if (containers.some(({ sandbox, unconfirmed }) => unconfirmed && stale.includes(sandbox))) return null;
   // The volumes of a single host can continue only in another site.
   const waitsAtBoot = Object.keys(state?.hosts ?? {}).length > 1 || appsOf(state).some(({ standby }) => standby);
-  return boot.isWaiting || boot.waitsAtBoot !== waitsAtBoot ? { waitsAtBoot } : null;
+  return boot.isWaiting || boot.isAlone || boot.waitsAtBoot !== waitsAtBoot ? { waitsAtBoot } : null;
 }

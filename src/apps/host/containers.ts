@@ -145,7 +145,10 @@ export function containerFacts(
     const refusal = status.refused?.[`${sandboxOf(app.name)}/${name}`] ?? renderErrors.get(app.name);
     const limit = programIn(specOf(app, instance.release), instance.process)?.memoryLimit;
     const obstacle = found?.network?.sleepObstacle;
-    if (found) {
+    if (isForgottenRun(instance, found)) {
+      const text = 'has no result, because its host has booted from an earlier state of its disk';
+      facts[`${app.name}/${name}`] = { result: { ok: false, text } };
+    } else if (found) {
       const own = sleepFacts(found, app, instance, nowMs) ?? {
         ...instanceFacts(found, process, checker.result(container), nowMs, limit),
         ...(obstacle !== undefined && { sleep_obstacle: obstacle }),
@@ -173,4 +176,22 @@ export function checkMetrics(locals: readonly LocalInstance[], checker: Pick<Che
       { group: 'check', name: 'check.ms', labels, kind: 'integer', value: Math.round(result.ms) },
     ];
   });
+}
+
+/** The scheduler has seen this job run, but the tree has no record of it. So the disk of the host is an earlier one. */
+function isForgottenRun({ kind, was_ready }: InstanceState, container: ContainerStatus | undefined): boolean {
+  return kind !== undefined && was_ready === true && container?.unconfirmed === true;
+}
+
+/** Such a job must leave the process configs before the tree may start what waits. */
+export function hasForgottenRun(
+  locals: readonly LocalInstance[],
+  { containers }: Pick<TreeStatus, 'containers'>,
+): boolean {
+  return locals.some(({ instance, container }) =>
+    isForgottenRun(
+      instance,
+      containers.find(({ name }) => name === container),
+    ),
+  );
 }

@@ -7,6 +7,7 @@ import type { Sighting } from '../model/sighting.ts';
 import type { StandbyFacts } from '../model/standby.ts';
 import type { OrderReport } from '../storage/model/orders.ts';
 import type { StopRequest } from '../storage/model/state.ts';
+import type { Branch } from '../storage/pool/lineage.ts';
 import type { ProcessLoad } from './load/series.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
@@ -124,6 +125,10 @@ export interface StoredFacts {
   readonly inspected?: string | undefined;
   /** The hosts whose copy of this host's volume has fallen behind. */
   readonly behind?: Table<true> | undefined;
+  /** What the hosts of its copies have said about the live folder, while no program has had it since the boot. */
+  readonly verdicts?: { readonly generation: number; readonly copies: Table<'accepted' | 'ahead'> } | undefined;
+  /** Of the last snapshot of the live folder. */
+  readonly history?: { readonly generation: number; readonly branches: readonly Branch[] } | undefined;
   /** The last volume that was removed under this name, while its snapshots are kept. */
   readonly removed?: { readonly at: number; readonly id?: string; readonly generation?: number } | undefined;
   /** The answer to `saving` of an update. */

@@ -42,6 +42,8 @@ export interface StorageHost {
   readonly isDrained: (hostId: string) => boolean;
   /** The folders of volumes, as the tree has last reported them. */
   readonly folders: () => AppFacts['volumes'];
+  /** Whether the programs with volumes have not started since the boot. */
+  readonly isBooting: () => boolean;
   readonly images: Lender['images'];
   readonly trial: DatabaseTrial;
   /** The facts have changed. */

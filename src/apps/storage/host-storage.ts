@@ -11,9 +11,12 @@ import { liveDamageOf } from './model/damage-view.ts';
 import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
 import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './pool/api.ts';
 import { appOf } from './pool/context.ts';
+import { leftSpares } from './replication/left-copies.ts';
+import type { Order } from './replication/orders.ts';
 import { cleanupOf, dueOrders, identityAt, replicasOf } from './replication/plan.ts';
 import type { Sender } from './replication/sender/shell.ts';
 import type { CopyProgress } from './replication/sender/state.ts';
+import { type Asked, mayStart, verdictsOn } from './replication/standing.ts';
 
 export interface HostStorageOptions {
   readonly keeper: Keeper;
@@ -22,6 +25,9 @@ export interface HostStorageOptions {
   readonly state: () => AppsState | null;
   /** Whether a leader has confirmed the state. A stored one may be out of date, and is good only for sending copies. */
   readonly isConfirmed: () => boolean;
+  /** Whether the programs with volumes have not started since the boot. */
+  readonly isBooting: () => boolean;
+  readonly nowMs: () => number;
   /** The facts or the folders have changed. */
   readonly onChange: () => void;
   /** Asks for a pass. */
@@ -42,6 +48,8 @@ export class HostStorage {
   readonly #inspections: Inspections;
   #saved = new Map<string, NonNullable<StoredFacts['saved']>>();
   #refused = new Map<string, NonNullable<StoredFacts['refused']>>();
+  /** When a confirmed state has first asked for the start after the boot. */
+  #askedAtMs: number | undefined;
   /** Null: no keeper answers. */
   list: KeeperList | null = null;
   facts: KeeperFacts | undefined;
@@ -66,7 +74,7 @@ export class HostStorage {
       if (!(error instanceof KeeperError && error.code === 'absent')) problems.push(`keeper: ${errorText(error)}`);
       return null;
     });
-    const orders = dueOrders(state(), hostId).filter((order) => !isPremature(state(), order));
+    const orders = this.#dueOrders(state());
     if (list !== null) sender.follow(orders, list);
     if (list !== null) this.#inspections.follow(dueInspections(state(), hostId, list));
     const before = JSON.stringify(this.facts);
@@ -74,7 +82,7 @@ export class HostStorage {
     if (promotions > 0 || JSON.stringify(this.facts) !== before) onChange();
 
     for (const [volume, kept] of Object.entries(list?.volumes ?? {})) {
-      await this.#tend(confirmed(), volume, kept).catch((error) => {
+      await this.#tend(confirmed(), volume, kept, list?.volumes ?? {}).catch((error) => {
         if (!isBusy(error)) problems.push(`the volume ${volume}: ${errorText(error)}`);
       });
     }
@@ -84,6 +92,22 @@ export class HostStorage {
     if (!hasVolumes && Object.keys(list.volumes).length === 0) return pauses.unused;
     const isWaiting = promotions > this.#refused.size || orders.some(({ move }) => move?.phase === 'stop');
     return isWaiting || isOrderWaiting ? pauses.waiting : pauses.usual;
+  }
+
+  /** Whether the programs with volumes may start after the boot. Call it with a confirmed state. */
+  mayStart(state: AppsState): boolean {
+    const { hostId, nowMs } = this.#options;
+    this.#askedAtMs ??= nowMs();
+    return mayStart(state, hostId, this.#asked(state), nowMs() - this.#askedAtMs);
+  }
+
+  #dueOrders(state: AppsState | null): readonly Order[] {
+    const { hostId, isBooting } = this.#options;
+    return dueOrders(state, hostId, isBooting()).filter((order) => !isPremature(state, order));
+  }
+
+  #asked(state: AppsState | null): readonly Asked[] {
+    return this.#dueOrders(state).map((order) => ({ order, verdict: this.#options.sender.verdict(order) }));
   }
 
   notes(): CopyNotes {
@@ -137,8 +161,13 @@ export class HostStorage {
     this.#saved = saved;
   }
 
-  async #tend(state: AppsState | null, volume: string, kept: KeptVolume): Promise<void> {
+  async #tend(state: AppsState | null, volume: string, kept: KeptVolume, all: KeeperList['volumes']): Promise<void> {
     const { keeper, hostId } = this.#options;
+    const ofApp = Object.entries(all).filter(([other]) => appOf(other) === appOf(volume));
+    const left = leftSpares(state, hostId, Object.fromEntries(ofApp));
+    for (const each of left) if (each.volume === volume) await keeper.markDiverged(volume, each.snapshot, each.fork);
+    // The next list has the marks of all volumes of the app.
+    if (left.length > 0) return;
     const { retire, diverged = [], release, discard } = cleanupOf(state, hostId, volume, kept);
     for (const { snapshot, fork } of diverged) await keeper.markDiverged(volume, snapshot, fork);
     for (const owner of release) await keeper.release(volume, owner);
@@ -152,6 +181,7 @@ export class HostStorage {
 
   #factsOf({ pool, volumes }: KeeperList, inspected: ReadonlyMap<string, string>): KeeperFacts {
     const { sender, state } = this.#options;
+    const asked = this.#asked(state());
     const entries = Object.entries(volumes).map(([volume, kept]) => {
       const [{ live, snapshots }, behind] = [kept, sender.behind(volume)];
       const facts: StoredFacts = {
@@ -161,6 +191,8 @@ export class HostStorage {
         damaged: liveDamageOf(kept) && true,
         inspected: inspected.get(volume),
         behind: behind.length === 0 ? undefined : Object.fromEntries(behind.map((host) => [host, true])),
+        verdicts: verdictsOn(volume, asked),
+        history: historyOf(kept),
         removed: lastRemovalOf(snapshots),
         saved: this.#saved.get(volume),
         sent: sender.sent(volume),
@@ -171,6 +203,13 @@ export class HostStorage {
     const orders = this.#orders.reports(state(), { volumes });
     return { obstacle: pool.obstacle ?? undefined, volumes: Object.fromEntries(entries), verifies: true, orders };
   }
+}
+
+function historyOf({ live, snapshots }: KeptVolume): StoredFacts['history'] {
+  const { volume, lineage, receivedAtMs } = snapshots.find(({ id }) => id === live?.last) ?? {};
+  return volume && lineage && receivedAtMs === undefined
+    ? { generation: volume.generation, branches: lineage.branches }
+    : undefined;
 }
 
 /** A container that is still ending has the volume. */

@@ -23,6 +23,7 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
   return {
     volumes: () => listVolumes(listing),
     notes: replication.notes,
+    mayStart: replication.mayStart,
     facts: () => ({
       ...replication.facts(),
       backup_stop: backups.stopRequest(),

@@ -64,6 +64,7 @@ function duplicates(hosts: readonly NamedHost[]): readonly string[] {
 function severalClusters([first, ...others]: readonly NamedHost[]): readonly string[] {
   const foreign = others.filter(({ clusterKeys }) => !clusterKeys.some((key) => first?.clusterKeys.includes(key)));
   return foreign.map(
-    ({ target }) => `${target} is in another cluster than ${first?.target}. Name the hosts of one cluster`,
+    ({ target }) =>
+      `${target} is in another cluster than ${first?.target}. Name the hosts of one cluster. If one has only missed a change of the keys, run there: mv /etc/verwalter/cluster.key /etc/verwalter/cluster.key.old`,
   );
 }

@@ -15,7 +15,7 @@ import { type ClusterGate, clusterGate, type Proof, type SignedRequest } from '.
 import { notPublished } from './published.ts';
 import { type Grant, outputRefusal, refusalFor, sightRefusal } from './rights.ts';
 import { type Entrance, sessionCookie } from './session.ts';
-import { digestOf, expiryText, grantOf, type KeptToken, tokenRing } from './token.ts';
+import { digestOf, doubtText, expiryText, grantOf, type KeptToken, tokenRing } from './token.ts';
 
 /** Who may read without a token: all hosts, the users of this host, or nobody. */
 export const openReaders = ['anyone', 'local', 'nobody'] as const;
@@ -72,7 +72,7 @@ export type Decision =
   | { readonly kind: 'proven'; readonly principal: 'cluster'; readonly key: Uint8Array; readonly nonce: string }
   | {
       readonly kind: 'refused';
-      readonly status: 401 | 403 | 429;
+      readonly status: 401 | 403 | 429 | 503;
       readonly error: string;
       /** The sender of the request, if known. */
       readonly principal: string | null;
@@ -188,6 +188,7 @@ export function accessControl(options: AccessOptions): AccessControl {
     if (session !== null && typeof session === 'object') {
       const { token, ...ofSession } = session;
       const [principal, grant] = [token.name, grantOf(token)];
+      if (token.isDoubted) return refused(503, doubtText, principal);
       const problem = expiryText(token, nowMs) ?? missing(grant, asked);
       if (problem !== null) return refused(403, problem, principal);
       return { kind: 'granted', principal, grant, ...ofSession };
@@ -237,6 +238,7 @@ export function accessControl(options: AccessOptions): AccessControl {
       if (tokens.empty) return refused(403, 'this agent knows no tokens, so nobody can log in');
       const token = holderOf(secret, browser.remoteAddress, nowMs);
       if ('kind' in token) return token;
+      if (token.isDoubted) return refused(503, doubtText, token.name);
       const expiry = expiryText(token, nowMs);
       if (expiry !== null) return refused(403, expiry, token.name);
       return { kind: 'session', token, text: sessions.start(token, browser, nowMs) };

@@ -73,11 +73,16 @@ export interface KeptToken extends Grant {
   readonly digest: string;
   /** It is refused from this time on, in milliseconds since the epoch. */
   readonly expires?: number;
+  /** The host has booted, and does not know yet whether this person still has access. */
+  readonly isDoubted?: true;
 }
 
 export function grantOf({ role, schedulerRoles, logs, sees }: Grant): Grant {
   return { role, schedulerRoles, ...(logs && { logs }), ...(sees && { sees }) };
 }
+
+export const doubtText =
+  'this host has just booted, and has not yet heard from another one who may still log in. Try again, or ask another host. Root on this host has access';
 
 /** Null: it is still valid. */
 export function expiryText(

@@ -17,7 +17,7 @@ export function lithosCommand(): Command {
     .version(version, '-V, --version', 'print the version');
   // In `cmd`, all arguments after NAME go to the command, even if they look like options.
   command.enablePositionalOptions();
-  for (const add of [tree, knot, check, cmd, switchTo, ps, clean, crypt, image, mkdev]) add(command);
+  for (const add of [tree, knot, check, cmd, switchTo, startWaiting, ps, clean, crypt, image, mkdev]) add(command);
   return withNotes(command, {
     exitStatus: [
       ['0', 'success'],
@@ -141,6 +141,21 @@ function switchTo(lithos: Command): void {
       const { switchConfig } = await import('./switch.ts');
       process.exitCode = await switchConfig({ sandbox, file, ...options });
     });
+}
+
+function startWaiting(lithos: Command): void {
+  const command = lithos
+    .command('start-waiting')
+    .description('start the containers that wait for a current schedule after a boot')
+    .option('-C, --config <file>', 'master config', usualMaster)
+    .action(async ({ config }: { config: string }) => {
+      process.exitCode = await (await import('./start-waiting.ts')).startWaiting(config);
+    });
+  withNotes(command, {
+    text: [
+      'First make sure that their volumes have not continued on another host. Otherwise there are two writers, and the writes on this host become diverged data.',
+    ],
+  });
 }
 
 function ps(lithos: Command): void {

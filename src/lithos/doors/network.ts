@@ -33,6 +33,8 @@ export interface DoorNetworkOptions {
   readonly runtimeDir: string;
   readonly processesDir: string;
   readonly tunnelKeyFile: string;
+  /** Why the key of the tunnel may belong to another machine, or null. */
+  readonly doubt: () => string | null;
   readonly log: Pick<TreeLog, 'info' | 'warn' | 'error'>;
   readonly nowMs: () => number;
   /** The instance has no connections left, or its time to drain is over. */
@@ -85,6 +87,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
   });
   const tunnel = hostTunnel({
     keyFile: tunnelKeyFile,
+    doubt: options.doubt,
     configFile: join(runtimeDir, 'tunnel.conf'),
     mayExist: saved.table?.tunnel !== undefined,
     warn: (message) => log.warn(`tunnel: ${message}`),

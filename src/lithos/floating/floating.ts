@@ -2,6 +2,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { joinAddr, splitAddr } from '../../base/address.ts';
 import { findProgram } from '../../base/find-program.ts';
 import { isObject, parseJson } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
@@ -9,7 +10,9 @@ import { writeDurably } from '../../base/replace-file.ts';
 import { readStoredFile } from '../../base/stored-file.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
+import { answeredByOthers } from '../machine/answers.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import type { Admission } from './admission.ts';
 import {
   type FloatingObstacle,
   type FloatingStatus,
@@ -28,6 +31,8 @@ export interface Floating {
   put(table: FloatingTable): void;
   status(): FloatingStatus;
   probe(probe: VrrpProbe): VrrpCount;
+  /** Where visitors reach the router, as `IP:PORT`. */
+  addrs(): readonly string[];
   /** Hands the addresses over before the router stops. The stored table applies again to the next tree. */
   shutdown(): void;
   close(): void;
@@ -39,6 +44,7 @@ const watchMs = 2_000;
 export function floatingAddresses(
   master: Pick<MasterConfig, 'path' | 'runtimeDir'>,
   warn: (message: string) => void,
+  admission: () => Admission,
 ): Floating {
   const folder = floatingFolder(master.path);
   const [file, hook] = [join(folder, 'table.json'), join(folder, 'hook')];
@@ -74,6 +80,19 @@ export function floatingAddresses(
     await keepalived.run(findProgram('keepalived') ?? '', config);
   }
 
+  function addrsOf({ addresses, port }: FloatingTable): readonly string[] {
+    return port === null ? [] : addresses.map(({ ip }) => joinAddr(ip, port));
+  }
+
+  /** Null: this host competes for none of the addresses. */
+  async function admittedOf(wanted: FloatingTable): Promise<FloatingTable | null> {
+    const rule = admission();
+    if (rule !== 'unanswered') return rule === 'all' ? wanted : null;
+    const taken = (await answeredByOthers(addrsOf(wanted))).map((addr) => splitAddr(addr)?.host);
+    const addresses = wanted.addresses.filter(({ ip }) => !taken.includes(ip));
+    return addresses.length === 0 ? null : { ...wanted, addresses };
+  }
+
   async function store(wanted: FloatingTable | null): Promise<void> {
     if (wanted === stored || !existsSync(folder)) return;
     if (wanted === null) rmSync(file, { force: true });
@@ -84,10 +103,11 @@ export function floatingAddresses(
   const loop = repeater(
     async () => {
       const wanted = table;
+      const admitted = wanted === null || isShutDown ? null : await admittedOf(wanted);
       placed = null;
       watch.follow(lack() === null ? wanted : null);
-      if (wanted === null || isShutDown || lack() !== null) await keepalived.stop();
-      else await apply(wanted);
+      if (admitted === null || isShutDown || lack() !== null) await keepalived.stop();
+      else await apply(admitted);
       // A full disk must not keep the host from taking an address.
       await store(wanted).catch(({ message }: Error) => {
         if (message !== unstored) warn(`after a boot, floating addresses will wait for the agent: ${message}`);
@@ -125,6 +145,7 @@ export function floatingAddresses(
       if (!existsSync(folder)) throw new BadRequest('this host is not set up for floating addresses', 409);
       return prober(probe);
     },
+    addrs: () => (table === null ? [] : addrsOf(table)),
     shutdown() {
       isShutDown = true;
       loop.wake();

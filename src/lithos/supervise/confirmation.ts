@@ -1,6 +1,17 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../base/error-text.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
-import { type Confirmation, type Folders, isBootWaitDue, noteEndOfBootWait, setWaitAtBoot } from '../tree/boot-wait.ts';
+import {
+  bootStageOf,
+  type Confirmation,
+  type Folders,
+  isRefused,
+  noteEndOfBootWait,
+  noteRefusal,
+  setWaitAtBoot,
+  waitsAtBoot,
+} from '../tree/boot-wait.ts';
+import type { BootStatus } from '../tree/status.ts';
 import type { Event } from './state.ts';
 
 /** Holds back the containers with volumes after a boot. */
@@ -10,7 +21,9 @@ export interface ConfirmationWait {
   confirm(confirmation: Confirmation): void;
   /** The configs are outdated, so a wait that is under way loses its limit. */
   refuse(): void;
-  isRefused(): boolean;
+  /** Ends the wait without a confirmation. */
+  overrule(): void;
+  status(): BootStatus;
   close(): void;
 }
 
@@ -20,64 +33,75 @@ export interface ConfirmationOptions {
   readonly nowMs: () => number;
 }
 
-/** The time counts from the end of the boot. */
 export interface ConfirmationLimit {
+  /** The host must be alone for this long, after the end of the boot. */
   readonly limitMs: number;
   readonly endOfBoot: () => Promise<void>;
+  /** Why the volumes may be in use elsewhere, as a clause. Null: this host reaches nobody. */
+  readonly company: () => Promise<string | null>;
 }
+
+/** Of the search for other machines, within the limit. */
+const rounds = 12;
 
 export function confirmationWait(
   { master, log, nowMs }: ConfirmationOptions,
   dispatch: (event: Event) => void,
-  { limitMs, endOfBoot }: ConfirmationLimit,
+  { limitMs, endOfBoot, company }: ConfirmationLimit,
 ): ConfirmationWait {
-  // Not a deadline of step(), because the wall clock often jumps soon after a boot.
-  let timer: NodeJS.Timeout | undefined;
-  let phase: 'none' | 'limited' | 'refused' = 'none';
+  let isWaiting = false;
+  let obstacle: string | null = null;
+  const closed = new AbortController();
 
-  function close(): void {
-    phase = 'none';
-    clearTimeout(timer);
-  }
-
-  function end(): void {
-    close();
+  function end(stage: 'confirmed' | 'alone'): void {
+    [isWaiting, obstacle] = [false, null];
+    closed.abort();
     dispatch({ kind: 'confirmed', nowMs: nowMs() });
-    noteEndOfBootWait(master);
+    noteEndOfBootWait(master, stage);
   }
 
-  function giveUp(): void {
-    log.warn(
-      `no agent has confirmed the process configs in ${limitMs / 1_000} s; containers with volumes start anyway`,
-    );
-    try {
-      end();
-    } catch (error) {
-      log.warn(errorText(error));
+  /** Not a deadline of step(), because the wall clock often jumps soon after a boot. */
+  async function awaitSolitude(): Promise<void> {
+    await endOfBoot();
+    for (let sinceMs = performance.now(); obstacle !== null || performance.now() - sinceMs < limitMs; ) {
+      await sleep(limitMs / rounds, undefined, closed);
+      const found = isRefused(master) ? 'the agent says that the cluster no longer accepts this host' : await company();
+      if (closed.signal.aborted) return;
+      if (found !== null && obstacle === null) log.warn(`containers with volumes wait without a limit while ${found}`);
+      if (found !== null) sinceMs = performance.now();
+      obstacle = found;
     }
+    log.warn(`this host has reached no other in ${limitMs / 1_000} s; containers with volumes start anyway`);
+    end('alone');
   }
 
   return {
     start() {
-      if (!isBootWaitDue(master)) return;
+      isWaiting = bootStageOf(master) === 'waiting';
+      if (!isWaiting) return;
       log.info('containers with volumes wait until the agent has confirmed the process configs');
-      phase = 'limited';
       dispatch({ kind: 'booted' });
-      void endOfBoot().then(() => {
-        if (phase === 'limited') timer = setTimeout(giveUp, limitMs);
-      });
+      awaitSolitude().catch((error) => (error as Error).name === 'AbortError' || log.warn(errorText(error)));
     },
-    confirm({ waitsAtBoot }) {
-      end();
-      setWaitAtBoot(master, waitsAtBoot);
+    confirm({ waitsAtBoot: isWanted }) {
+      end('confirmed');
+      setWaitAtBoot(master, isWanted);
     },
     refuse() {
-      if (phase !== 'limited') return;
-      phase = 'refused';
-      clearTimeout(timer);
-      log.warn('the agent says that the process configs are outdated; containers with volumes wait without a limit');
+      if (bootStageOf(master) !== 'confirmed') noteRefusal(master);
     },
-    isRefused: () => phase === 'refused',
-    close,
+    overrule() {
+      if (!isWaiting) return;
+      log.warn('containers with volumes start without a confirmation, as requested');
+      end('alone');
+    },
+    status: () => ({
+      isWaiting,
+      waitsAtBoot: waitsAtBoot(master),
+      isRefused: isRefused(master) || undefined,
+      isAlone: bootStageOf(master) === 'alone' || undefined,
+      obstacle: obstacle ?? undefined,
+    }),
+    close: () => closed.abort(),
   };
 }

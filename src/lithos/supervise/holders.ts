@@ -38,7 +38,9 @@ export function blockerOf(state: State, { phase, desired }: Instance): string | 
   return null;
 }
 
-/** Whether this waiting instance has a volume that another host may hold by now. */
-export function awaitsConfirmation({ isUnconfirmed }: State, { phase, desired }: Instance): boolean {
-  return isUnconfirmed && phase === 'waiting' && (desired?.volumes ?? []).some(({ expected }) => expected !== null);
+/** Whether this waiting instance has a volume that another host may hold by now, is a Job that may have run, or belongs to another machine. */
+export function awaitsConfirmation({ isUnconfirmed, isCopy }: State, { phase, desired }: Instance): boolean {
+  if (isCopy) return phase === 'waiting';
+  if (!isUnconfirmed || phase !== 'waiting') return false;
+  return desired?.jobRecord !== undefined || (desired?.volumes ?? []).some(({ expected }) => expected !== null);
 }

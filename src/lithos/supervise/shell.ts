@@ -9,6 +9,7 @@ import type { DesiredState } from '../instance/desired.ts';
 import type { Listeners } from '../instance/listeners.ts';
 import { stateDirOf } from '../instance/state-dirs.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
+import type { MachineGuard } from '../machine/guard.ts';
 import { recordJob } from '../tree/job-records.ts';
 import type { Journal } from '../tree/journal.ts';
 import { slicedQueue } from '../tree/sliced-queue.ts';
@@ -32,6 +33,7 @@ export interface ShellOptions {
   /** The previous tree's journal, or an empty one. */
   readonly journal: Journal;
   readonly nowMs: () => number;
+  readonly machine: Pick<MachineGuard, 'doubt' | 'onKnown'>;
   /** Called when the status of a container may have changed. */
   readonly changed: () => void;
   /** Whether a person runs a program in the container. */
@@ -67,6 +69,7 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
     runtimeDir: master.runtimeDir,
     processesDir: master.processesDir,
     tunnelKeyFile: tunnelKeyFile(master.path),
+    doubt: options.machine.doubt,
     log,
     nowMs,
     drained: terminate,

@@ -81,6 +81,8 @@ export interface State {
   readonly stopping: boolean;
   /** The host has booted, and its volumes may have continued elsewhere. */
   readonly isUnconfirmed: boolean;
+  /** The machine has a copy of another host's disk. */
+  readonly isCopy: boolean;
   /** By `SANDBOX.PROCESS`. */
   readonly counts: ReadonlyMap<string, Counts>;
   /** By name, for instances that this tree has not seen yet. */
@@ -91,6 +93,7 @@ export const initialState: State = {
   instances: new Map(),
   stopping: false,
   isUnconfirmed: false,
+  isCopy: false,
   counts: new Map(),
   remembered: new Map(),
 };
@@ -138,6 +141,7 @@ export type Event =
   /** The tree is about to kill the program. */
   | { readonly kind: 'frozen'; readonly name: string }
   | { readonly kind: 'booted' }
+  | { readonly kind: 'machine'; readonly isCopy: boolean; readonly nowMs: number }
   /** The configs are current, or the wait for that has reached its limit. */
   | { readonly kind: 'confirmed'; readonly nowMs: number }
   | { readonly kind: 'tick'; readonly nowMs: number }

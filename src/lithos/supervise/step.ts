@@ -33,7 +33,8 @@ const sigterm = 15;
  * - A daemon with `restart: on-failure` that has exited with 0 starts again only on request or with a new definition.
  * - An instance with `sleep-after` that is new or asleep starts only on request.
  * - An instance does not start while another one has one of its exclusive volumes, unless their configs share it.
- * - After a boot, an instance whose volume has an identity does not start until the configs are confirmed.
+ * - After a boot, a Job or an instance whose volume has an identity does not start until the configs are confirmed.
+ * - On a copy of another host's disk, no instance starts.
  */
 export function step(state: State, event: Event): Step {
   switch (event.kind) {
@@ -63,6 +64,8 @@ export function step(state: State, event: Event): Step {
       return frozen(state, event.name);
     case 'booted':
       return done({ ...state, isUnconfirmed: true });
+    case 'machine':
+      return due({ ...state, isCopy: event.isCopy }, event.nowMs);
     case 'confirmed':
       return due({ ...state, isUnconfirmed: false }, event.nowMs);
     case 'tick':

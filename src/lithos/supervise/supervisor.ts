@@ -6,15 +6,16 @@ import { refusalTexts } from '../config/load-desired.ts';
 import type { DoorNetwork } from '../doors/network.ts';
 import type { ExecTarget } from '../instance/exec.ts';
 import { findKnots } from '../instance/state-dirs.ts';
+import { copyAdvice } from '../machine/record.ts';
 import { BadRequest } from '../tree/bad-request.ts';
-import { bootWaitMs, type Confirmation, endOfBoot, waitsAtBoot } from '../tree/boot-wait.ts';
+import { bootWaitMs, type Confirmation, endOfBoot } from '../tree/boot-wait.ts';
 import { logCheck } from '../tree/check-log.ts';
 import type { ReloadAnswer } from '../tree/client.ts';
 import { memoryFault, readKernelCgroups } from '../tree/host-faults.ts';
 import type { HostFault, RestartAnswer, TreeStatus } from '../tree/status.ts';
 import { diskMeter, volumePlaces } from '../volumes/disks.ts';
 import { busyTickMs, type Chores, type ChoresOptions, treeChores } from './chores.ts';
-import { confirmationWait } from './confirmation.ts';
+import { type ConfirmationLimit, confirmationWait } from './confirmation.ts';
 import { containerStatus, containerStatuses } from './container-status.ts';
 import { entranceOf } from './entrance.ts';
 import { type Shell, startShell } from './shell.ts';
@@ -41,6 +42,8 @@ export interface Supervisor
   /** Ends the wait of the containers with volumes after a boot. */
   confirm(confirmation: Confirmation): void;
   refuseConfirmation(): void;
+  /** Ends that wait without a confirmation. */
+  startWaiting(): void;
   /** Starts an instance that is asleep. Resolves when it runs, but after a few seconds at the latest. */
   rouse(name: string): Promise<void>;
   /** Returns the target for running an additional program in a container. */
@@ -62,8 +65,8 @@ const startMs = 15_000;
 /** Clients of the socket wait 5 s for an answer. */
 const rouseMs = 4_000;
 
-export function supervisor(options: ChoresOptions): Supervisor {
-  const { master, log, nowMs } = options;
+export function supervisor(options: ChoresOptions & Pick<ConfirmationLimit, 'company'>): Supervisor {
+  const { master, log, nowMs, machine, company } = options;
   const startTimeMs = nowMs();
   let reloads = 0;
   let toldFaults: readonly HostFault[] = [];
@@ -77,7 +80,7 @@ export function supervisor(options: ChoresOptions): Supervisor {
     shell.dispatch(event);
     planTick();
   };
-  const bootWait = confirmationWait(options, dispatch, { limitMs: bootWaitMs, endOfBoot });
+  const bootWait = confirmationWait(options, dispatch, { limitMs: bootWaitMs, endOfBoot, company });
   const measureDisks = diskMeter(() => volumePlaces(configs.loaded()));
 
   function planTick(): void {
@@ -117,6 +120,11 @@ export function supervisor(options: ChoresOptions): Supervisor {
     },
     confirm: bootWait.confirm,
     refuseConfirmation: bootWait.refuse,
+    startWaiting() {
+      const doubt = machine.doubt();
+      if (doubt !== null) throw new BadRequest(`${doubt}. ${copyAdvice}`, 409);
+      bootWait.overrule();
+    },
     async rouse(name) {
       const isSleepy = (): boolean =>
         network.statusOf(name).network?.sleep !== undefined && state().instances.get(name)?.phase !== 'running';
@@ -141,6 +149,8 @@ export function supervisor(options: ChoresOptions): Supervisor {
       );
       knots.adopt(found.knots.map(({ name }) => name));
       leaves.cgroups()?.leaveService();
+      if (machine.doubt() !== null) dispatch({ kind: 'machine', isCopy: true, nowMs: nowMs() });
+      machine.onKnown(() => dispatch({ kind: 'machine', isCopy: false, nowMs: nowMs() }));
       bootWait.start();
       configs.load();
       for (const name of found.dead) if (!state().instances.has(name)) knots.forget(name);
@@ -162,11 +172,8 @@ export function supervisor(options: ChoresOptions): Supervisor {
       refused: refusalTexts(configs.loaded()),
       checksVolumes: true,
       knowsSleep: true,
-      boot: {
-        isWaiting: state().isUnconfirmed,
-        waitsAtBoot: waitsAtBoot(master),
-        isRefused: bootWait.isRefused() || undefined,
-      },
+      boot: bootWait.status(),
+      copy: machine.doubt() ?? undefined,
       faults: faults(),
       ...network.status(),
     }),

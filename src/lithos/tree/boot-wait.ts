@@ -1,11 +1,12 @@
 // While a host is off, its volumes may continue on other hosts. After a boot, its process configs may therefore name
 // outdated folders, and a program would accept writes that the volume never gets.
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject } from '../../base/json.ts';
 import { removeFile, replaceFile } from '../../base/replace-file.ts';
 import type { MasterConfig } from '../config/master-config.ts';
+import { readIfThere } from '../instance/state-dirs.ts';
 import { BadRequest } from './bad-request.ts';
 
 /** PUT /v1/confirmation of tree.sock: the process configs are current. */
@@ -14,7 +15,7 @@ export interface Confirmation {
   readonly waitsAtBoot: boolean;
 }
 
-/** A host without an agent or a leader must still run its programs. */
+/** A survivor that reaches nobody must still run its programs. */
 export const bootWaitMs = 60_000;
 const maxBootSeconds = 180;
 
@@ -38,6 +39,7 @@ export type Folders = Pick<MasterConfig, 'processesDir' | 'runtimeDir'>;
 const settingOf = ({ processesDir }: Folders): string => join(processesDir, '.wait-at-boot');
 /** A boot empties this folder, and a restart of the tree does not. */
 const endOf = ({ runtimeDir }: Folders): string => join(runtimeDir, 'boot-wait-ended');
+const refusalOf = ({ runtimeDir }: Folders): string => join(runtimeDir, 'boot-refused');
 
 export function parseConfirmation(value: unknown): Confirmation {
   if (isObject(value) && typeof value.waitsAtBoot === 'boolean') return { waitsAtBoot: value.waitsAtBoot };
@@ -48,12 +50,25 @@ export function waitsAtBoot(folders: Folders): boolean {
   return existsSync(settingOf(folders));
 }
 
-export function isBootWaitDue(folders: Folders): boolean {
-  return waitsAtBoot(folders) && !existsSync(endOf(folders));
+/** `alone`: the containers have started without a confirmation. */
+export function bootStageOf(folders: Folders): 'waiting' | 'alone' | 'confirmed' {
+  const end = readIfThere(endOf(folders));
+  if (end === null) return waitsAtBoot(folders) ? 'waiting' : 'confirmed';
+  return end === 'alone' ? 'alone' : 'confirmed';
 }
 
-export function noteEndOfBootWait(folders: Folders): void {
-  replaceFile(endOf(folders), '', { durable: false });
+export function noteEndOfBootWait(folders: Folders, stage: 'alone' | 'confirmed'): void {
+  replaceFile(endOf(folders), stage, { durable: false });
+  if (stage === 'confirmed') rmSync(refusalOf(folders), { force: true });
+}
+
+/** Whether the agent has called the configs outdated since the boot, and has not confirmed them later. */
+export function isRefused(folders: Folders): boolean {
+  return existsSync(refusalOf(folders));
+}
+
+export function noteRefusal(folders: Folders): void {
+  replaceFile(refusalOf(folders), '', { durable: false });
 }
 
 export function setWaitAtBoot(folders: Folders, isWanted: boolean): void {

@@ -50,6 +50,8 @@ export interface TreeClient {
   extendLeases(ends: LeaseEnds): Promise<void>;
   /** Only for a tree whose status has `boot`. */
   confirm(confirmation: Confirmation | 'outdated'): Promise<void>;
+  /** Ends the wait for a confirmation without one. Version 0.4.0 refuses this. */
+  startWaiting(): Promise<void>;
   /** Replaces the faults of the last such request. They last as long as the tree. */
   putFaults(faults: readonly HostFault[]): Promise<void>;
   /** Trees before version 0.4.0 refuse this and `putFloating`. */
@@ -153,6 +155,7 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
       void (await (confirmation === 'outdated'
         ? ask('DELETE', '/v1/confirmation')
         : ask('PUT', '/v1/confirmation', confirmation))),
+    startWaiting: async () => void (await ask('POST', '/v1/confirmation')),
     putFaults: async (faults) => void (await ask('PUT', '/v1/faults', faults)),
     floating: async () => (await ask('GET', '/v1/floating')) as FloatingStatus,
     putFloating: async (table) => void (await ask('PUT', '/v1/floating', table)),

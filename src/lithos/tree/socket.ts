@@ -34,6 +34,7 @@ export interface SocketHandlers {
   extendLeases(ends: LeaseEnds): void;
   confirm(confirmation: Confirmation): void;
   refuseConfirmation(): void;
+  startWaiting(): void;
   putFaults(faults: readonly HostFault[]): void;
   floating(): unknown;
   putFloating(table: FloatingTable): void;
@@ -135,6 +136,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
     '/v1/confirmation': {
       PUT: (body) => handlers.confirm(parseConfirmation(jsonOf(body))),
       DELETE: () => handlers.refuseConfirmation(),
+      POST: () => handlers.startWaiting(),
     },
     '/v1/faults': { PUT: (body) => handlers.putFaults(parseFaults(jsonOf(body))) },
     '/v1/floating': { GET: handlers.floating, PUT: (body) => handlers.putFloating(parseFloatingTable(jsonOf(body))) },

@@ -40,9 +40,21 @@ export interface TreeStatus {
   /** It knows `sleep-after`. Older trees omit the field. */
   readonly knowsSleep?: true;
   /** The wait for a confirmation of the process configs. Trees before version 0.4.0 omit the field. */
-  readonly boot?: { readonly isWaiting: boolean; readonly waitsAtBoot: boolean; readonly isRefused?: true | undefined };
+  readonly boot?: BootStatus;
+  /** Why this machine is not the host whose disk it has. No container starts. */
+  readonly copy?: string | undefined;
   /** Version 0.2.0 omits the field. */
   readonly faults?: readonly HostFault[];
+}
+
+export interface BootStatus {
+  readonly isWaiting: boolean;
+  readonly waitsAtBoot: boolean;
+  readonly isRefused?: true | undefined;
+  /** The containers have started without a confirmation. Version 0.4.0 omits this and `obstacle`. */
+  readonly isAlone?: true | undefined;
+  /** Why the wait has no limit, as a clause. */
+  readonly obstacle?: string | undefined;
 }
 
 /** Why containers do not work on this host. The texts are those of a line of `stellwerk doctor`. */

@@ -12,11 +12,16 @@ import { folderProblems, foldersOf } from '../config/host-folders.ts';
 import { loadMaster } from '../config/master.ts';
 import type { LogLevel, MasterConfig } from '../config/master-config.ts';
 import type { DoorTable } from '../doors/api.ts';
+import { admissionOf } from '../floating/admission.ts';
 import { floatingAddresses } from '../floating/floating.ts';
 import { execs } from '../instance/exec.ts';
 import { knotMissing } from '../instance/knots.ts';
 import { listeners } from '../instance/listeners.ts';
 import { type TreeLog, treeLog } from '../logs/tree-log.ts';
+import { companyOf } from '../machine/answers.ts';
+import { machineGuard } from '../machine/guard.ts';
+import { presentMachine } from '../machine/present.ts';
+import { readMachineRecord } from '../machine/record.ts';
 import { type Supervisor, supervisor } from '../supervise/supervisor.ts';
 import { changeFeed } from './change-feed.ts';
 import { readJournal } from './journal.ts';
@@ -100,7 +105,9 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   // From here on, cgroups need cleanup. The start is synchronous, so the handler runs after it.
   for (const signal of ['SIGTERM', 'SIGINT'] as const)
     process.on(signal, () => manager.needsTime(shutdown() + cleanUpMs));
-  const floating = floatingAddresses(master, (message) => log.warn(message));
+  const warn = (message: string): void => log.warn(message);
+  const machine = machineGuard({ master, warn, machine: presentMachine, againMs: 1_000 });
+  const floating = floatingAddresses(master, warn, () => admissionOf(master, machine.doubt()));
   const shutdown = (): number => {
     floating.shutdown();
     return tree.shutdown();
@@ -115,6 +122,8 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     journal: { ...before, treeStarts: before.treeStarts + 1 },
     node: process.env.STELLWERK_NODE ?? null,
     nowMs: Date.now,
+    machine,
+    company: async () => machine.doubt() ?? companyOf(readMachineRecord(master.processesDir, warn), floating.addrs()),
     changed: changes.changed,
     hasSession: programs.hasSession,
     stopped: () => finish('stopped'),
@@ -158,6 +167,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     else tree.remember();
   } finally {
     tree.close();
+    machine.close();
     floating.close();
     server?.close();
     server?.closeAllConnections();

@@ -14,6 +14,8 @@ import { configText, keysInSession, silentPeers } from './wg.ts';
 
 export interface TunnelOptions {
   readonly keyFile: string;
+  /** Why the key may belong to another machine, or null. The peers would send to whichever has used it last. */
+  readonly doubt: () => string | null;
   /** It exists only while wg(8) reads it. */
   readonly configFile: string;
   /** An earlier tree may have created the interface. */
@@ -38,7 +40,7 @@ const wgTimeoutMs = 5_000;
 /** Each call of wg(8) costs a process. */
 const pausesMs = { afterFailure: 3_000, whileSilent: 2_000, atRest: 60_000 } as const;
 
-export function hostTunnel({ keyFile, configFile, mayExist, warn }: TunnelOptions): Tunnel {
+export function hostTunnel({ keyFile, doubt, configFile, mayExist, warn }: TunnelOptions): Tunnel {
   let table: TunnelTable | undefined;
   let exists = mayExist;
   let keys: { readonly secret: string; readonly key: string } | null = null;
@@ -59,6 +61,8 @@ export function hostTunnel({ keyFile, configFile, mayExist, warn }: TunnelOption
   }
 
   function configure(wanted: TunnelTable, mtu: number): void {
+    const refusal = doubt();
+    if (refusal !== null) throw new Error(refusal);
     const text = configText(readKey(), wanted);
     exists = true;
     const link = findLink(tunnelInterface) ?? createInterface();

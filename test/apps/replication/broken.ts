@@ -119,3 +119,35 @@ export const mistakes: readonly Mistake[] = [
     ...withInboxEffects((effects) => effects.filter(({ kind }) => kind !== 'release')),
   },
 ];
+
+const withoutMarks: Variant['ports'] = ({ keeper }) => ({ keeper: { ...keeper, markDiverged: async () => {} } });
+
+/** For the runs of provider.ts. */
+export const providerMistakes: readonly Mistake[] = [
+  {
+    name: 'a holder does not say that it has booted',
+    breaks: 'a holder behind its copy does not start',
+    seed: 1,
+    ports: () => ({ isBooting: () => false }),
+  },
+  {
+    name: 'a receiver replaces a copy that is ahead',
+    breaks: 'a reset loses no copied write',
+    seed: 1,
+    ports: withoutMarks,
+  },
+  {
+    name: 'a replaced host drops its copy without a comparison',
+    breaks: 'a reset loses no copied write',
+    seed: 1,
+    ports: ({ state }) => ({
+      state: () => JSON.parse(JSON.stringify(state(), (key, value) => (key === 'branches' ? undefined : value))),
+    }),
+  },
+  {
+    name: 'a clone compares only the machine id',
+    breaks: 'one machine writes a volume',
+    seed: 1,
+    differenceOf: (record, machine) => (record?.machineId === machine.machineId ? null : 'another id'),
+  },
+];

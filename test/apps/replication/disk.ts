@@ -1,5 +1,6 @@
 // The folders and snapshots of a simulated host. They outlast every restart. Thinning follows the keeper's own rules.
 import {
+  type ForkPoint,
   KeeperError,
   type KeeperList,
   type KeptVolume,
@@ -22,6 +23,11 @@ interface Folder {
   taken?: Snapshot;
 }
 
+export interface DiskImage {
+  readonly folders: ReadonlyMap<string, Folder>;
+  readonly snapshots: ReadonlyMap<string, readonly Snapshot[]>;
+}
+
 export class Disk {
   readonly folders = new Map<string, Folder>();
   /** By volume and generation: the most writes that a copy on this disk has ever had. */
@@ -38,6 +44,24 @@ export class Disk {
     this.#world = world;
     this.#wallMs = wallMs;
     this.hasPool = hasPool;
+  }
+
+  image(): DiskImage {
+    return structuredClone({ folders: this.folders, snapshots: this.#snapshots });
+  }
+
+  reset(image: DiskImage): void {
+    const { folders, snapshots } = structuredClone(image);
+    this.folders.clear();
+    this.#snapshots.clear();
+    for (const [volume, folder] of folders) this.folders.set(volume, folder);
+    for (const [volume, all] of snapshots) this.#snapshots.set(volume, all);
+  }
+
+  markDiverged(volume: string, id: string, fork: ForkPoint): void {
+    const mark = (each: Snapshot) =>
+      each.id === id ? marked(each, { reason: 'diverged', fork }, this.#wallMs()) : each;
+    this.#snapshots.set(volume, this.snapshots(volume).map(mark));
   }
 
   needRoom(): void {

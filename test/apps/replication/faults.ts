@@ -51,10 +51,7 @@ export function faultsOf(world: World, hosts: readonly Host[], scheduler: Schedu
     },
     'power cut': onHost(
       (host) => host.powerOff(),
-      (host) => {
-        host.keeper.start();
-        host.startAgent();
-      },
+      (host) => host.boot(),
     ),
     'full disk': onHost(setFull(true), setFull(false)),
     'slow disk': onHost(setSlow(true), setSlow(false)),

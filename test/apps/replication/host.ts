@@ -9,8 +9,9 @@ import {
   replicationParts,
   type replicationSteps,
 } from '../../../src/apps/storage/replication/parts.ts';
+import type { differenceOf } from '../../../src/lithos/machine/record.ts';
 import type { Leadership, Member } from '../../../src/verwalter/ports.ts';
-import { Disk } from './disk.ts';
+import { Disk, type DiskImage } from './disk.ts';
 import { KeeperProcess } from './keeper.ts';
 import { simulatedChannel } from './requests.ts';
 import { volumes, type World } from './world.ts';
@@ -19,6 +20,7 @@ import { volumes, type World } from './world.ts';
 export interface Variant {
   readonly steps?: typeof replicationSteps;
   readonly ports?: (ports: ReplicationPorts) => Partial<ReplicationPorts>;
+  readonly differenceOf?: typeof differenceOf;
 }
 
 export class Host {
@@ -41,12 +43,20 @@ export class Host {
   #life = 0;
   #votesText: string | null = null;
   #isConfirmed = false;
+  /** The tree waits after a boot. */
+  #isBooting = false;
   #wakes: readonly (() => void)[] = [];
   #program = { busy: false, used: 0 };
 
-  constructor(world: World, hosts: readonly Host[], hasPool: boolean, variant: Variant) {
+  constructor(
+    world: World,
+    hosts: readonly Host[],
+    hasPool: boolean,
+    variant: Variant,
+    name = `web${hosts.length + 1}`,
+  ) {
     [this.#world, this.#hosts, this.#variant] = [world, hosts, variant];
-    [this.index, this.name] = [hosts.length, `web${hosts.length + 1}`];
+    [this.index, this.name] = [hosts.length, name];
     [this.#clockRate, this.#skewMs] = [world.between(0.995, 1.005), world.between(-3_000, 3_000)];
     this.disk = new Disk(world, () => this.wallMs(), hasPool);
     this.keeper = new KeeperProcess(world, this.disk);
@@ -77,11 +87,15 @@ export class Host {
   /** Starts or stops the program as the schedule and the leases allow, and lets it write. */
   work(isWriting: boolean): void {
     const { time, random } = this.#world;
-    const busy = volumes.every((volume) => {
-      const { host, claim, moving, generation, lease = '' } = this.identity(volume) ?? {};
-      const isOwn = host === this.name && this.disk.folders.get(volume)?.identity.generation === generation;
-      return isOwn && !claim && moving?.phase !== 'stop' && (this.leases.get(lease) ?? 0) > time.nowMs();
-    });
+    if (this.#isBooting && this.#isConfirmed && this.schedule)
+      this.#isBooting = !this.agent?.storage.mayStart(this.schedule);
+    const busy =
+      !this.#isBooting &&
+      volumes.every((volume) => {
+        const { host, claim, lost, moving, generation, lease = '' } = this.identity(volume) ?? {};
+        const isOwn = host === this.name && this.disk.folders.get(volume)?.identity.generation === generation;
+        return isOwn && !claim && !lost && moving?.phase !== 'stop' && (this.leases.get(lease) ?? 0) > time.nowMs();
+      });
     this.#program = { busy, used: busy ? this.wallMs() : this.#program.used };
     if (!busy || !isWriting || this.disk.isFull) return;
     for (const [index, volume] of volumes.entries())
@@ -97,7 +111,25 @@ export class Host {
     this.killAgent();
     this.keeper.stop();
     this.leases.clear();
+    this.#isBooting = true;
     this.#bootedAtMs = this.#world.time.nowMs();
+  }
+
+  boot(): void {
+    this.keeper.start();
+    this.startAgent();
+  }
+
+  get isBusy(): boolean {
+    return this.#program.busy;
+  }
+
+  /** It is switched off. The other hosts take its requests for those of this one. */
+  clone(image: DiskImage): Host {
+    const clone = new Host(this.#world, this.#hosts, true, this.#variant, this.name);
+    clone.disk.reset(image);
+    clone.powerOff();
+    return clone;
   }
 
   startAgent(): void {
@@ -149,6 +181,7 @@ export class Host {
       },
       state: () => this.schedule,
       isConfirmed: () => this.#isConfirmed,
+      isBooting: () => this.#isBooting,
       folders: () => Object.fromEntries(volumes.map((volume) => [volume, this.#program as never])),
       // The chunks then have 100 bytes.
       rate: () => 1_000,

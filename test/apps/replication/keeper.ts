@@ -48,8 +48,10 @@ export class KeeperProcess {
     promote: (volume, request) => this.#call(() => this.#disk.promote(volume, request)).then(() => ({ kept: null })),
     retire: (volume, { generation, keepAs }) =>
       this.#call(() => this.#disk.retire(volume, generation, keepAs)).then(() => ({ kept: null })),
-    markDiverged: async (volume, id) =>
-      this.#world.check('no copy diverges without a reset', false, `${id} of ${volume}`),
+    markDiverged: (volume, id, fork) => {
+      this.#world.check('no copy diverges without a reset', this.#world.isReset, `${id} of ${volume}`);
+      return this.#call(() => this.#disk.markDiverged(volume, id, fork));
+    },
     hold: (volume, owner, ids) => this.#call(() => this.#disk.hold(volume, owner, ids)),
     release: (volume, owner) => this.#call(() => this.#disk.hold(volume, owner, [])),
     verify: (volume, id) => this.#call(() => this.#disk.get(volume, id).damaged ?? []),
@@ -64,7 +66,7 @@ export class KeeperProcess {
   stop(): void {
     this.#isUp = false;
     this.#life += 1;
-    this.#disk.branch = `keeper-${this.#life}`;
+    this.#disk.branch = this.#world.unique('keeper');
   }
 
   start(): void {

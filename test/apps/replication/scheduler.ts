@@ -1,5 +1,6 @@
 // Writes the schedules of the simulation. It fails over without waiting, because safety must not depend on the scheduler.
 // ../data-model tests the real one.
+import type { StoredFacts } from '../../../src/apps/host/facts.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 import type { MoveState, VolumeState } from '../../../src/apps/storage/model/state.ts';
 import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
@@ -29,6 +30,8 @@ export class Scheduler {
   /** The snapshots that the holder is to promote. */
   #promoting: readonly string[] | undefined;
   readonly #formers: Record<string, 'move' | 'diverged'> = {};
+  /** What the holder has reported of its generation. */
+  #lineage: Record<string, Pick<VolumeState, 'ahead' | 'branches'>> = {};
   #published = { text: '', state: {} as AppsState };
 
   constructor(world: World, hosts: readonly Host[]) {
@@ -77,6 +80,7 @@ export class Scheduler {
     const [{ disk, agent }, moving] = [this.holder, this.#moving];
     if (volumes.every((volume) => disk.folders.get(volume)?.identity.generation === this.generation))
       this.#promoting = undefined;
+    for (const volume of volumes) this.#followLineage(volume, agent?.storage.facts?.volumes[volume]);
     const answers = volumes.map((volume) => agent?.storage.facts?.volumes[volume]?.sent);
     if (!moving || !answers.every((sent) => sent?.token === moving.token && sent.phase === moving.phase)) return;
     if (answers.some((sent) => sent?.failure)) {
@@ -88,6 +92,18 @@ export class Scheduler {
         moving,
         answers.map((sent) => sent?.snapshot ?? ''),
       );
+  }
+
+  #followLineage(volume: string, { history, verdicts }: Partial<StoredFacts> = {}): void {
+    const ahead = Object.keys(verdicts?.generation === this.generation ? verdicts.copies : {})
+      .filter((host) => verdicts?.copies[host] === 'ahead')
+      .map((host) => [host, true] as const);
+    this.#world.check('no copy diverges without a reset', this.#world.isReset || ahead.length === 0, `${ahead}`);
+    this.#lineage[volume] = {
+      ...this.#lineage[volume],
+      ...(history?.generation === this.generation && { branches: history.branches }),
+      ...(ahead.length > 0 && { ahead: { ...this.#lineage[volume]?.ahead, ...Object.fromEntries(ahead) } }),
+    };
   }
 
   #finishMove({ to }: MoveState, snapshots: readonly string[]): void {
@@ -106,6 +122,7 @@ export class Scheduler {
     this.#formers[this.holder.name] = keepAs;
     [this.holder, this.#promoting, this.#moving] = [host, snapshots, undefined];
     this.generation += 1;
+    this.#lineage = {};
     this.chooseTargets();
   }
 
@@ -119,6 +136,8 @@ export class Scheduler {
         ...{ id: volume, generation, since: 0, host: holder.name, host_id: holder.name },
         lease: `${volume}:${this.#lease}`,
         copies: Object.fromEntries(copies),
+        ...this.#lineage[volume],
+        ...(this.#lineage[volume]?.ahead && { lost: 'outdated' }),
         formers: { ...this.#formers },
         ...(this.#moving && { moving: this.#moving }),
         ...(this.#promoting && { claim: 'promote', snapshot: this.#promoting[index] ?? '' }),

@@ -13,6 +13,9 @@ export type Invariant =
   | 'a target keeps a complete copy'
   | 'a move loses no write'
   | 'no copy diverges without a reset'
+  | 'a holder behind its copy does not start'
+  | 'a reset loses no copied write'
+  | 'one machine writes a volume'
   | 'copies catch up'
   | 'the time of a copy advances'
   | 'the holder gets its leases'
@@ -42,6 +45,8 @@ export class World {
   readonly histories = new Map<string, History>();
   /** The writes in each snapshot, by id. */
   readonly contents = new Map<string, readonly number[]>();
+  /** A generation then has two histories. */
+  isReset = false;
   #names = 0;
 
   constructor(seed: number) {
@@ -71,6 +76,7 @@ export class World {
 
   /** The time of the first write of this generation that is not among the first `count` of its history. */
   firstMissingMs(volume: string, generation: number | undefined, count: number): number {
+    if (this.isReset) return Number.POSITIVE_INFINITY;
     const { writes = [], inherited = 0 } = this.histories.get(`${volume} ${generation}`) ?? {};
     return writes[Math.max(count, inherited)] ?? Number.POSITIVE_INFINITY;
   }

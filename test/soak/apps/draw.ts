@@ -13,7 +13,7 @@ const interruptible = ['deploy', 'rename process', 'pass volume', 'rollback', 'r
 
 export const volumeKinds = [
   ...(['move', 'restore', 'shutdown', 'flip bit', 'fill pool', 'destroy holder', 'destroy copy'] as const),
-  ...(['move by hand', 'move back', 'hide volumes', 'reinstall'] as const),
+  ...(['move by hand', 'move back', 'hide volumes', 'reinstall', 'reset holder', 'clone holder'] as const),
 ] as const;
 export type VolumeKind = (typeof volumeKinds)[number];
 

@@ -1,17 +1,20 @@
 // A booted machine with the installed package, whose disk outlasts a power cut.
 
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { promisify } from 'node:util';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { copyProgram } from '../../long/guides-services.ts';
-import { type Booted, boot, type Said } from '../../packages/booted.ts';
+import { type Booted, type BootOptions, boot, type Said } from '../../packages/booted.ts';
 import type { MachineNetwork } from '../../packages/network.ts';
 import { until } from '../../support/until.ts';
 
 export const volumesFolder = '/var/lib/stellwerk/volumes';
 export const domain = 'apps.test';
 const timeoutMs = 600_000;
+const execute = promisify(execFile);
 
 export class SoakHost {
   readonly number: number;
@@ -22,15 +25,17 @@ export class SoakHost {
   /** Null while it is off. */
   machine: Booted | null = null;
   readonly #folder: string;
+  readonly #dir: string;
   readonly #network: MachineNetwork;
+  readonly #options: Pick<BootOptions, 'patient'>;
 
-  constructor(number: number, dir: string, network: MachineNetwork) {
+  constructor(number: number, dir: string, network: MachineNetwork, options: Pick<BootOptions, 'patient'> = {}) {
     this.number = number;
     this.label = `web${number}`;
     this.name = this.label;
     this.ip = `10.78.0.${number}`;
     this.#folder = join(dir, 'disks', this.label);
-    this.#network = network;
+    [this.#dir, this.#network, this.#options] = [dir, network, options];
   }
 
   get on(): Booted {
@@ -68,6 +73,7 @@ export class SoakHost {
   async switchOn(): Promise<void> {
     ensureText(this.stored('etc/hosts'), `127.0.0.1 localhost\n${this.ip} ${this.name}\n`);
     this.machine = await boot({
+      ...this.#options,
       hostname: this.name,
       upper: this.stored(''),
       disk: join(this.#folder, 'data'),
@@ -79,6 +85,41 @@ export class SoakHost {
     const { machine } = this;
     this.machine = null;
     await machine?.stop();
+  }
+
+  /** Returns a folder with the disk as a power cut would leave it now. */
+  async saveImage(): Promise<string> {
+    const image = mkdtempSync(join(this.#dir, 'disks', 'image-'));
+    const copy = (...paths: readonly string[]) => execute('cp', ['-a', '--sparse=always', ...paths]);
+    // Running programs replace their files meanwhile.
+    const unlessGone = (error: Error): void => {
+      if (!error.message.includes('No such file')) throw error;
+    };
+    await copy(`${this.#folder}/.`, image).catch(unlessGone);
+    await this.must(`fsfreeze --freeze ${volumesFolder}`);
+    const pool = join(image, relative(this.#folder, this.poolFile));
+    await copy(this.poolFile, pool).finally(() => this.must(`fsfreeze --unfreeze ${volumesFolder}`));
+    // All hosts share one kernel, which would take the file for a further device of the original.
+    await execute('btrfstune', ['-f', '-m', pool]);
+    return image;
+  }
+
+  /** Uses the image up. The host must be off. */
+  async bootImage(image: string, { machineId }: { readonly machineId?: string } = {}): Promise<void> {
+    rmSync(this.#folder, { recursive: true, force: true });
+    renameSync(image, this.#folder);
+    if (machineId !== undefined) writeFileSync(this.stored('etc/machine-id'), `${machineId}\n`);
+    await this.switchOn();
+  }
+
+  /** Another machine in the same network, without a disk. */
+  sibling(number: number): SoakHost {
+    return new SoakHost(number, this.#dir, this.#network, this.#options);
+  }
+
+  async destroy(): Promise<void> {
+    await this.cutPower();
+    rmSync(this.#folder, { recursive: true, force: true });
   }
 
   async shutDown(): Promise<void> {
@@ -94,8 +135,7 @@ export class SoakHost {
 
   /** Boots it from a new disk, with a new machine id, and installs the package. */
   async install(packageFile: string): Promise<void> {
-    await this.cutPower();
-    rmSync(this.#folder, { recursive: true, force: true });
+    await this.destroy();
     ensureText(this.stored('etc/machine-id'), `${randomBytes(16).toString('hex')}\n`);
     await this.switchOn();
     copyProgram(this.on, 'keepalived');

@@ -11,7 +11,7 @@ export interface StatusOutput {
   readonly nodes?: readonly { readonly hostname: string; readonly liveness: string }[];
   readonly problems: readonly Reported[];
   readonly apps: readonly AppView[];
-  readonly idleVolumes?: readonly Pick<IdleVolumeView, 'app' | 'name' | 'kind'>[];
+  readonly idleVolumes?: readonly Pick<IdleVolumeView, 'app' | 'name' | 'host' | 'kind'>[];
 }
 
 /**

@@ -101,7 +101,15 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     const updates = [{ release: 2, saving: { label: 'r2', volumes } }];
     const blog = { name: 'blog', volumes: { posts: 'a', unused: 'a' }, identities, updates, instances: {}, specs: {} };
     const storage = new HostStorage({
-      ...{ keeper: a.keeper, hostId: 'a', isConfirmed: () => true, onChange() {}, wake() {} },
+      ...{
+        keeper: a.keeper,
+        hostId: 'a',
+        isConfirmed: () => true,
+        isBooting: () => false,
+        nowMs: Date.now,
+        onChange() {},
+        wake() {},
+      },
       sender: { follow() {}, behind: () => [], sent() {} } as never,
       state: () => ({ apps: { blog }, hosts: {} }) as never,
     });

@@ -51,7 +51,7 @@ export const clusterKinds = {
     notifyAfterRounds: 4,
     causes: { isLoss: true },
     advice: ({ hasSecondWriter }) =>
-      advice`Run there: ${command('systemctl', 'restart', 'stellwerk-agent')}. ${hasSecondWriter ? 'The agent stops that program and keeps its data. Until then, switch the host off or keep clients from it. ' : ''}If the agent does not start, read its log: ${command('journalctl', '-u', 'stellwerk-agent')}`,
+      advice`Run there: ${command('systemctl', 'restart', 'stellwerk-agent')}. ${hasSecondWriter ? 'The agent stops that program and keeps its data. Until then, switch the host off or keep clients from it. ' : ''}If the agent does not start, read its log: ${command('journalctl', '-u', 'stellwerk-agent')}. If the host has a new address, run there: ${stellwerk('setup', '--address', 'IP')}`,
     manual: 'gossip considers a host dead, but [its doors or its router answer](availability.md#a-silent-agent)',
   }),
   'agent-silent': kind({
@@ -65,11 +65,31 @@ export const clusterKinds = {
   'machine-id-twice': kind({
     severity: 'error',
     page: 'peers',
-    advice: advice`Give one of them a new id: ${command('rm', '/etc/machine-id')} && ${command('systemd-machine-id-setup')}, then restart its agent`,
+    advice: advice`Give the copy a new id and its own keys: ${command('rm', '/etc/machine-id')} && ${command('systemd-machine-id-setup')} && ${stellwerk('setup')}`,
     manual: 'two machines have the same id',
   }),
-  'clock-difference': kind({
+  'key-refused': kind<{ readonly host: string; readonly isOwn: boolean }>({
+    severity: 'error',
+    except: { applies: ({ isOwn }) => isOwn, severity: 'critical', manual: 'on the host that has the wrong key' },
+    isOutage: true,
+    page: 'peers',
+    causes: { isLoss: true },
+    advice: ({ host, isOwn }) =>
+      advice`${isOwn ? advice`If ${stellwerk('hosts')} on another host does not list it, it was removed: switch it off, or first run there: ${stellwerk('hosts', 'remove', '--undo', host)}. ` : ''}To let it join again, run on ${host}: ${command('mv', '/etc/verwalter/cluster.key', '/etc/verwalter/cluster.key.old')}. Then name a member and this host: ${stellwerk('setup', 'root@MEMBER', `root@${host}`)}`,
+    manual: 'the agent of a host runs, but has [another cluster key](keys.md#a-host-that-has-missed-the-change)',
+  }),
+  'address-lost': kind({
+    severity: 'critical',
+    // An interface may be restarting.
+    afterMs: 10_000,
+    isOutage: true,
+    page: 'peers',
+    advice: advice`Bring that address back. If the host has a new one, run there: ${stellwerk('setup', '--address', 'IP')}`,
+    manual: 'no interface of a host has the address on which its agent listens. Only that host reports it',
+  }),
+  'clock-difference': kind<{ readonly isRefused: boolean }>({
     severity: 'warning',
+    except: { applies: ({ isRefused }) => isRefused, severity: 'error', manual: 'beyond 30 s' },
     // One slow packet looks like a wrong clock.
     afterMs: 10_000,
     page: 'peers',

@@ -25,4 +25,12 @@ export const divergedKinds = {
     },
     manual: 'a former host or a copy of a volume has [writes that the volume lacks](copies.md#diverged-data)',
   }),
+  'folder-diverged': kind<{ readonly volume: string; readonly host: string }>({
+    severity: 'warning',
+    page: 'host',
+    advice: ({ volume, host }) =>
+      advice`That folder stays until you decide. To go back to it, which sets the newer writes aside: ${stellwerk('volumes', 'move', volume, host, '--use-copy')}. Otherwise save what you need, and move /var/lib/stellwerk/volumes/${volume} on ${host} elsewhere or delete it`,
+    manual:
+      'a former host has run a program after its volume had [continued elsewhere](copies.md#diverged-data), and the folder is not a snapshot',
+  }),
 };

@@ -36,6 +36,12 @@ export const networkKinds = {
       'Find the MTU with tracepath, and set it on the interfaces of both hosts. Or let the network pass the ICMP message "fragmentation needed".',
     manual: 'small packets pass between two hosts, but large ones are lost',
   }),
+  'tunnel-key-twice': kind({
+    severity: 'error',
+    page: 'host',
+    advice: advice`Run on one of them: ${command('rm', '/etc/lithos/tunnel.key')} && ${stellwerk('setup')}`,
+    manual: 'two hosts have the same key for the [tunnel](tunnel.md)',
+  }),
   'tunnel-unused': kind<UnusedTunnel>({
     severity: 'warning',
     // A switch takes a few seconds if all is well.

@@ -47,6 +47,7 @@ function copies.on(app, names, host, with_damaged)
       if replica then
         found.snapshots[name], count = replica.snapshot, count + 1
         found.is_outdated = found.is_outdated or replica.generation < identity.generation
+          or identity.ahead ~= nil and not identity.ahead[host.name]
         found.is_damaged = found.is_damaged or damage.is_known(host, app, name, replica.snapshot)
       end
     end

@@ -199,8 +199,9 @@ local function from_copies(round, app, program, names, host, button)
     return { error = text:format(table.concat(copied, '", "'), host.name, way) }
   end
   if recovery.is_outdated and not button.data then
-    local text = 'The copy of the volume "%s" on %s is from before its last move or restore. To use it anyway, add --use-copy.'
-    return { error = text:format(copied[1], host.name) }
+    local text = 'The copy of the volume "%s" on %s is %s. To use it anyway, add --use-copy.'
+    local age = app.identities[copied[1]].ahead and 'not the one with the latest writes' or 'from before its last move or restore'
+    return { error = text:format(copied[1], host.name, age) }
   end
   local claims, notes = {}, {}
   for _, name in ipairs(names) do

@@ -102,6 +102,24 @@ function stored.observe(round, app, name, identity)
   identity.forks = next(forks) and forks or nil
 end
 
+--- Keeps what the holder has learned from its copies. It no longer reports that after a restart of its agent.
+---@param home Host
+---@param app AppState
+---@param name string
+---@param identity VolumeState
+function stored.follow_lineage(home, app, name, identity)
+  local facts = stored.on(home, app, name)
+  if facts.history and facts.history.generation == identity.generation then identity.branches = facts.history.branches end
+  if not (facts.verdicts and facts.verdicts.generation == identity.generation) then return end
+  local ahead = identity.ahead or {}
+  for target, verdict in pairs(facts.verdicts.copies) do ahead[target] = verdict == 'ahead' or nil end
+  identity.ahead = next(ahead) and ahead or nil
+  -- The others may have accepted the old files, whose time is later.
+  for host in pairs(identity.ahead and identity.copies or {}) do
+    if not ahead[host] then identity.copies[host] = 'new' end
+  end
+end
+
 --- Whether the host has the lease for each of these volumes that needs one in the release.
 ---@param host Host
 ---@param app AppState

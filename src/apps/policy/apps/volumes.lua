@@ -27,7 +27,8 @@ function volumes.cannot_check(host) return host.facts ~= nil and host.facts.inst
 ---@param copy VolumeCopy
 ---@return boolean
 function volumes.is_reset(identity, copy)
-  return copy.state == 'original' and copy.generation == identity.generation and copy.used < (identity.used or 0)
+  local is_earlier = identity.ahead ~= nil or (copy.used or 0) < (identity.used or 0)
+  return copy.state == 'original' and copy.generation == identity.generation and is_earlier
 end
 
 --- The highest generation of the volume that a host has, and the name of that host.
@@ -148,6 +149,7 @@ local function judge(round, app, name, identity)
   end
   local copy = volumes.copy_on(host, app, name)
   if identity.claim then follow_claim(identity, host, copy) end
+  stored.follow_lineage(host, app, name, identity)
   identity.lost, identity.rival = not identity.claim and loss_of(identity, copy) or nil, nil
   if identity.claim or identity.lost or not copy then return end
   identity.generation, identity.used, identity.host_id = copy.generation or 0, copy.used, host.id

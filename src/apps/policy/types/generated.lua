@@ -305,6 +305,11 @@
 --- When the epoch began.
 ---@field at number
 
+--- The snapshots that one process of the keeper has taken, beginning with the number `from`.
+---@class Branch
+---@field id string
+---@field from number
+
 ---@class CheckCommand
 ---@field words string[]
 ---@field intervalMs number
@@ -1386,6 +1391,10 @@
 ---@field inspected? string
 --- The hosts whose copy of this host's volume has fallen behind.
 ---@field behind? table<string, true>
+--- What the hosts of its copies have said about the live folder, while no program has had it since the boot.
+---@field verdicts? StoredFacts.verdicts
+--- Of the last snapshot of the live folder.
+---@field history? StoredFacts.history
 --- The last volume that was removed under this name, while its snapshots are kept.
 ---@field removed? StoredFacts.removed
 --- The answer to `saving` of an update.
@@ -1394,6 +1403,10 @@
 ---@field sent? SentFacts
 --- Why the keeper does not promote this generation.
 ---@field refused? StoredFacts.refused
+
+---@class StoredFacts.history
+---@field generation number
+---@field branches Branch[]
 
 ---@class StoredFacts.refused
 ---@field generation number
@@ -1408,6 +1421,10 @@
 ---@field label string
 ---@field snapshot? string
 ---@field failure? string
+
+---@class StoredFacts.verdicts
+---@field generation number
+---@field copies table<string, 'accepted'|'ahead'>
 
 ---@class SwitchState
 --- Identifies it in the reports of the holders.
@@ -1626,6 +1643,10 @@
 ---@field lost? Loss
 --- For the loss `newer`: the host with that generation.
 ---@field rival? string
+--- The copies with writes that the folder lacks, by the name of their host or the target of their site. It is then `outdated`.
+---@field ahead? table<string, true>
+--- Those of the last snapshot of this generation that the host has reported.
+---@field branches? Branch[]
 --- The host is lost.
 ---@field away? true
 --- While it is lost or away. A leader of version 0.3.0 does not update it.

@@ -22,6 +22,7 @@
 // | promoting | all hosts know the claim, so `pending` ends         | promoting                    | transfer.lua  |
 // |           | its host reports the record                         | ready                        | volumes.lua   |
 // | ready     | its folder is missing, doubtful or outdated         | lost                         | volumes.lua   |
+// |           | after a boot, a copy is ahead of its folder         | lost                         | volumes.lua   |
 // |           | its folder is from a backup                         | claimed `keep`               | volumes.lua   |
 // |           | `move` with the data                                | copying                      | move.lua      |
 // |           | `volume rename`, until the folder has the name      | lost                         | naming.lua    |
@@ -51,6 +52,7 @@
 
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
 import type { Mark } from '../../model/mark.ts';
+import type { Branch } from '../pool/lineage.ts';
 
 /**
  * How a host is to write the record of a volume.
@@ -98,6 +100,10 @@ export interface VolumeState extends VolumeIdentity {
   readonly lost?: Loss;
   /** For the loss `newer`: the host with that generation. */
   readonly rival?: string;
+  /** The copies with writes that the folder lacks, by the name of their host or the target of their site. It is then `outdated`. */
+  readonly ahead?: Readonly<Record<string, true>>;
+  /** Those of the last snapshot of this generation that the host has reported. */
+  readonly branches?: readonly Branch[];
   /** The host is lost. */
   readonly away?: true;
   /** While it is lost or away. A leader of version 0.3.0 does not update it. */

@@ -5,6 +5,7 @@ import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
 import { mayRun } from '../../model/sighting.ts';
+import { siteOfTarget } from '../../model/standby.ts';
 import {
   type AppState,
   type AppsState,
@@ -122,14 +123,21 @@ function failoverTarget(app: AppState, volume: string, evidence: Evidence): stri
   return isAutomatic && identity?.moving === undefined && current.length > 0 ? current.sort().join(' or ') : null;
 }
 
-function reasonOf(loss: NonNullable<VolumeState['lost']>, { host, rival = 'HOST', obstacle }: VolumeState): string {
+function reasonOf(
+  loss: NonNullable<VolumeState['lost']>,
+  { host, rival = 'HOST', obstacle, ahead }: VolumeState,
+): string {
   switch (loss) {
     case 'missing':
       return isUnmounted(obstacle) ? `is in the pool of ${host}, which is not mounted` : `is missing on ${host}`;
     case 'copy':
       return `has been replaced by a copy on ${host}`;
     case 'outdated':
-      return `has been replaced by an outdated copy on ${host}`;
+      return ahead === undefined
+        ? `has been replaced by an outdated copy on ${host}`
+        : `is older on ${host} than its copy on ${Object.keys(ahead)
+            .map((each) => siteOfTarget(each) ?? each)
+            .join(' and ')}, as after a reset of ${host} to a snapshot of its disk`;
     case 'other':
       return `has been replaced on ${host} by another volume of that name`;
     case 'newer':

@@ -45,6 +45,8 @@ export interface Way {
   readonly emptied?: readonly string[];
   /** Why `host` cannot take the programs now. */
   readonly obstacle?: string;
+  /** That folder is known to lack writes of a copy. */
+  readonly isBehind?: true;
   /** That data may not exist. */
   readonly isUncertain?: true;
 }
@@ -213,7 +215,8 @@ function folders(situation: Situation): readonly Way[] {
   const isReplaced = !isAway && (lost === 'copy' || lost === 'outdated' || lost === 'other');
   return [...(isReplaced ? [home] : []), ...elsewhere].map((host) => {
     const options = host === home && lost === 'copy' ? [] : ['--use-copy'];
-    return { kind: 'folder', host, upToMs: null, command: stellwerk('volumes', 'move', subject, host, ...options) };
+    const command = stellwerk('volumes', 'move', subject, host, ...options);
+    return { kind: 'folder', host, upToMs: null, command, ...(host === home && identity.ahead && { isBehind: true }) };
   });
 }
 
@@ -240,7 +243,8 @@ function snapshots(situation: Situation, copies: readonly Way[]): readonly Way[]
     return [{ kind: 'snapshot', host: situation.target, upToMs: null, command: restore('now'), isUncertain: true }];
   const isUsable = (host: string): boolean =>
     isAlive(situation, host) &&
-    !(situation.isAway && host === situation.home) &&
+    // The snapshots that a host takes after its reset have old files, but late times.
+    !((situation.isAway || situation.identity.ahead) && host === situation.home) &&
     !copies.some((copy) => copy.host === host && !copy.isUncertain);
   const ways = known.flatMap(({ id, atMs, hosts, damagedOn = [] }): readonly Way[] => {
     const host = hosts.find((each) => isUsable(each) && !damagedOn.includes(each));

@@ -16,7 +16,7 @@ function otherwiseText(host: string): string {
   return `Otherwise take the first of the following ways that works. Switch ${host} off first, because it may still run the program`;
 }
 
-function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isUncertain }: Way): Advice {
+function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isBehind, isUncertain }: Way): Advice {
   const commands = first === undefined ? (command ?? '') : advice`${first}, and then: ${command ?? ''}`;
   const run =
     obstacle === undefined
@@ -41,6 +41,8 @@ function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isUn
     case 'outdated-copy':
       return advice`To continue from an outdated copy on ${host}${source}: ${run}`;
     case 'folder':
+      if (isBehind)
+        return advice`To continue with the folder on ${host}, without the writes since that snapshot of its disk: ${run}`;
       return command?.args.includes('--use-copy')
         ? advice`To continue with the folder on ${host}, which may be old: ${run}`
         : advice`If that copy is complete${obstacle === undefined ? ', run' : ''}: ${run}`;

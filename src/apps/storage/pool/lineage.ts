@@ -60,3 +60,14 @@ export function hasLeft(offered: Taken, copy: Taken): boolean {
   const branch = now.branches.findLast(({ from }) => from <= before.number);
   return branch !== undefined && branch.id !== before.branches.at(-1)?.id;
 }
+
+/**
+ * Like `hasLeft`, for a host that knows only the branches of the volume. That list may be older than the copy, so only a
+ * branch that the copy does not know is evidence.
+ */
+export function isOffBranches(copy: Descendant, identity: VolumeIdentity, branches: readonly Branch[]): boolean {
+  const own = lineageIn(copy, identity);
+  const branch = own && branches.findLast(({ from }) => from <= own.number);
+  if (own === undefined || branch === undefined) return false;
+  return branch.from >= (own.branches[0]?.from ?? 0) && !own.branches.some(({ id }) => id === branch.id);
+}

@@ -1,5 +1,6 @@
 // What the plans ask of a host.
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
+import type { VolumeState } from '../model/state.ts';
 import type { ForkPoint, RetireRequest } from '../pool/api.ts';
 import type { Check } from './wire.ts';
 
@@ -20,6 +21,13 @@ export interface Order {
   readonly move?: { readonly token: string; readonly phase: 'copy' | 'stop' } | undefined;
   /** What the target of a move does with its copy. */
   readonly check?: Check | undefined;
+  /** No program has had the volumes since the boot, so a copy that is ahead of them can still prevent the start. */
+  readonly isUnused?: true;
+}
+
+/** A holder that is behind its copies asks those again, because its newer disk may have been put back. */
+export function isOfferedTo({ lost, ahead }: VolumeState, target: string): boolean {
+  return !lost || (lost === 'outdated' && ahead?.[target] !== undefined);
 }
 
 export interface Cleanup {

@@ -18,6 +18,8 @@ export interface ReplicationPorts extends Omit<LeaseOptions, 'steps'>, OutboxOpt
   readonly state: () => AppsState | null;
   /** Whether a leader has confirmed the state. */
   readonly isConfirmed: () => boolean;
+  /** Whether the programs with volumes have not started since the boot. */
+  readonly isBooting: () => boolean;
   readonly folders: () => AppFacts['volumes'];
   /** Asks for a pass of `storage`. */
   readonly wake: () => void;
@@ -27,7 +29,7 @@ export const replicationSteps = { sender: stepSender, inbox: stepInbox, holder: 
 
 /** The caller repeats the passes of `storage` and `office`. Tests of the simulation's checks pass broken steps. */
 export function replicationParts(ports: ReplicationPorts, steps = replicationSteps) {
-  const { clock, keeper, channel, peers, state, isConfirmed, wake, onChange } = ports;
+  const { clock, keeper, channel, peers, state, isConfirmed, isBooting, wake, onChange } = ports;
   const hostId = peers.self.id;
   const addrOf = (id: string | undefined) =>
     siteOfTarget(id ?? '') === null
@@ -53,7 +55,17 @@ export function replicationParts(ports: ReplicationPorts, steps = replicationSte
     },
     onChange: wake,
   });
-  const storage = new HostStorage({ keeper, sender, hostId, state, isConfirmed, onChange, wake });
+  const storage = new HostStorage({
+    keeper,
+    sender,
+    hostId,
+    state,
+    isConfirmed,
+    isBooting,
+    nowMs: () => clock.nowMs(),
+    onChange,
+    wake,
+  });
   const office = new LeaseOffice({ ...ports, steps });
   return {
     storage,

@@ -9,7 +9,7 @@ import { isHeld, ownIdentities } from '../claims.ts';
 import { forkOf } from '../model/diverged.ts';
 import type { VolumeState } from '../model/state.ts';
 import type { KeptVolume, Snapshot } from '../pool/api.ts';
-import type { Cleanup, Order } from './orders.ts';
+import { type Cleanup, isOfferedTo, type Order } from './orders.ts';
 import { awaitedFromSite, isPlainCopy, standbyCleanup, standbyOrders } from './standby-plan.ts';
 import type { Check } from './wire.ts';
 
@@ -22,14 +22,19 @@ export function checkOf({ moving }: VolumeState): Check | undefined {
   return moving?.phase === 'copy' ? { token: moving.token, isHurried: moving.hurried === true } : undefined;
 }
 
-export function dueOrders(state: AppsState | null, hostId: string): readonly Order[] {
-  return [...hostOrders(state, hostId), ...standbyOrders(state, hostId)];
+/** `isBooting`: the programs with volumes have not started since the boot. */
+export function dueOrders(state: AppsState | null, hostId: string, isBooting = false): readonly Order[] {
+  return [...hostOrders(state, hostId), ...standbyOrders(state, hostId)].map((order) =>
+    isBooting || order.volumes.some(({ volume }) => identityAt(state, volume)?.ahead)
+      ? { ...order, isUnused: true }
+      : order,
+  );
 }
 
 function hostOrders(state: AppsState | null, hostId: string): readonly Order[] {
   const parts = ownIdentities(state, hostId).flatMap(({ app, volume: name, identity }) => {
-    const { id, generation, copies = {}, moving, host, lost, claim } = identity;
-    if (lost || claim || app.wipe) return [];
+    const { id, generation, copies = {}, moving, host, claim } = identity;
+    if (claim || app.wipe) return [];
     const part = (target: string, move?: Order['move']) => ({
       lane: [app.name, target, move?.token, move?.phase].join(' '),
       target,
@@ -37,8 +42,10 @@ function hostOrders(state: AppsState | null, hostId: string): readonly Order[] {
       check: move && checkOf(identity),
       volume: { volume: `${app.name}/${name}`, id, generation, isMissing: copies[target] !== 'current' },
     });
-    const others = Object.keys(copies).flatMap((target) => (target === moving?.to ? [] : part(target)));
-    if (moving === undefined || moving.phase === 'promote') return others;
+    const others = Object.keys(copies).flatMap((target) =>
+      target === moving?.to || !isOfferedTo(identity, target) ? [] : part(target),
+    );
+    if (identity.lost || moving === undefined || moving.phase === 'promote') return others;
     const { token, phase, to } = moving;
     const group = Object.keys(app.volumes).filter((each) => identityOf(app, each)?.moving?.token === token);
     const isRunning = phase === 'stop' && group.some((each) => isHeld(app, each, host));
@@ -94,6 +101,17 @@ function isRepaired({ damaged, volume, atMs }: Snapshot, snapshots: readonly Sna
   return !!damaged && snapshots.some((each) => !each.damaged && each.receivedAtMs !== undefined && isSuccessor(each));
 }
 
+/** Whether other hosts have all copies that the volume needs. */
+export function isSpareFor(state: AppsState | null, hostId: string, volume: string): boolean {
+  const identity = identityAt(state, volume);
+  if (identity === undefined || !isSteady(identity) || identity.moving) return false;
+  const [app = '', name = ''] = volume.split('/');
+  const states = Object.values(identity.copies ?? {});
+  const settings = state?.apps[app] && storageOf(state.apps[app], name);
+  const isReplaced = states.length > 0 ? states.every((each) => each === 'current') : settings?.copies === 0;
+  return identity.host_id !== hostId && !isTarget(state, identity, hostId) && isReplaced;
+}
+
 /** What a host no longer needs of a volume. It keeps everything while the volume is lost, moving or unknown. */
 export function cleanupOf(state: AppsState | null, hostId: string, volume: string, kept: KeptVolume): Cleanup {
   const identity = identityAt(state, volume);
@@ -101,12 +119,8 @@ export function cleanupOf(state: AppsState | null, hostId: string, volume: strin
   if (identity === undefined) return standbyCleanup(state, hostId, volume, kept) ?? nothing;
   if (!isSteady(identity) || identity.moving) return nothing;
   const { id, generation, copies = {}, formers = {} } = identity;
-  const [app = '', name = ''] = volume.split('/');
-  const isHolder = identity.host_id === hostId;
-  const states = Object.values(copies);
-  const settings = state?.apps[app] && storageOf(state.apps[app], name);
-  const isReplaced = states.length > 0 ? states.every((each) => each === 'current') : settings?.copies === 0;
-  const isSpare = !isHolder && !isTarget(state, identity, hostId) && isReplaced;
+  const [app = ''] = volume.split('/');
+  const [isHolder, isSpare] = [identity.host_id === hostId, isSpareFor(state, hostId, volume)];
 
   const site = state?.apps[app]?.standby?.site;
   const targets = isHolder ? [...Object.keys(copies), ...(site === undefined ? [] : [targetOf(site)])] : [];

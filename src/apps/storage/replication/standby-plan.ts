@@ -8,17 +8,17 @@ import { isHeld, ownIdentities } from '../claims.ts';
 import { forkPointOf } from '../model/diverged.ts';
 import type { VolumeState } from '../model/state.ts';
 import type { KeptVolume, RetireRequest, Snapshot } from '../pool/api.ts';
-import type { Cleanup, Order } from './orders.ts';
+import { type Cleanup, isOfferedTo, type Order } from './orders.ts';
 
 /** Volumes go together if they have one holder and one receiver. */
 export function standbyOrders(state: AppsState | null, hostId: string): readonly Order[] {
   const parts = ownIdentities(state, hostId).flatMap(({ app, volume: name, identity }) => {
     const { standby } = app;
     const paired = standby?.role === 'active' ? ownEntry(standby.volumes, name) : undefined;
-    const { id, generation, lost, claim, obstacle, host } = identity;
+    const { id, generation, claim, obstacle, host } = identity;
     // The standby accepts a generation only when it has heard of it.
     if (!standby || paired?.host === undefined || paired.id !== id || paired.generation !== generation) return [];
-    if (lost || claim || obstacle || standby.recovered) return [];
+    if (!isOfferedTo(identity, targetOf(standby.site)) || claim || obstacle || standby.recovered) return [];
     const volume = { volume: `${app.name}/${name}`, id, generation, isMissing: !paired.current };
     return [
       {

@@ -6,6 +6,7 @@ import { isObject, type JsonObject } from '../../../base/json.ts';
 import { repeater } from '../../../base/repeater.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import type { AppFacts } from '../../host/facts.ts';
+import type { AppsState } from '../../model/state.ts';
 import type { StorageContext } from '../context.ts';
 import { groundsOfStorage } from '../grounds.ts';
 import { systemClock } from './clock.ts';
@@ -37,6 +38,7 @@ export function startReplication(context: StorageContext) {
     clock: systemClock,
     tree: tree.client,
     folders: () => context.folders(),
+    isBooting: context.isBooting,
     rate: () => rateOf(verwalter.metadata().machine),
     newTicket: randomUUID,
     votesFile: {
@@ -75,6 +77,7 @@ export function startReplication(context: StorageContext) {
     /** The keeper's last answer, about 2 s old at most if there are volumes. Null: it does not answer. */
     list: () => storage.list,
     notes: () => storage.notes(),
+    mayStart: (state: AppsState): boolean => storage.mayStart(state),
     wake,
     facts: (): Pick<AppFacts, 'keeper' | 'leases'> => ({ keeper: storage.facts, leases: office.facts() }),
     problems: (): readonly string[] => [...storage.problems, ...office.problems],

@@ -11,6 +11,9 @@ export const fullStatus = 507;
 /** The answer to an offer whose copy the disk of the receiver has damaged twice. The move cannot succeed. */
 export const damagedStatus = 422;
 
+/** The answer to an offer of unused files, if the copy of the receiver has writes that they lack. */
+export const aheadStatus = 412;
+
 export const paths = {
   offer: '/v1/peer/copy-offer',
   contents: '/v1/peer/copy-contents',
@@ -34,6 +37,8 @@ export interface Contents {
   readonly parts: readonly Part[];
   /** Version 0.3.0 neither sends nor reads it. */
   readonly check?: Check | undefined;
+  /** That of the order. Version 0.4.0 neither sends nor reads it. */
+  readonly isUnused?: true | undefined;
 }
 
 /** The receiver reads the snapshots from its disk before it accepts them, because they are to replace the volumes. */

@@ -138,7 +138,7 @@ function doneText(node: string, answer: Answer): readonly string[] {
       : [`Not told yet: ${untold.join(', ')}. They learn it when they can be reached and run 0.2.0 or newer.`];
   if (returned !== undefined) {
     return [
-      `${returned.hostname} belongs to the cluster again and joins within seconds if its agent is running.`,
+      `${returned.hostname} belongs to the cluster again and joins within seconds if its agent is running and has the present keys.`,
       ...(answer.isTested
         ? []
         : ['Until then, status does not list it, and move does not notice containers that still run there.']),

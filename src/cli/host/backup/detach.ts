@@ -13,7 +13,7 @@ import { appsStateOf } from '../../../apps/model/state.ts';
 import type { Origin } from '../../../apps/storage/backup/api.ts';
 import { agentConfigFile, storageDirOf } from '../../../apps/storage/backup/state/host.ts';
 import { masterOn } from '../../../apps/storage/backup/state/volumes.ts';
-import { isObject } from '../../../base/json.ts';
+import { isObject, type Json } from '../../../base/json.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { peekSchedule } from '../../../verwalter/schedule/storage.ts';
 
@@ -43,7 +43,7 @@ export function detachFromLostHosts(base: string): void {
 }
 
 /** The agent does not know that the lost host has rendered these files. Those of an app that gets no instance here would stay. */
-function removeInstances(base: string): void {
+export function removeInstances(base: string): void {
   const folder = masterOn(base)?.processesDir;
   if (folder === undefined) return;
   for (const { name } of Object.values(appsStateOf(peekSchedule(storageDirOf(base))?.data)?.apps ?? {}))
@@ -52,7 +52,18 @@ function removeInstances(base: string): void {
 
 /** The agent must be stopped, because it would act as the original until it had this record. */
 export function markAsDrill(storageDir: string, keys: readonly Uint8Array[], origin: Origin): void {
+  addRecord(storageDir, keys, drillKey, origin, origin.atMs);
+}
+
+/** The agent must be stopped. It passes the record on when it meets the other hosts. */
+export function addRecord(
+  storageDir: string,
+  keys: readonly Uint8Array[],
+  key: string,
+  value: Json,
+  atMs: number,
+): void {
   const file = join(storageDir, recordsFileName);
-  const record = newRecord(keys, new Map(), drillKey, origin, origin.atMs);
-  writeFileSync(file, textOfEntries([...entriesOfText(readTextFile(file)), record]), { flush: true });
+  const before = existsSync(file) ? entriesOfText(readTextFile(file)) : [];
+  writeFileSync(file, textOfEntries([...before, newRecord(keys, new Map(), key, value, atMs)]), { flush: true });
 }

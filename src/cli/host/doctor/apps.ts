@@ -87,7 +87,7 @@ export function treeAt(lithosMaster: string): TreeClient {
   return treeClient(join(masterOf(lithosMaster).runtimeDir, 'tree.sock'), 30_000);
 }
 
-export function doorsFinding(tree: Pick<TreeStatus, 'doors'> | null): Finding {
+export function doorsFinding(tree: Pick<TreeStatus, 'doors' | 'copy'> | null): Finding {
   const feature = 'doors';
   const missing = (reason: string, fix: Advice): Finding => ({
     feature,
@@ -97,6 +97,7 @@ export function doorsFinding(tree: Pick<TreeStatus, 'doors'> | null): Finding {
     required: true,
   });
   if (tree === null) return missing('the tree does not answer', command('systemctl', 'restart', 'lithos-tree'));
+  if (tree.copy !== undefined) return missing(tree.copy, stellwerk('setup'));
   if (tree.doors === undefined)
     return missing(
       'the tree has not loaded app@.yaml',

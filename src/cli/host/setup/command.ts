@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { attempt, UsageError } from '../../../client/exits.ts';
 import { wrongArchitectureText } from '../../../native/load.ts';
@@ -7,6 +7,7 @@ import { packageFlags, packageNote, withPackageOption } from '../../install/pack
 import type { RemoteSetupOptions } from '../../install/setup.ts';
 import { clusterName } from '../../remote/clusters/command.ts';
 import { withAppOptions } from './app-options.ts';
+import { copyRoles } from './copy-plan.ts';
 
 export function setupCommand(): Command {
   const command = new Command('stellwerk setup')
@@ -16,6 +17,9 @@ export function setupCommand(): Command {
     .option(
       '--address <ip>',
       'address at which the other hosts reach this one, if it has several or is behind a 1:1 NAT',
+    )
+    .addOption(
+      new Option('--as <role>', 'what a machine with a copy of the disk of another host becomes').choices(copyRoles),
     )
     .option('--pool-device <device>', 'format this empty device for the volumes, instead of creating a pool file')
     .option('--pool', 'undo --no-pool')

@@ -1,4 +1,5 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readKeys, readMachineId } from '../../../agent/access/identity.ts';
@@ -15,12 +16,15 @@ import { readTextFile } from '../../../base/text-file.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
+import { hasAddress } from '../../../lithos/machine/present.ts';
 import { appFindings, treeFaults } from '../doctor/apps.ts';
 import { candidates } from './addresses.ts';
 import { type AgentConfig, localAgent, readAgentConfig } from './agent-config.ts';
 import type { PeerOffer } from './app-keys.ts';
 import { mergeChoices, setDomain, setUpApps } from './apps.ts';
 import { askInvitation } from './ask.ts';
+import { examineCopy, giveIdentity, releaseCopy } from './copy.ts';
+import type { CopyRole } from './copy-plan.ts';
 import { callBackProblem, type Joined, joinedBy } from './join-path.ts';
 import { type ClusterState, nextSteps, portsText } from './next-steps.ts';
 import { noLeaderText } from './no-leader.ts';
@@ -39,6 +43,7 @@ export interface SetupOptions extends Partial<Choices>, PoolChoices {
   readonly domain?: string;
   readonly address?: string;
   readonly join?: string;
+  readonly as?: CopyRole;
 }
 
 const say = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -47,7 +52,13 @@ const say = (line: string): void => void process.stderr.write(`${line}\n`);
  * Creates a cluster or joins one. Each step checks the current state, so a second run completes an interrupted one. All
  * possible checks run before anything is written.
  */
-export async function runSetup({ address: addressText, join: host, domain, ...rest }: SetupOptions): Promise<number> {
+export async function runSetup({
+  address: addressText,
+  join: named,
+  domain,
+  as,
+  ...rest
+}: SetupOptions): Promise<number> {
   if (process.getuid?.() !== 0) throw new Error('this needs root: run it with sudo');
   // The agent must be able to read the new folders, whatever umask root has.
   process.umask(0o022);
@@ -55,14 +66,24 @@ export async function runSetup({ address: addressText, join: host, domain, ...re
   checkPoolChoices(rest);
   const installed = ensureService();
   if (installed !== null) say(installed);
-  const config = readAgentConfig();
+  let config = readAgentConfig();
   const given = choicesIn(rest);
   // Refuses contradictory options before an invitation is used up.
   mergeChoices(given, readChoices(config.options.configDir));
   const keyFile = config.options.clusterKeyFile ?? writtenOptions['cluster-key-file'];
   const keys = existingKeys(keyFile);
+  const copy = await examineCopy(config, { given: as, address, join: named }, say);
+  const hasMoved =
+    isIP(config.options.host) !== 0 && !isWildcard(config.options.host) && !hasAddress(config.options.host);
+  if (hasMoved && copy === null && address === undefined) throw new Error(movedText(config.options.host));
+  if (copy !== null) {
+    giveIdentity(copy, config, say);
+    config = readAgentConfig();
+  }
+  const host = copy === null || copy.role === 'same' ? named : copy.member;
   const joined = host === undefined ? null : await joinCluster(host, config, keys, keyFile);
-  const placement = await findPlacement(address, configuredPlacement(config), joined?.path ?? null);
+  const placement = await findPlacement(address, hasMoved ? null : configuredPlacement(config), joined?.path ?? null);
+  if (copy !== null) releaseCopy(copy, config, keys ?? []);
   announce(placement, config, joined);
   const chosen = placement.advertise ?? placement.host;
   const isNew = await write(config, keyFile, keys === null, placement, joined?.welcome ?? null);
@@ -99,6 +120,12 @@ export async function runSetup({ address: addressText, join: host, domain, ...re
       `The cluster has its own scheduler. Copy ${scheduler} and the templates from ${joined.welcome.hosts[0]} to this host.\n`,
     );
   return exits.fine;
+}
+
+/** Another address is no safe guess, because the interface of a private network may only be down. */
+function movedText(address: string): string {
+  const present = candidates(systemAddresses()).map(({ ip }) => ip);
+  return `no interface of this host has its address ${address} any more, so nothing was changed. Bring it back, or add the new one: --address ${present.join(' or ') || 'IP'}`;
 }
 
 function offersOf({ apps, hosts: [host = ''] }: Welcome): readonly PeerOffer[] {

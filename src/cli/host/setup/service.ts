@@ -104,6 +104,10 @@ export function reloadAgent(): void {
   must('systemctl', 'reload', unit);
 }
 
+export function stopAgent(): void {
+  must('systemctl', 'stop', unit);
+}
+
 /** systemd completes the restart even if the caller is killed. */
 export function restartAgent(): void {
   must('systemctl', 'restart', unit);
@@ -119,7 +123,7 @@ export function isCurrent(files: readonly string[]): boolean {
 
 /** Starts the agent with its new configuration, now and at each boot. `between` runs while it is stopped. */
 export function restart(between: () => void = () => {}): void {
-  must('systemctl', 'stop', unit);
+  stopAgent();
   between();
   const enabled = run('systemctl', 'enable', '--quiet', unit);
   const started = run('systemctl', 'start', unit);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { mistakes } from '../../../apps/replication/broken.ts';
+import { mistakes, providerMistakes } from '../../../apps/replication/broken.ts';
+import { runProvider } from '../../../apps/replication/provider.ts';
 import { runCluster } from '../../../apps/replication/run.ts';
 import { isThorough } from '../../../support/thorough.ts';
 
@@ -38,6 +39,28 @@ describe('copies and leases under lost messages, partitions, restarts and full d
       let isFound = false;
       for (let seed = mistake.seed; seed < mistake.seed + 50 && !isFound; seed++)
         isFound = (await runCluster(seed, mistake)).violations.some(({ invariant }) => invariant === breaks);
+      expect(isFound).toBe(true);
+    },
+  );
+});
+
+describe('copies after a reset or a clone of their holder', { timeout: 3_600_000 }, () => {
+  it(`keep all invariants with ${seeds} seeds`, async () => {
+    const seen = new Set<string>();
+    for (let seed = 1; seed <= seeds; seed++) {
+      const { violations, counts } = await runProvider(seed);
+      expect(violations, `seed ${seed}`).toEqual([]);
+      for (const what of counts.keys()) if (/^(?:reset|clone)/.test(what)) seen.add(what);
+    }
+    expect(seen.size).toBe(4);
+  });
+
+  it.each(providerMistakes.map((each) => [each.breaks, each.name, each] as const))(
+    'violate "%s" if %s',
+    async (breaks, _, mistake) => {
+      let isFound = false;
+      for (let seed = mistake.seed; seed < mistake.seed + 20 && !isFound; seed++)
+        isFound = (await runProvider(seed, mistake)).violations.some(({ invariant }) => invariant === breaks);
       expect(isFound).toBe(true);
     },
   );

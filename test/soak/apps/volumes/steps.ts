@@ -15,6 +15,7 @@ import { type SoakHost, volumesFolder } from '../host.ts';
 import type { Action, Operator } from '../operator.ts';
 import { dataUpToIn } from '../status.ts';
 import { copied } from './copies.ts';
+import { cloneHolder, resetHolder } from './provider.ts';
 
 const execute = promisify(execFile);
 /** The folders of the ledger's volumes, and their records. */
@@ -251,4 +252,7 @@ export const volumeActions: Readonly<Record<VolumeKind, Action>> = {
   'move back': { mayStop: ['ledger/db'], run: moveBack },
   'hide volumes': { run: hideVolumes },
   reinstall: { mayStop: ['ledger/db'], run: reinstall },
+  // The pool is frozen while its image is taken.
+  'reset holder': { mayStop: databases, mayFail: databaseApps, run: resetHolder },
+  'clone holder': { mayFail: databaseApps, run: cloneHolder },
 };

@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { type Pack, pack } from 'tar-stream';
 import { syncFolder } from '../../../../base/replace-file.ts';
+import { machineFileName } from '../../../../lithos/machine/record.ts';
 import { rootOf, snapshotsName, unmountedName } from '../../../../lithos/volumes/pool.ts';
 import { keyChangeFile } from '../../../setup/key-change.ts';
 import { encrypting } from './cipher.ts';
@@ -14,7 +15,7 @@ import { agentConfigFile, type Names, namesOf } from './host.ts';
 import { type Entry, isBelow, type Manifest, manifestName, type SavedVolumes } from './manifest.ts';
 import { isHistory, isNeverSaved, isStateFolder } from './state-folder.ts';
 import { isLeftByRestore } from './swap.ts';
-import { describeVolumes } from './volumes.ts';
+import { describeVolumes, masterOn } from './volumes.ts';
 
 export interface BackupOptions {
   /** "/", or the folder with another system. */
@@ -98,6 +99,8 @@ async function add(archive: Pack, entries: Entry[], path: string, context: Conte
       if (isLeftByRestore(name)) continue;
       // A restored host would continue that change with keys from the time of the backup.
       if (`${path}/${name}` === keyChangeFile(dirname(agentConfigFile))) continue;
+      // A restore is meant for another machine, which would otherwise take itself for a copy.
+      if (name === machineFileName && path === masterOn(context.base)?.processesDir) continue;
       if ([dir, realDir].some((root) => belongsToKeeper(root, `${path}/${name}`))) continue;
       if (isState && (isNeverSaved(name) || (!context.withHistory && isHistory(name)))) continue;
       await add(archive, entries, `${path}/${name}`, context).catch((error: NodeJS.ErrnoException) => {

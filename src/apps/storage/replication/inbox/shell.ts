@@ -8,8 +8,10 @@ import type { AppsState } from '../../../model/state.ts';
 import { filesText } from '../../model/damage-view.ts';
 import { type DamagedFile, type Keeper, KeeperError } from '../../pool/api.ts';
 import { type Clock, within } from '../clock.ts';
+import { isAheadOf, leftCopies } from '../left-copies.ts';
 import { awaitedIdentity, checkOf, holds } from '../plan.ts';
 import {
+  aheadStatus,
   answerMs,
   type Channel,
   type Check,
@@ -31,7 +33,6 @@ import {
   holderOf,
   type InboxEffect,
   type InboxEvent,
-  leftCopies,
   parentOf,
   type stepInbox,
   unawaitedOf,
@@ -55,6 +56,8 @@ interface Job {
 }
 
 class RepeatedDamage extends Error {}
+
+class CopyAhead extends Error {}
 
 const stopping = 'the agent of this host is stopping';
 
@@ -151,6 +154,7 @@ export class Inbox {
       const other = unawaitedOf(state(), hostId, parts);
       if (other !== undefined) throw new Error(`the schedule of this host has another generation of ${other.volume}`);
     };
+    if (contents.isUnused && isAheadOf(parts, kept)) throw new CopyAhead('the copy has writes that the holder lacks');
     check();
     for (const { volume, snapshot, fork } of leftCopies(parts, kept)) await keeper.markDiverged(volume, snapshot, fork);
     const receive = async (part: Part, parent?: string): Promise<void> => {
@@ -283,6 +287,7 @@ function isFull(error: unknown): boolean {
 }
 
 function refusalOf(error: unknown): HttpReply {
+  if (error instanceof CopyAhead) return problem(aheadStatus, error.message);
   if (error instanceof RepeatedDamage) return problem(damagedStatus, error.message);
   return problem(isFull(error) ? fullStatus : 409, errorText(error));
 }

@@ -1,7 +1,6 @@
 // Decides which offers a receiver accepts, which stream it asks for, and when a copy counts.
 import type { AppsState } from '../../../model/state.ts';
-import type { ForkPoint, KeeperList } from '../../pool/api.ts';
-import { hasLeft } from '../../pool/lineage.ts';
+import type { KeeperList } from '../../pool/api.ts';
 import { awaitedIdentity, holds, replicasOf } from '../plan.ts';
 import { standbyGroupOf } from '../standby-plan.ts';
 import type { Contents, Offer, Part } from '../wire.ts';
@@ -105,33 +104,6 @@ function replacement({ atMs, parts }: Contents, kept: Kept, schedule: AppsState 
     return owners.map((each): InboxEffect => ({ kind: 'release', volume, owner: each }));
   });
   return [...held, ...released];
-}
-
-export interface LeftCopy {
-  readonly volume: string;
-  readonly snapshot: string;
-  readonly fork: ForkPoint;
-}
-
-/**
- * The copies to mark as diverged data before the parts replace them, because the holder has gone back in time. Those of one
- * moment can only be restored together, so all get the mark.
- */
-export function leftCopies(parts: readonly Part[], kept: Kept): readonly LeftCopy[] {
-  const copies = parts.flatMap(({ volume, meta }) =>
-    (kept[volume]?.snapshots ?? []).flatMap((copy) =>
-      replicasOf([copy]).map(({ at }) => ({ volume, meta, copy, at, isLeft: hasLeft(meta, copy) })),
-    ),
-  );
-  const times = copies.flatMap(({ isLeft, at }) => (isLeft ? at : []));
-  const atMs = Math.max(...times);
-  return copies
-    .filter(({ at, copy }) => at === atMs && !copy.marks.some(({ fork }) => fork && fork.atMs >= atMs))
-    .map(({ volume, meta, copy, isLeft }) => ({
-      volume,
-      snapshot: copy.id,
-      fork: { snapshot: isLeft ? meta.id : copy.id, atMs, isReset: true },
-    }));
 }
 
 /** The id of the host from which these volumes are fetched. Undefined: the schedule does not await all from one host. */

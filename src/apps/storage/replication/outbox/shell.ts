@@ -51,8 +51,11 @@ export class Outbox {
   readonly #open = new Map<string, Open>();
 
   readonly routes: readonly Route[] = [
-    this.#route(paths.contents, 'the snapshots of a copy that this host has offered', async ({ delivery }) =>
-      json({ atMs: delivery.atMs, parts: delivery.parts, check: delivery.check } satisfies Contents),
+    this.#route(
+      paths.contents,
+      'the snapshots of a copy that this host has offered',
+      async ({ delivery: { atMs, parts, check, isUnused } }) =>
+        json({ atMs, parts, check, isUnused } satisfies Contents),
     ),
     this.#route(paths.chunk, 'a part of a copy that this host has offered', (open, body) => this.#chunk(open, body)),
   ];

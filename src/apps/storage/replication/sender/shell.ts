@@ -8,7 +8,8 @@ import type { Clock } from '../clock.ts';
 import type { Order } from '../orders.ts';
 import type { Outbox } from '../outbox/shell.ts';
 import { holds } from '../plan.ts';
-import { damagedStatus, fullStatus, type Part } from '../wire.ts';
+import type { Verdict } from '../standing.ts';
+import { aheadStatus, damagedStatus, fullStatus, type Part } from '../wire.ts';
 import { isOrdered, parentsOf, planBatch, withDamage } from './batch.ts';
 import {
   type Attempt,
@@ -61,6 +62,10 @@ export class Sender {
     return behindOf(this.#state, volume, this.#options.clock.nowMs());
   }
 
+  verdict({ key }: Order): Verdict | undefined {
+    return this.#state.lanes.get(key)?.verdict;
+  }
+
   sent(volume: string): SentFacts | undefined {
     return sentOf(this.#state, volume);
   }
@@ -88,12 +93,14 @@ export class Sender {
     } catch (error) {
       const isFinal = error instanceof PeerError && error.status === damagedStatus;
       const isFull = error instanceof PeerError && error.status === fullStatus;
+      const isAhead = error instanceof PeerError && error.status === aheadStatus;
       this.#handle({
         kind: 'failed',
         attempt,
         failure: withDamage(attempt, errorText(error)),
         ...(isFull && { isFull }),
         ...(isFinal && { isFinal }),
+        ...(isAhead && { isAhead }),
       });
     }
     this.#running.delete(attempt.id);
@@ -156,6 +163,7 @@ export class Sender {
         atMs: batch.atMs,
         parts,
         check: attempt.order.check,
+        isUnused: attempt.order.isUnused,
         archives,
         isUrgent: isFinal,
         signal,

@@ -2,6 +2,7 @@
 import type { SentFacts } from '../../../host/facts.ts';
 import type { KeeperList, Snapshot } from '../../pool/api.ts';
 import type { Order } from '../orders.ts';
+import type { Verdict } from '../standing.ts';
 import type { Part } from '../wire.ts';
 
 /** What the holder knows about one copy. */
@@ -33,6 +34,7 @@ export interface Lane {
   readonly failingSinceMs: number | null;
   /** The target had no room for the last attempt. */
   readonly wasFull?: true | undefined;
+  readonly verdict?: Verdict | undefined;
   readonly passes: number;
   readonly sent: ReadonlyMap<string, SentFacts> | null;
 }
@@ -83,6 +85,7 @@ export type SenderEvent =
       readonly failure: string;
       readonly isFull?: true;
       readonly isFinal?: true;
+      readonly isAhead?: true;
     };
 
 export type SenderEffect =

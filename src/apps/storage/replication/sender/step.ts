@@ -7,7 +7,7 @@ import type { Attempt, Lane, LastUses, Progress, SenderEffect, SenderEvent, Send
 
 /** With the 2 s between two looks and a transfer of a few seconds, a copy is at most 15 s behind. */
 const intervalMs = 6_000;
-/** Each attempt brings a target without room to its limit again. */
+/** Each attempt brings a target without room to its limit again, and one that is ahead stays so. */
 const retryMs = { copy: 5_000, move: 500, full: 30_000 } as const;
 /** How often an idle volume is offered while the schedule misses its copy. */
 const remindMs = 30_000;
@@ -31,7 +31,9 @@ export function stepSender(state: SenderState, event: SenderEvent, env: Pick<Env
       return { state: offered(state, event), effects: [] };
     case 'bytes':
       return {
-        state: withProgress(state, event.attempt.order, ({ bytes }) => ({ bytes: bytes + event.count })),
+        state: withProgress(accepted(state, event.attempt), event.attempt.order, ({ bytes }) => ({
+          bytes: bytes + event.count,
+        })),
         effects: [],
       };
     case 'stored':
@@ -98,6 +100,12 @@ function offered(state: SenderState, { attempt, batch }: EventOf<'offered'>): Se
   }));
 }
 
+/** A target asks for bytes only after it has compared the offer with its copy. */
+function accepted(state: SenderState, attempt: Attempt): SenderState {
+  const lane = laneOf(state, attempt);
+  return lane === undefined || lane.verdict === 'accepted' ? state : withLane(state, { ...lane, verdict: 'accepted' });
+}
+
 function stored(
   state: SenderState,
   { attempt, batch, volume }: EventOf<'stored'>,
@@ -129,6 +137,7 @@ function done(state: SenderState, { attempt, batch, parts }: EventOf<'done'>, no
     offeredAtMs: startMs,
     failingSinceMs: null,
     wasFull: undefined,
+    verdict: 'accepted',
     passes,
     sent,
     dueAtMs,
@@ -137,7 +146,7 @@ function done(state: SenderState, { attempt, batch, parts }: EventOf<'done'>, no
 
 function failed(
   state: SenderState,
-  { attempt, failure, isFull, isFinal }: EventOf<'failed'>,
+  { attempt, failure, isFull, isFinal, isAhead }: EventOf<'failed'>,
   nowMs: number,
 ): SenderState {
   const { order, startMs } = attempt;
@@ -148,9 +157,10 @@ function failed(
     order.move?.phase === 'copy' && nowMs - startMs > giveUpMs && !isFull && ownDamageOf(attempt).length === 0;
   const failingSinceMs = hasProgressed ? nowMs : (lane.failingSinceMs ?? nowMs);
   const sent = isFinal || nowMs - failingSinceMs >= giveUpMs ? answerOf(order, () => ({ failure })) : lane.sent;
-  const dueAtMs = nowMs + retryMs[order.move ? 'move' : isFull ? 'full' : 'copy'];
+  const dueAtMs = nowMs + retryMs[order.move ? 'move' : isFull || isAhead ? 'full' : 'copy'];
+  const verdict = isAhead ? 'ahead' : lane.verdict;
   const noted = withProgress(state, order, () => ({ problem: failure }));
-  return withLane(noted, { ...lane, running: null, failingSinceMs, wasFull: isFull, sent, dueAtMs });
+  return withLane(noted, { ...lane, running: null, failingSinceMs, wasFull: isFull, verdict, sent, dueAtMs });
 }
 
 /** Only a move has an answer for the scheduler. */

@@ -1,0 +1,46 @@
+// After a boot, the stored people may be those of an earlier disk, with somebody who was removed since.
+
+import { loadMaster } from '../../lithos/config/master.ts';
+import { bootStageOf } from '../../lithos/tree/boot-wait.ts';
+import type { Stops } from '../daemon.ts';
+import type { RecordStore } from '../records/store.ts';
+import type { People } from './token-holders.ts';
+
+const againMs = 250;
+
+/** Whether the tree still waits after the boot. It does so until the host has a leader, or has found itself alone. */
+export function bootWaitOf(lithosMaster: string): () => boolean {
+  const loaded = loadMaster(lithosMaster);
+  return () => loaded.kind !== 'refused' && bootStageOf(loaded.master) === 'waiting';
+}
+
+/** Marks the people until another host has compared the records, or the wait ends. */
+export function doubtedAtBoot(
+  people: People,
+  records: Pick<RecordStore, 'hasCompared'>,
+  isWaiting: () => boolean,
+  { stops }: Pick<Stops, 'stops'>,
+): People {
+  const isDue = (): boolean => !records.hasCompared() && isWaiting();
+  if (!isDue()) return people;
+  const listeners = new Set<() => void>();
+  let isDoubted = true;
+  const timer = setInterval(() => {
+    if (isDue()) return;
+    isDoubted = false;
+    clearInterval(timer);
+    for (const listener of [...listeners]) listener();
+  }, againMs).unref();
+  stops.push(() => clearInterval(timer));
+  return {
+    now: () => (isDoubted ? people.now().map((each) => ({ ...each, isDoubted: true })) : people.now()),
+    onChange(listener) {
+      listeners.add(listener);
+      const quiet = people.onChange(listener);
+      return () => {
+        listeners.delete(listener);
+        quiet();
+      };
+    },
+  };
+}

@@ -1,0 +1,57 @@
+// Gossip drops the packets of an agent with another cluster key in silence, so such a host looks like one without an agent.
+import { connect } from 'node:tls';
+import { splitAddr } from '../../base/address.ts';
+import { PeerError, peerHttp } from '../../http/peers/peer-http.ts';
+import { tlsClientOptions, tlsPortOf } from '../../http/peers/peer-tls.ts';
+
+export interface OtherKeys {
+  /** The hosts whose agent runs, but refuses the key of this one. */
+  hosts(): readonly string[];
+  /** Asks those that gossip does not hear, if that is due. `silent` has their addresses by name. */
+  follow(silent: ReadonlyMap<string, string>): void;
+}
+
+const [againMs, timeoutMs] = [10_000, 3_000];
+
+/** An agent also refuses a request with a wrong time, but then accepts the key for TLS. */
+function acceptsTls(addr: string, key: Uint8Array): Promise<boolean> {
+  const { host, port = 0 } = splitAddr(addr) ?? {};
+  return new Promise((resolve) => {
+    const socket = connect({ ...tlsClientOptions(key), host, port: tlsPortOf(port) ?? port, timeout: timeoutMs });
+    socket.on('secureConnect', () => resolve(true)).on('close', () => resolve(false));
+    for (const event of ['secureConnect', 'error', 'timeout']) socket.on(event, () => socket.destroy());
+  });
+}
+
+export async function refusesKeys(addr: string, keys: readonly Uint8Array[]): Promise<boolean> {
+  const [http, [key]] = [peerHttp({ keys }), keys];
+  const failure = await http.getJson(addr, '/status', timeoutMs, 2 ** 20).catch((error: unknown) => error);
+  http.stop();
+  return key !== undefined && failure instanceof PeerError && failure.status === 401 && !(await acceptsTls(addr, key));
+}
+
+export function otherKeys(refuses: (addr: string) => Promise<boolean>, onChange: () => void): OtherKeys {
+  let known = new Map<string, { readonly askedAtMs: number; refuses: boolean }>();
+  return {
+    hosts: () => [...known].flatMap(([host, each]) => (each.refuses ? host : [])).sort(),
+    follow(silent) {
+      known = new Map([...known].filter(([host]) => silent.has(host)));
+      for (const [host, addr] of silent) {
+        const before = known.get(host);
+        if (before !== undefined && performance.now() - before.askedAtMs < againMs) continue;
+        const entry = { askedAtMs: performance.now(), refuses: before?.refuses ?? false };
+        known.set(host, entry);
+        void refuses(addr).then((answer) => {
+          if (answer === entry.refuses) return;
+          entry.refuses = answer;
+          onChange();
+        });
+      }
+    },
+  };
+}
+
+/** Whether this host is the one with the wrong key. `others` is the number of all other hosts. */
+export function isShutOut(refusing: readonly string[], others: number): boolean {
+  return 2 * refusing.length > others;
+}

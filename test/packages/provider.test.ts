@@ -1,0 +1,201 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { newKey } from '../../src/cli/host/setup/secrets.ts';
+import type { TreeStatus } from '../../src/lithos/tree/status.ts';
+import { SoakHost } from '../soak/apps/host.ts';
+import { writeYaml } from '../soak/apps/stack.ts';
+import { problemsIn, type StatusOutput } from '../soak/apps/status.ts';
+import { databasesObstacle, writeSqliteImage } from '../soak/apps/volumes/databases.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
+import { story } from '../support/story.ts';
+import { until } from '../support/until.ts';
+import { cannotBoot } from './booted.ts';
+import { connectMachines, type MachineNetwork } from './network.ts';
+import { debianPackage } from './place.ts';
+
+const reason = cannotBoot() ?? databasesObstacle() ?? missingPrograms('keepalived');
+const floating = '10.78.0.80';
+
+describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? ''))(
+  'a host whose provider copies or resets its disk',
+  { timeout: 900_000 },
+  () => {
+    const step = story();
+    const acknowledged: string[] = [];
+    let [dir, network, all] = ['', null as unknown as MachineNetwork, [] as SoakHost[]];
+    /** The members of the cluster. */
+    let hosts: SoakHost[] = [];
+
+    const wait = <T>(what: string, probe: () => Promise<T>) =>
+      until(probe, { what, limitMs: 240_000, intervalMs: 1_000, retryErrors: true });
+    const asked = (): SoakHost => hosts.find(({ machine }) => machine !== null)!;
+    const run = (line: string) => asked().must(`stellwerk ${line}`);
+    const status = async (): Promise<StatusOutput> =>
+      JSON.parse((await asked().run('stellwerk status --all --json 2> /dev/null')).output.split('\n')[0]!);
+    const volume = async () => (await status()).apps[0]!.storage![0]!;
+    const holder = async () => {
+      const { host } = await volume();
+      return hosts.find(({ name }) => name === host)!;
+    };
+    const treeOf = async (host: SoakHost): Promise<TreeStatus> => JSON.parse(await host.must('lithos ps --status'));
+    const runningOn = async (host: SoakHost) =>
+      (await treeOf(host)).containers.flatMap(({ name, pid }) => (pid === null ? [] : name));
+    const linksOf = (host: SoakHost) => host.must('ip -brief address');
+    const sql = (query: string) =>
+      wait(`an answer to ${query}`, () =>
+        asked().must(`curl -fsS -m 5 -H 'Host: notes.apps.test' 'http://${floating}/cgi-bin/sql?${query}'`),
+      );
+    const lostWrites = async () => {
+      const rows = (await sql('all')).split('\n');
+      return acknowledged.filter((id) => !rows.includes(id));
+    };
+
+    async function writeAndCopy(): Promise<void> {
+      const id = `${acknowledged.length + 1}`;
+      await sql(id);
+      acknowledged.push(id);
+      const sinceMs = Date.now();
+      await wait('a current copy', async () =>
+        (await volume()).copies.some(({ state, upTo }) => state === 'current' && (upTo ?? 0) >= sinceMs),
+      );
+    }
+
+    /** The image lacks the last write. */
+    async function imageOf(host: SoakHost): Promise<string> {
+      const image = await host.saveImage();
+      await writeAndCopy();
+      return image;
+    }
+
+    async function continueFromCopy(host: SoakHost): Promise<void> {
+      const ways = await wait('the ways out', async () => {
+        const { output } = await asked().run('stellwerk status notes');
+        return output.includes(`is older on ${host.name} than its copy`) && output;
+      });
+      expect(ways).toMatch(/folder on \w+, without the writes since that snapshot.*--use-copy/);
+      expect(await runningOn(host)).not.toContainEqual(expect.stringContaining('notes'));
+      await run(/from its copy .*?: stellwerk (volumes move [\w/]+)/.exec(ways)?.[1] ?? '');
+      expect(await lostWrites()).toEqual([]);
+      await writeAndCopy();
+    }
+
+    beforeAll(async () => {
+      dir = mkdtempSync(join(tmpdir(), 'provider-'));
+      network = connectMachines(`provider-${process.pid}`, []);
+      all = [1, 2, 3, 4, 5].map((number) => new SoakHost(number, dir, network, { patient: true }));
+      hosts = all.slice(0, 3);
+      await Promise.all(hosts.map((host) => host.install(debianPackage())));
+      for (const host of hosts) await host.setUp(host === hosts[0] ? null : asked());
+      const project = join(dir, 'notes');
+      writeSqliteImage(project);
+      writeYaml(join(project, 'stellwerk.yaml'), {
+        ...{ tls: 'off', config: '/config/web.yaml', files: [], port: 8080, memory: '64Mi' },
+        ...{ update: { watch: '0s' }, volumes: { '/data': 'data' } },
+      });
+      asked().on.copyIn(project, '/srv/notes');
+      await asked().must('cd /srv/notes && stellwerk deploy');
+      await run(`ingress address ${floating}`);
+      await sql('create');
+      await writeAndCopy();
+    }, 900_000);
+
+    afterAll(async () => {
+      await Promise.all(all.map((host) => host.cutPower()));
+      network?.remove();
+      rmSync(dir, { recursive: true, force: true });
+    }, 300_000);
+
+    step('does not start with the files of an earlier disk, and continues from its copy', async () => {
+      const host = await holder();
+      const image = await imageOf(host);
+      await host.cutPower();
+      await host.bootImage(image);
+      await continueFromCopy(host);
+    });
+
+    step('stays out as a clone with the same machine id, until setup makes it a new host', async () => {
+      const [original, clone] = [await holder(), all[3]!];
+      await clone.bootImage(await imageOf(original));
+      await wait('the refusal of the agent', () =>
+        clone.must(`journalctl --unit stellwerk-agent | grep 'copy of the disk of ${original.name}'`),
+      );
+      expect((await treeOf(clone)).copy).toContain(`lacks the address ${original.ip}`);
+      expect(await runningOn(clone)).toEqual([]);
+      expect(await linksOf(clone)).not.toMatch(/10\.83\.|10\.78\.0\.80/);
+      expect(await clone.run('stellwerk setup --as replacement')).toMatchObject({
+        code: 1,
+        output: expect.stringContaining('still runs'),
+      });
+
+      expect(await clone.must('stellwerk setup')).toMatch(/becomes a new host.*notes\/data.*old copies/s);
+      for (const file of ['etc/machine-id', 'etc/lithos/tunnel.key', 'etc/verwalter/tokens'])
+        expect(readFileSync(clone.path(file), 'utf8')).not.toBe(readFileSync(original.path(file), 'utf8'));
+      await wait('the old copy', async () =>
+        (await status()).idleVolumes?.some(({ host, kind }) => host === clone.name && kind === 'old-copy'),
+      );
+      await wait('its router', () => clone.must(`curl -fsS -m 5 -H 'Host: notes.apps.test' http://${clone.ip}/`));
+      expect([await holder(), await lostWrites()]).toEqual([original, []]);
+      await run(`hosts drain ${clone.name}`);
+      await clone.cutPower();
+      await wait('the removal', () => run(`hosts remove ${clone.name}`));
+    });
+
+    let former: SoakHost;
+
+    step('becomes the replacement of its original, and loses no copied write', async () => {
+      const next = all[4]!;
+      former = await holder();
+      const image = await imageOf(former);
+      await former.cutPower();
+      await next.bootImage(image, { machineId: newKey().slice(0, 32) });
+      expect(await next.run('stellwerk setup')).toMatchObject({ code: 1, output: expect.stringContaining('--as new') });
+      await wait('the death of the original', async () =>
+        (await status()).nodes?.some(({ hostname, liveness }) => hostname === former.name && liveness === 'dead'),
+      );
+      expect(await next.must('stellwerk setup --as replacement')).toContain(`replaces ${former.name}`);
+      next.name = former.name;
+      hosts = hosts.map((host) => (host === former ? next : host));
+      await continueFromCopy(next);
+      await wait('a cluster without errors', async () => {
+        const left = problemsIn(await status()).filter(
+          ({ kind }) => !/^(?:disk-full|memory-low|app-errors|oom-kills)$/.test(kind),
+        );
+        if (left.length > 0) throw new Error(JSON.stringify(left));
+        return true;
+      });
+    });
+
+    step('takes neither the address nor its volume when it returns after its removal and a new key', async () => {
+      const file = 'etc/verwalter/cluster.key';
+      const [old, next] = [readFileSync(asked().path(file), 'utf8').trim(), newKey()];
+      for (const keys of [[old, next], [next, old], [next]]) {
+        for (const host of hosts) writeFileSync(host.path(file), `${keys.join('\n')}\n`);
+        await Promise.all(hosts.map((host) => host.must('systemctl restart stellwerk-agent')));
+      }
+      await former.switchOn();
+      await wait('the wait without a limit', async () => (await treeOf(former)).boot?.obstacle);
+      expect(await runningOn(former)).not.toContainEqual(expect.stringContaining('notes'));
+      expect((await former.run('pgrep keepalived')).code).toBe(1);
+      const own = await wait('its own explanation', async () => {
+        const { output } = await former.run('stellwerk status');
+        return output.includes('probably removed from the cluster') && output;
+      });
+      expect(own).not.toMatch(/systemctl restart stellwerk-agent|hosts remove HOST/);
+      await wait('the refusal in its tree', async () => (await treeOf(former)).boot?.isRefused);
+      await writeAndCopy();
+      expect(await lostWrites()).toEqual([]);
+      await former.cutPower();
+    });
+
+    step('serves as a survivor that reaches nobody', async () => {
+      const survivor = await holder();
+      await survivor.must('sync');
+      await Promise.all(hosts.map((host) => host.cutPower()));
+      await survivor.switchOn();
+      expect(await lostWrites()).toEqual([]);
+      expect((await treeOf(survivor)).boot).toMatchObject({ isWaiting: false, isAlone: true });
+    });
+  },
+);
