@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { UnknownAddress } from './apps/machine-record.ts';
 import { appsStateOf } from '../apps/model/state.ts';
 import { keyFileOf } from '../apps/setup/keys.ts';
 import { logToJournalOrJson } from '../base/log.ts';
@@ -40,7 +41,7 @@ export function runAgent(options: AgentOptions): Promise<number> {
     failed: (error) => {
       // Scripts of the original verwalter expect 3 for every failure to start.
       // An address may come later, as from DHCP or a VPN, so systemd must try again.
-      if (error instanceof ListenError || error instanceof UdpBindError || mayPass(error)) return exitCodes.noHttp;
+      if ([ListenError, UdpBindError, UnknownAddress].some((kind) => error instanceof kind) || mayPass(error)) return exitCodes.noHttp;
       return incurable(exitCodes.noHttp);
     },
   });

@@ -26,6 +26,15 @@ describe('the confirmation of the process configs', () => {
     expect(dueConfirmation(rendered(two, ['site', 'router']), waiting)).toEqual({ waitsAtBoot: true });
   });
 
+  it('is given despite a failed role if the schedule still wants the waiting container', () => {
+    const tree = { ...waiting, containers: [{ name: 'app@ledger/db.0', sandbox: 'app@ledger', unconfirmed: true }] as never };
+    const given = [{}, { leaving: true }].map((instance) => {
+      const locals = [{ container: 'app@ledger/db.0', instance }] as never;
+      return dueConfirmation({ ...rendered(two, ['ledger']), locals }, tree);
+    });
+    expect(given).toEqual([{ waitsAtBoot: true }, null]);
+  });
+
   it('needs the schedule of a leader, and a removed host refuses it once', () => {
     const stale = { ...rendered(two), isCurrent: false };
     const refused = { ...waiting, boot: { ...waiting.boot, isRefused: true as const } };

@@ -94,7 +94,7 @@ it('the record has the hosts that gossip has not heard since the start of the ag
 describe('setup on a copy', () => {
   const facts: CopyFacts = {
     ...{ original: record.host, answer: null, member: '192.0.2.1:8379', hostname: 'web4' },
-    ...{ hasSameId: true, given: undefined, address: undefined },
+    ...{ mayRun: false, hasSameId: true, given: undefined, address: undefined },
   };
 
   it.each<[Partial<CopyFacts>, string]>([
@@ -110,6 +110,7 @@ describe('setup on a copy', () => {
     [{}, /Nothing was changed.*--as new.*--as replacement/s],
     [{ hostname: 'web2', address: '192.0.2.9', answer: 'refused' }, /Choose/],
     [{ answer: 'open', given: 'replacement' }, /still runs at 192.0.2.2:8379/],
+    [{ answer: 'refused', mayRun: true, given: 'replacement' }, /may still run its programs/],
     [{ answer: 'open', hostname: 'web2' }, /hostnamectl set-hostname/],
     [{ given: 'new', member: undefined }, /no host of the cluster of web2 answers/],
   ])('refuses %j', (more, text) => {

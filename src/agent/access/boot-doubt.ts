@@ -1,18 +1,10 @@
 // After a boot, the stored people may be those of an earlier disk, with somebody who was removed since.
 
-import { loadMaster } from '../../lithos/config/master.ts';
-import { bootStageOf } from '../../lithos/tree/boot-wait.ts';
 import type { Stops } from '../daemon.ts';
 import type { RecordStore } from '../records/store.ts';
 import type { People } from './token-holders.ts';
 
 const againMs = 250;
-
-/** Whether the tree still waits after the boot. It does so until the host has a leader, or has found itself alone. */
-export function bootWaitOf(lithosMaster: string): () => boolean {
-  const loaded = loadMaster(lithosMaster);
-  return () => loaded.kind !== 'refused' && bootStageOf(loaded.master) === 'waiting';
-}
 
 /** Marks the people until another host has compared the records, or the wait ends. */
 export function doubtedAtBoot(

@@ -13,12 +13,18 @@ function processesDirOf(lithosMaster: string): string | null {
   return loaded.kind === 'refused' ? null : loaded.master.processesDir;
 }
 
+/** The machine has the recorded id, so its address or its interface may only be late. */
+export class UnknownAddress extends Error {}
+
 /** Throws on a copy. Its agent would take the place of the original in gossip, or run the same instances beside it. */
 export function refuseCopy(lithosMaster: string, warn: (line: string) => void): void {
   const folder = processesDirOf(lithosMaster);
   const record = folder === null ? null : readMachineRecord(folder, warn);
-  const difference = record && differenceOf(record, presentMachine());
-  if (difference !== null) throw new Error(`${difference}. ${copyAdvice}`);
+  if (record === null) return;
+  const machine = presentMachine();
+  const difference = differenceOf(record, machine);
+  const Failure = machine.machineId === record.machineId ? UnknownAddress : Error;
+  if (difference !== null) throw new Failure(`${difference}. ${copyAdvice}`);
 }
 
 export interface RecorderOptions {

@@ -55,6 +55,7 @@ import { contentsRoutes } from './contents-routes.ts';
 import { databaseTrial } from './database-trial.ts';
 import { imageParts, imageRoutes } from './image-routes.ts';
 import { machineRecorder } from './machine-record.ts';
+import { bootWaitOf } from '../containers/boot-wait.ts';
 import { otherHosts } from './other-hosts.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
@@ -200,8 +201,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       images,
       isDrained,
       folders: () => folders,
-      // The first offer may precede the first answer of the tree.
-      isBooting: (): boolean => host.status === null || host.status.boot?.isWaiting === true,
+      isBooting: bootWaitOf(options.lithosMaster),
       trial: databaseTrial(options),
       onChange: () => loop.wake(),
     },
@@ -383,7 +383,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       state: peers.leadership().role === 'leader' ? state() : null,
       held: state(),
       absences: witness.absences(),
-      otherKeys: strangers.hosts(),
+      otherKeys: { hosts: strangers.hosts(), others: otherHosts(state(), peers).length },
       // A host that hears another one has its address, and listing the interfaces is expensive.
       missingAddress: peers.leadership().role === 'none' && isMissing(options.host) ? options.host : undefined,
       isDrained,

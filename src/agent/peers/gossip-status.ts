@@ -6,6 +6,7 @@ import type { PeerTlsMode } from '../../http/peers/peer-tls-mode.ts';
 /** Asks other agents whether they can read encrypted gossip (src/cluster/clear-text.ts). */
 export interface GossipStatusClient {
   isOld(addr: string): Promise<boolean>;
+  get(addr: string, path: string): Promise<unknown>;
   stop(): void;
 }
 
@@ -30,15 +31,16 @@ export function gossipStatusClient(mode: PeerTlsMode, keys: readonly Uint8Array[
     log: () => {},
   });
   const [tls, clear] = [peerHttp({ keys, connector }), peerHttp({ keys })];
-  const inClear = (addr: string): Promise<unknown> => clear.getJson(addr, '/status', timeoutMs, maxBytes);
-  const statusOf = (addr: string): Promise<unknown> => {
-    if (mode === 'off') return inClear(addr);
-    if (mode === 'required') return tls.getJson(addr, '/status', timeoutMs, maxBytes);
-    return tls.getJson(addr, '/status', optionalTlsMs, maxBytes).catch(() => inClear(addr));
+  const get = (addr: string, path: string): Promise<unknown> => {
+    const inClear = (): Promise<unknown> => clear.getJson(addr, path, timeoutMs, maxBytes);
+    if (mode === 'off') return inClear();
+    if (mode === 'required') return tls.getJson(addr, path, timeoutMs, maxBytes);
+    return tls.getJson(addr, path, optionalTlsMs, maxBytes).catch(inClear);
   };
   return {
+    get,
     async isOld(addr) {
-      const status = await statusOf(addr);
+      const status = await get(addr, '/status');
       return isObject(status) && status.gossip === undefined;
     },
     stop() {

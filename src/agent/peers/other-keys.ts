@@ -13,21 +13,26 @@ export interface OtherKeys {
 
 const [againMs, timeoutMs] = [10_000, 3_000];
 
-/** An agent also refuses a request with a wrong time, but then accepts the key for TLS. */
-function acceptsTls(addr: string, key: Uint8Array): Promise<boolean> {
+/** `none`: nothing listens, or a firewall is in the way. */
+function handshakeWith(addr: string, key: Uint8Array): Promise<'accepted' | 'rejected' | 'none'> {
   const { host, port = 0 } = splitAddr(addr) ?? {};
   return new Promise((resolve) => {
     const socket = connect({ ...tlsClientOptions(key), host, port: tlsPortOf(port) ?? port, timeout: timeoutMs });
-    socket.on('secureConnect', () => resolve(true)).on('close', () => resolve(false));
-    for (const event of ['secureConnect', 'error', 'timeout']) socket.on(event, () => socket.destroy());
+    socket.on('secureConnect', () => resolve('accepted')).on('close', () => resolve('none'));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code?.startsWith('ERR_SSL_') ? 'rejected' : 'none'));
+    for (const event of ['secureConnect', 'timeout']) socket.on(event, () => socket.destroy());
   });
 }
 
+/** In clear text, an agent refuses everything if it requires TLS (403), and otherwise also a wrong time (401). */
 export async function refusesKeys(addr: string, keys: readonly Uint8Array[]): Promise<boolean> {
   const [http, [key]] = [peerHttp({ keys }), keys];
   const failure = await http.getJson(addr, '/status', timeoutMs, 2 ** 20).catch((error: unknown) => error);
   http.stop();
-  return key !== undefined && failure instanceof PeerError && failure.status === 401 && !(await acceptsTls(addr, key));
+  const status = failure instanceof PeerError ? failure.status : null;
+  if (key === undefined || (status !== 401 && status !== 403)) return false;
+  const handshake = await handshakeWith(addr, key);
+  return handshake === 'rejected' || (handshake === 'none' && status === 401);
 }
 
 export function otherKeys(refuses: (addr: string) => Promise<boolean>, onChange: () => void): OtherKeys {
@@ -51,7 +56,7 @@ export function otherKeys(refuses: (addr: string) => Promise<boolean>, onChange:
   };
 }
 
-/** Whether this host is the one with the wrong key. `others` is the number of all other hosts. */
+/** Whether this host is the one with the wrong key, which one refusal does not show. `others` is the number of all other hosts. */
 export function isShutOut(refusing: readonly string[], others: number): boolean {
-  return 2 * refusing.length > others;
+  return refusing.length > 1 && 2 * refusing.length > others;
 }

@@ -4,7 +4,7 @@ import type { ClusterFacts } from './facts.ts';
 import { declared, isKind } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
-type Facts = Pick<ClusterFacts, 'hostname' | 'apps' | 'otherKeys' | 'missingAddress'>;
+type Facts = Pick<ClusterFacts, 'hostname' | 'otherKeys' | 'missingAddress'>;
 
 function isAbsence(finding: Finding): boolean {
   return isKind(finding, 'agent-down') || isKind(finding, 'node-gone');
@@ -12,7 +12,8 @@ function isAbsence(finding: Finding): boolean {
 
 /** Replaces those of the findings about the cluster that have such a cause. */
 export function withCauses(findings: readonly Finding[], facts: Facts): readonly Finding[] {
-  const { hostname, apps, otherKeys = [], missingAddress } = facts;
+  const { hostname, missingAddress } = facts;
+  const { hosts: otherKeys = [], others = 0 } = facts.otherKeys ?? {};
   const insteadOfAll = (own: Finding): readonly Finding[] => [
     own,
     ...findings.filter((each) => !isAbsence(each) && !isKind(each, 'no-leader')),
@@ -21,14 +22,14 @@ export function withCauses(findings: readonly Finding[], facts: Facts): readonly
     const message = `No interface of ${hostname} has its address ${missingAddress} any more, so it hears no other host`;
     return insteadOfAll({ ...declared('address-lost'), host: hostname, message });
   }
-  if (isShutOut(otherKeys, Object.keys(apps?.hosts ?? {}).length - 1) && otherKeys.length > 0) {
+  if (isShutOut(otherKeys, others)) {
     const message = `The agents of the other hosts run, but refuse the key of ${hostname} (${otherKeys.join(', ')}). It was probably removed from the cluster, or has missed a change of the keys. What it shows and runs may be outdated`;
-    return insteadOfAll({ ...declared('key-refused', { host: hostname, isOwn: true }), host: hostname, message });
+    return insteadOfAll({ ...declared('key-refused', { host: hostname, side: 'own' }), host: hostname, message });
   }
   return findings.map((each) => {
     const host = each.host ?? '';
     if (!isAbsence(each) || !otherKeys.includes(host)) return each;
-    const message = `The agent of ${host} runs, but has another cluster key. It has probably missed a change of the keys, or was reset to an earlier disk`;
-    return { ...each, ...declared('key-refused', { host, isOwn: false }), message };
+    const message = `The agent of ${host} runs, but has another cluster key. ${others === 1 ? 'One of the two was probably removed, has' : 'It has probably'} missed a change of the keys, or was reset to an earlier disk`;
+    return { ...each, ...declared('key-refused', { host, side: others === 1 ? 'either' : 'other' }), message };
   });
 }

@@ -157,8 +157,8 @@ export interface AppsFacts {
   readonly held?: AppsState | null;
   /** By the name of a host with apps that gossip does not hear. */
   readonly absences?: ReadonlyMap<string, Absence> | undefined;
-  /** The hosts whose agent refuses the key of this one. */
-  readonly otherKeys?: readonly string[] | undefined;
+  /** The hosts whose agent refuses the key of this one, and the number of all other hosts. */
+  readonly otherKeys?: { readonly hosts: readonly string[]; readonly others: number } | undefined;
   /** The address on which the agent listens, if no interface has it. */
   readonly missingAddress?: string | undefined;
   /** Null unless this node watches the routers. */

@@ -111,6 +111,7 @@ export class AppHost {
         isCleared: this.#options.isCleared() && !isDoubted,
         state,
         roles,
+        locals,
       },
       status,
     );

@@ -12,8 +12,8 @@ export async function startWaiting(config: string): Promise<number> {
     if (loaded.kind === 'refused') throw new Error(loaded.problems.map(formatProblem).join('\n'));
     const tree = treeClient(join(loaded.master.runtimeDir, 'tree.sock'));
     const names = (await tree.status()).containers.flatMap(({ name, unconfirmed }) => (unconfirmed ? name : []));
-    if (names.length > 0) await tree.startWaiting();
-    process.stdout.write(names.map((name) => `${name} starts.\n`).join('') || 'No container waits for a schedule.\n');
+    await tree.startWaiting();
+    process.stdout.write(names.map((name) => `${name} starts.\n`).join('') || 'No container waits for a schedule now.\n');
     return 0;
   } catch (error) {
     process.stderr.write(`lithos start-waiting: ${errorText(error)}\n`);

@@ -61,7 +61,7 @@ export function differenceOf(record: MachineRecord | null, machine: Machine): st
   // Behind a NAT, many machines have the same private address.
   const hasOwnAddress = hardware.length === 0 || splitAddr(host.addr)?.host === address;
   const isKnown =
-    address === null ||
+    address === null ? hardware.length === 0 : 
     (hasOwnAddress && machine.hasAddress(address)) ||
     hardware.some((each) => machine.hardware.includes(each));
   return isKnown ? null : `${copy}: it has other hardware, and lacks the address ${splitAddr(host.addr)?.host}`;

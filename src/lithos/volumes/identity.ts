@@ -73,11 +73,10 @@ export function claimVolume(path: string, claim: VolumeClaim, context: ClaimCont
   if (decision === 'done') return null;
   if (typeof decision === 'object') throw new BadRequest(`${path} ${decision.refusal}`, 409);
 
-  const time = new Date(context.nowMs).toISOString().replace(/[-:]|\..*/g, '');
-  const aside = decision === 'empty' && folder?.isEmpty === false ? `${path}@${time}` : null;
+  const aside = decision === 'empty' && folder?.isEmpty === false ? asidePathOf(path, context.nowMs) : null;
   if (aside !== null) setAside(path, aside, context);
   else if (decision === 'empty') removeEmptyFolder(path);
-  if (record === 'unreadable') renameSync(recordPathOf(path), `${recordPathOf(path)}@${time}`);
+  if (record === 'unreadable') renameSync(recordPathOf(path), asidePathOf(recordPathOf(path), context.nowMs));
   if (mkdirSync(dirname(path), { recursive: true, mode: 0o755 }) !== undefined) syncFolder(dirname(dirname(path)));
   const stamp = inspectFolder(path)?.stamp ?? null;
   const isNew = decision === 'empty' || (claim.content === 'create' && folder?.isEmpty === true);
@@ -86,6 +85,10 @@ export function claimVolume(path: string, claim: VolumeClaim, context: ClaimCont
   writeVolumeRecord(path, { id, generation, usedAtMs: context.nowMs, folder: stamp, ...content, ...plain });
   const text = `${path} is generation ${generation} of the volume ${id}`;
   return aside === null ? text : `${text}; its former files are in ${aside}`;
+}
+
+export function asidePathOf(path: string, nowMs: number): string {
+  return `${path}@${new Date(nowMs).toISOString().replace(/[-:]|\..*/g, '')}`;
 }
 
 function setAside(path: string, aside: string, { maySetAside }: ClaimContext): void {

@@ -86,7 +86,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'volume-damaged': [{ volume: 'shop/data', copyHost: 'web2', sound: '20260504T120341-0a1b2c3d' }],
   'copy-damaged': [{ volume: 'shop/data', hasSource: true }],
   'snapshot-damaged': [{ volume: 'shop/data', snapshots: ['20260504T120341-0a1b2c3d'] }],
-  'key-refused': [true, false].map((isOwn) => ({ host: 'web1', isOwn })),
+  'key-refused': (['own', 'other', 'either'] as const).map((side) => ({ host: 'web1', side })),
   'clock-difference': [{ isRefused: true }],
   'folder-diverged': [{ volume: 'shop/data', host: 'web1' }],
   'volume-diverged': [

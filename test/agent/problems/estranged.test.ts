@@ -3,10 +3,9 @@ import { clockFindings } from '../../../src/agent/problems/cluster.ts';
 import { withCauses } from '../../../src/agent/problems/estranged.ts';
 import { tunnelFindings } from '../../../src/agent/problems/tunnels.ts';
 
-const apps = { hosts: { web1: {}, web2: {}, web3: {} } } as never;
 const down = (host: string) => ({ kind: 'agent-down', host });
 const causes = (findings: readonly object[], facts: object) =>
-  withCauses(findings as never, { hostname: 'web1', apps, ...facts }).map(({ kind, host, severity }) => [
+  withCauses(findings as never, { hostname: 'web1', ...facts }).map(({ kind, host, severity }) => [
     kind,
     host,
     severity,
@@ -14,14 +13,18 @@ const causes = (findings: readonly object[], facts: object) =>
 const alone = [{ kind: 'no-leader' }, down('web2'), down('web3')];
 
 it('a host whose key the others refuse blames neither their agents nor the election', () => {
-  expect(causes(alone, { otherKeys: ['web2', 'web3'] })).toEqual([['key-refused', 'web1', 'critical']]);
+  expect(causes(alone, { otherKeys: { hosts: ['web2', 'web3'], others: 2 } })).toEqual([['key-refused', 'web1', 'critical']]);
 });
 
 it('the others name the one host with another key', () => {
-  expect(causes([down('web2'), down('web3')], { otherKeys: ['web3'] })).toEqual([
+  expect(causes([down('web2'), down('web3')], { otherKeys: { hosts: ['web3'], others: 2 } })).toEqual([
     ['agent-down', 'web2', undefined],
     ['key-refused', 'web3', 'error'],
   ]);
+});
+
+it('neither of two hosts takes itself for the removed one', () => {
+  expect(causes([down('web2')], { otherKeys: { hosts: ['web2'], others: 1 } })).toEqual([['key-refused', 'web2', 'error']]);
 });
 
 it('a host without its address reports only that', () => {

@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { stringify } from 'yaml';
@@ -197,7 +197,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       );
     });
 
-    step('keeps the newer copy when its host is reset to an earlier disk, and returns to it', async () => {
+    step('keeps the newer copy when its host has started from an earlier disk, and returns to it', async () => {
       await copied();
       const host = await home();
       const root = host.path('data/volumes');
@@ -211,6 +211,8 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       execFileSync('btrfstune', ['-f', '-m', image]);
       renameSync(image, pool);
       await mountPool(root);
+      // As if the host had started alone. packages/provider has the usual case, in which the program waits.
+      rmSync(host.path('lithos/processes/.wait-at-boot'));
       await host.switchOn();
 
       const status = async () => (await cluster.run(['status', '--all'], { to: [cluster.host('web3').addr] })).output;

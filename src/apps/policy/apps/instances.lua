@@ -138,7 +138,7 @@ function instances.loses_volume(app, instance)
   if instance.kind and (place.home(app, program) or instance.host) ~= instance.host then return true end
   if volumes.are_usable(app, program) then return false end
   -- A running program keeps its folder even if the path no longer leads to it.
-  if place.lost_volume(app, program) then return not instance.ready end
+  if place.lost_volume(app, program) then return not instance.ready or instance.asleep ~= nil end
   return not instance.held
 end
 

@@ -5,7 +5,7 @@ import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
 import { mayRun } from '../../model/sighting.ts';
-import { siteOfTarget } from '../../model/standby.ts';
+import { siteOfTarget, targetOf } from '../../model/standby.ts';
 import {
   type AppState,
   type AppsState,
@@ -81,7 +81,7 @@ function lossTexts(app: AppState, process: string | null, volume: string, eviden
     const others = adviceText(advice`For the other ways and what they lose, see: ${stellwerk('status', app.name)}`);
     return {
       summary: [fact, ways[0], others].join('. '),
-      text: [`${fact}.`, ...ways, ...standbyLines(app)].join('\n'),
+      text: [`${fact}.`, ...ways, ...standbyLines(app, identity)].join('\n'),
     };
   };
   if (!isAway)
@@ -102,8 +102,12 @@ function lossTexts(app: AppState, process: string | null, volume: string, eviden
   return { summary: text, text };
 }
 
-function standbyLines({ name, standby }: AppState): readonly string[] {
+function standbyLines({ name, standby }: AppState, identity: VolumeState | undefined): readonly string[] {
   if (standby?.role !== 'active') return [];
+  if (identity?.ahead?.[targetOf(standby.site)]) {
+    const takeover = stellwerk('sites', 'takeover', name, '--to', standby.site);
+    return [adviceText(advice`To continue with the later writes of the standby in ${standby.site}, switch this site off, and run: ${takeover}`)];
+  }
   const look = stellwerk('status', name, '--to', standby.site);
   return [
     adviceText(

@@ -10,6 +10,8 @@ export interface CopyFacts {
   readonly answer: 'open' | 'refused' | null;
   /** An agent of the cluster that answers, as `IP:PORT`. */
   readonly member: string | undefined;
+  /** A machine without an agent is at that address, and the cluster has not removed the original. */
+  readonly mayRun: boolean;
   readonly hostname: string;
   readonly hasSameId: boolean;
   /** The values of --as and --address. */
@@ -22,6 +24,7 @@ export function roleOfCopy({
   original,
   answer,
   member,
+  mayRun,
   hostname,
   hasSameId,
   given,
@@ -42,6 +45,10 @@ export function roleOfCopy({
   if (role === 'replacement' && answer === 'open')
     throw new Error(
       `the original ${name} still runs at ${original.addr}. Switch it off first, or add this machine as a further host: stellwerk setup --as new`,
+    );
+  if (role === 'replacement' && mayRun)
+    throw new Error(
+      `a machine answers at ${original.addr}, so ${name} may still run its programs without its agent. Switch it off. If that is another machine, first run on a member: stellwerk hosts remove ${name}`,
     );
   if (role === 'new' && member === undefined)
     throw new Error(

@@ -12,6 +12,11 @@ import { answerAt } from '../../../lithos/machine/answers.ts';
 import { hasAddress, presentMachine } from '../../../lithos/machine/present.ts';
 import { differenceOf, type MachineRecord, machineFile, readMachineRecord } from '../../../lithos/machine/record.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
+import { asidePathOf } from '../../../lithos/volumes/identity.ts';
+import { renameFolder } from '../../../lithos/volumes/pool.ts';
+import { recordPathOf } from '../../../lithos/volumes/record.ts';
+import { gossipStatusClient } from '../../../agent/peers/gossip-status.ts';
+import { readKeys } from '../../../agent/access/identity.ts';
 import { addRecord, removeInstances } from '../backup/detach.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { type CopyRole, copyLines, roleOfCopy } from './copy-plan.ts';
@@ -45,17 +50,30 @@ export async function examineCopy(
     ? readMachineRecord(masterOf(options.lithosMaster).processesDir, say)
     : null;
   const machine = presentMachine();
-  if (record === null || differenceOf(record, machine) === null) return null;
+  if (record === null || differenceOf(record, machine) === null) {
+    if (given !== undefined) say('This machine is not known as a copy of another host, so --as has no effect.');
+    return null;
+  }
   const addrs = [record.host.addr, ...record.members];
   const answers = await Promise.all(
     addrs.map((addr) => (hasAddress(splitAddr(addr)?.host ?? '') ? null : answerAt(addr))),
   );
   const member = join ?? addrs.find((_, index) => answers[index] === 'open');
+  const isMember = answers[0] === 'refused' && record.members.length > 0 && !(await isRemoved(record, addrs[answers.indexOf('open')], options));
   const role = roleOfCopy({
+    mayRun: isMember,
     ...{ original: record.host, answer: answers[0] ?? null, member, hostname: shortHostname() },
     ...{ hasSameId: machine.machineId === record.machineId, given, address },
   });
   return { role, record, member };
+}
+
+/** False also if no member tells. */
+async function isRemoved({ host }: MachineRecord, member: string | undefined, options: AgentConfig['options']): Promise<boolean> {
+  const client = gossipStatusClient(options.peerTls, options.clusterKeyFile === undefined ? [] : readKeys(options.clusterKeyFile));
+  const answer = member && (await client?.get(member, '/v1/forgotten').catch(() => null));
+  client?.stop();
+  return (answer as { readonly nodes?: readonly { readonly id: string }[] } | null)?.nodes?.some(({ id }) => id === host.id) === true;
 }
 
 /** The record of the original stays, so the machine still does nothing, and an interrupted setup can take another role. */
@@ -85,11 +103,12 @@ function replaceMachineId(): void {
   run('systemctl', 'restart', 'systemd-journald.service');
 }
 
-/** Call it when the cluster has accepted the machine, and before its agent starts. */
+/** Call it when the cluster has accepted the machine and the options have its address, and before its agent starts. */
 export function releaseCopy({ role, record }: Copy, { options }: AgentConfig, keys: readonly Uint8Array[]): void {
   const { id, hostname } = record.host;
   if (role === 'new') {
     removeInstances('/');
+    setVolumesAside();
     if (options.tokenFile !== undefined) replaceToken(options.tokenFile, hostname);
   }
   if (role === 'replacement') {
@@ -100,6 +119,16 @@ export function releaseCopy({ role, record }: Copy, { options }: AgentConfig, ke
   // They have read the id at their start. The tree must also forget the instances of the original before it may act.
   run('systemctl', 'try-restart', 'lithos-tree.service', 'stellwerk-keeper.service');
   rmSync(machineFile(masterOf(options.lithosMaster).processesDir), { force: true });
+}
+
+/** Under their own names, `volumes move` would prefer these folders to a current copy. */
+function setVolumesAside(): void {
+  const dir = volumesDirOf('/');
+  for (const volume of volumesIn('/', dir)) {
+    const path = `${dir}/${volume}`;
+    renameFolder(path, asidePathOf(path, Date.now()));
+    rmSync(recordPathOf(path), { force: true });
+  }
 }
 
 function replaceToken(file: string, original: string): void {

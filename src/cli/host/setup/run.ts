@@ -83,10 +83,11 @@ export async function runSetup({
   const host = copy === null || copy.role === 'same' ? named : copy.member;
   const joined = host === undefined ? null : await joinCluster(host, config, keys, keyFile);
   const placement = await findPlacement(address, hasMoved ? null : configuredPlacement(config), joined?.path ?? null);
-  if (copy !== null) releaseCopy(copy, config, keys ?? []);
   announce(placement, config, joined);
   const chosen = placement.advertise ?? placement.host;
-  const isNew = await write(config, keyFile, keys === null, placement, joined?.welcome ?? null);
+  const isNew = await write(config, keyFile, keys === null, placement, joined?.welcome ?? null, () => {
+    if (copy !== null) releaseCopy(copy, config, keys ?? []);
+  });
   const { options } = readAgentConfig();
   const agent = localAgent(options);
   const state = await waitForCluster(agent, options, joined !== null);
@@ -204,6 +205,7 @@ async function write(
   needsKey: boolean,
   { host: address, advertise }: Placement,
   welcome: Welcome | null,
+  beforeStart: () => void,
 ): Promise<boolean> {
   const { options, file } = config;
   const group = agentOwner().gid;
@@ -225,6 +227,7 @@ async function write(
   restart(() => {
     // Hosts of a former cluster would count as missing ones of this cluster, and could prevent a leader.
     if (needsKey) rmSync(join(options.storageDir, 'peers.json'), { force: true });
+    beforeStart();
   });
   return true;
 }
