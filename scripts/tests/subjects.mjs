@@ -135,6 +135,15 @@ export const subjects = [
     ['storage/', 'cli/backup', 'compose/full-disk', 'recovery', 'upgrade/'],
   ],
   [
+    [
+      'src/lithos/machine/',
+      'src/lithos/tree/boot-wait',
+      'src/apps/storage/replication/standing',
+      'src/agent/peers/other-keys',
+    ],
+    ['provider.'],
+  ],
+  [
     ['src/apps/databases/', 'src/cli/apps/db/'],
     ['deploy/databases', 'storage/backups'],
   ],
@@ -153,6 +162,7 @@ export const subjects = [
       'setup',
       'ssh-setup',
       'private-network',
+      'provider.',
       'host',
       'firewalls',
       'operations',

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { UnknownAddress } from './apps/machine-record.ts';
 import { appsStateOf } from '../apps/model/state.ts';
 import { keyFileOf } from '../apps/setup/keys.ts';
 import { logToJournalOrJson } from '../base/log.ts';
@@ -11,6 +10,7 @@ import { incurable, mayPass } from '../native/service-exit.ts';
 import { auditRoute } from '../verwalter/api/audit-route.ts';
 import { type AuditLog, openAuditLog } from '../verwalter/log/audit-log.ts';
 import { startAlerting } from './alerts/start.ts';
+import { UnknownAddress } from './apps/machine-record.ts';
 import { type Apps, startApps } from './apps/start.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
 import { datacenterRoutes } from './datacenters/routes.ts';
@@ -41,7 +41,8 @@ export function runAgent(options: AgentOptions): Promise<number> {
     failed: (error) => {
       // Scripts of the original verwalter expect 3 for every failure to start.
       // An address may come later, as from DHCP or a VPN, so systemd must try again.
-      if ([ListenError, UdpBindError, UnknownAddress].some((kind) => error instanceof kind) || mayPass(error)) return exitCodes.noHttp;
+      if ([ListenError, UdpBindError, UnknownAddress].some((kind) => error instanceof kind) || mayPass(error))
+        return exitCodes.noHttp;
       return incurable(exitCodes.noHttp);
     },
   });

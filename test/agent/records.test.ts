@@ -183,6 +183,7 @@ describe('a change', () => {
 
   test('that follows from an outdated value is refused, and brings no removed person back', async () => {
     const { all } = nodes(3);
+    await Promise.all(all.map((node) => node.exchange('1')));
     const removal = newRecord([key], new Map(), 'people/bob', null, Date.now());
     await Promise.all([1, 2].map((n) => all[n]?.route.handle({ body: { records: [removal] } } as never)));
     await expect(all[0]?.set({ 'people/bob': 2 }, 'derived')).rejects.toThrow('had missed an earlier change');

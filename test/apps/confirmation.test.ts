@@ -27,7 +27,10 @@ describe('the confirmation of the process configs', () => {
   });
 
   it('is given despite a failed role if the schedule still wants the waiting container', () => {
-    const tree = { ...waiting, containers: [{ name: 'app@ledger/db.0', sandbox: 'app@ledger', unconfirmed: true }] as never };
+    const tree = {
+      ...waiting,
+      containers: [{ name: 'app@ledger/db.0', sandbox: 'app@ledger', unconfirmed: true }] as never,
+    };
     const given = [{}, { leaving: true }].map((instance) => {
       const locals = [{ container: 'app@ledger/db.0', instance }] as never;
       return dueConfirmation({ ...rendered(two, ['ledger']), locals }, tree);

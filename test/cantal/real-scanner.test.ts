@@ -62,10 +62,14 @@ test('a program’s counter is found, and its rate is summed by host', async () 
     writeValues(1000 + 50 * step);
     await scans(1);
   }
+  // On a busy machine, the news of a scan can be older than the last value.
+  const last = () =>
+    cantal.query({ last: { series: { source: 'Fine', condition: ['Eq', 'metric', metric] }, extract: ['Tip'] } });
+  while (!/\b1200\b/.test(JSON.stringify(last()))) await scans(1);
   const answer = cantal.query({
     rate: {
       series: { source: 'Fine', condition: ['And', ['Eq', 'metric', metric], ['Eq', 'group', 'web']] },
-      extract: ['HistoryByNum', 6],
+      extract: ['HistoryByNum', 1_000],
       functions: [['NonNegativeDerivative'], ['SumBy', 'node', 'Ignore']],
     },
     state: { series: { source: 'Tip', condition: ['Eq', 'state', metric] } },

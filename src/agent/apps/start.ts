@@ -42,6 +42,7 @@ import { nameInSchedule, rolesOfNode } from '../../verwalter/render/variables.ts
 import { hasDamagedSchedule } from '../../verwalter/schedule/storage.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { deployAuthority } from '../access/deploy-key.ts';
+import { bootWaitOf } from '../containers/boot-wait.ts';
 import type { TreeAccess } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
@@ -55,7 +56,6 @@ import { contentsRoutes } from './contents-routes.ts';
 import { databaseTrial } from './database-trial.ts';
 import { imageParts, imageRoutes } from './image-routes.ts';
 import { machineRecorder } from './machine-record.ts';
-import { bootWaitOf } from '../containers/boot-wait.ts';
 import { otherHosts } from './other-hosts.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';

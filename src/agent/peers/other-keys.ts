@@ -19,7 +19,9 @@ function handshakeWith(addr: string, key: Uint8Array): Promise<'accepted' | 'rej
   return new Promise((resolve) => {
     const socket = connect({ ...tlsClientOptions(key), host, port: tlsPortOf(port) ?? port, timeout: timeoutMs });
     socket.on('secureConnect', () => resolve('accepted')).on('close', () => resolve('none'));
-    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code?.startsWith('ERR_SSL_') ? 'rejected' : 'none'));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) =>
+      resolve(code?.startsWith('ERR_SSL_') ? 'rejected' : 'none'),
+    );
     for (const event of ['secureConnect', 'timeout']) socket.on(event, () => socket.destroy());
   });
 }

@@ -29,8 +29,11 @@ export function dueConfirmation(
   // A role that has failed, as on a full disk, still has its former process configs. They may name withdrawn instances.
   const stale = roles.flatMap(({ role, error }) => (error ? sandboxOf(role) : []));
   const isWanted = (name: string): boolean =>
-    locals.some(({ container, instance }) => container === name && !(instance.held || instance.leaving || instance.stopping));
-  if (containers.some(({ name, sandbox, unconfirmed }) => unconfirmed && stale.includes(sandbox) && !isWanted(name))) return null;
+    locals.some(
+      ({ container, instance }) => container === name && !(instance.held || instance.leaving || instance.stopping),
+    );
+  if (containers.some(({ name, sandbox, unconfirmed }) => unconfirmed && stale.includes(sandbox) && !isWanted(name)))
+    return null;
   // The volumes of a single host can continue only in another site.
   const waitsAtBoot = Object.keys(state?.hosts ?? {}).length > 1 || appsOf(state).some(({ standby }) => standby);
   return boot.isWaiting || boot.isAlone || boot.waitsAtBoot !== waitsAtBoot ? { waitsAtBoot } : null;

@@ -13,7 +13,9 @@ export async function startWaiting(config: string): Promise<number> {
     const tree = treeClient(join(loaded.master.runtimeDir, 'tree.sock'));
     const names = (await tree.status()).containers.flatMap(({ name, unconfirmed }) => (unconfirmed ? name : []));
     await tree.startWaiting();
-    process.stdout.write(names.map((name) => `${name} starts.\n`).join('') || 'No container waits for a schedule now.\n');
+    process.stdout.write(
+      names.map((name) => `${name} starts.\n`).join('') || 'No container waits for a schedule now.\n',
+    );
     return 0;
   } catch (error) {
     process.stderr.write(`lithos start-waiting: ${errorText(error)}\n`);

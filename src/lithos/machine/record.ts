@@ -60,10 +60,8 @@ export function differenceOf(record: MachineRecord | null, machine: Machine): st
   if (machine.machineId !== record.machineId) return `${copy}: its /etc/machine-id is another one`;
   // Behind a NAT, many machines have the same private address.
   const hasOwnAddress = hardware.length === 0 || splitAddr(host.addr)?.host === address;
-  const isKnown =
-    address === null ? hardware.length === 0 : 
-    (hasOwnAddress && machine.hasAddress(address)) ||
-    hardware.some((each) => machine.hardware.includes(each));
+  const isInPlace = address === null ? hardware.length === 0 : hasOwnAddress && machine.hasAddress(address);
+  const isKnown = isInPlace || hardware.some((each) => machine.hardware.includes(each));
   return isKnown ? null : `${copy}: it has other hardware, and lacks the address ${splitAddr(host.addr)?.host}`;
 }
 

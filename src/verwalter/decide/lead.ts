@@ -148,8 +148,7 @@ export function roundDone(state: State, phase: Leading, event: Extract<Event, { 
   // The schedule of a new leader may be missing, or older than that of its peers.
   const [newest] = phase.parents;
   const forApps = newest !== undefined && dropped.length > 0 ? heldForApps(newest, event, dropped, phase.held) : null;
-  const isOutdated = (newest?.timestamp ?? 0) > (state.lastKnown?.timestamp ?? Number.POSITIVE_INFINITY);
-  const present = forApps !== null || state.loss === 'replaced' || isOutdated ? (newest ?? null) : state.lastKnown;
+  const present = forApps !== null || state.loss === 'replaced' ? (newest ?? null) : state.lastKnown;
   // An action or new metadata explains fewer instances, but no missing app.
   const explained = running.newRuntime || running.actions.length > 0;
   const held = forApps ?? (explained ? null : heldBack(present, event, maxShrink));

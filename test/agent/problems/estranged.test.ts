@@ -13,7 +13,9 @@ const causes = (findings: readonly object[], facts: object) =>
 const alone = [{ kind: 'no-leader' }, down('web2'), down('web3')];
 
 it('a host whose key the others refuse blames neither their agents nor the election', () => {
-  expect(causes(alone, { otherKeys: { hosts: ['web2', 'web3'], others: 2 } })).toEqual([['key-refused', 'web1', 'critical']]);
+  expect(causes(alone, { otherKeys: { hosts: ['web2', 'web3'], others: 2 } })).toEqual([
+    ['key-refused', 'web1', 'critical'],
+  ]);
 });
 
 it('the others name the one host with another key', () => {
@@ -24,7 +26,9 @@ it('the others name the one host with another key', () => {
 });
 
 it('neither of two hosts takes itself for the removed one', () => {
-  expect(causes([down('web2')], { otherKeys: { hosts: ['web2'], others: 1 } })).toEqual([['key-refused', 'web2', 'error']]);
+  expect(causes([down('web2')], { otherKeys: { hosts: ['web2'], others: 1 } })).toEqual([
+    ['key-refused', 'web2', 'error'],
+  ]);
 });
 
 it('a host without its address reports only that', () => {

@@ -106,7 +106,11 @@ function standbyLines({ name, standby }: AppState, identity: VolumeState | undef
   if (standby?.role !== 'active') return [];
   if (identity?.ahead?.[targetOf(standby.site)]) {
     const takeover = stellwerk('sites', 'takeover', name, '--to', standby.site);
-    return [adviceText(advice`To continue with the later writes of the standby in ${standby.site}, switch this site off, and run: ${takeover}`)];
+    return [
+      adviceText(
+        advice`To continue with the later writes of the standby in ${standby.site}, switch this site off, and run: ${takeover}`,
+      ),
+    ];
   }
   const look = stellwerk('status', name, '--to', standby.site);
   return [

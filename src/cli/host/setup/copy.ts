@@ -1,6 +1,8 @@
 // Gives a machine that has a copy of another host's disk its own identity.
 import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync, rmSync, statSync } from 'node:fs';
+import { readKeys } from '../../../agent/access/identity.ts';
+import { gossipStatusClient } from '../../../agent/peers/gossip-status.ts';
 import { removedKind } from '../../../agent/removal/follow.ts';
 import { masterOf } from '../../../apps/setup/host-files.ts';
 import { volumesDirOf, volumesIn } from '../../../apps/storage/backup/state/volumes.ts';
@@ -15,8 +17,6 @@ import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { asidePathOf } from '../../../lithos/volumes/identity.ts';
 import { renameFolder } from '../../../lithos/volumes/pool.ts';
 import { recordPathOf } from '../../../lithos/volumes/record.ts';
-import { gossipStatusClient } from '../../../agent/peers/gossip-status.ts';
-import { readKeys } from '../../../agent/access/identity.ts';
 import { addRecord, removeInstances } from '../backup/detach.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { type CopyRole, copyLines, roleOfCopy } from './copy-plan.ts';
@@ -59,7 +59,10 @@ export async function examineCopy(
     addrs.map((addr) => (hasAddress(splitAddr(addr)?.host ?? '') ? null : answerAt(addr))),
   );
   const member = join ?? addrs.find((_, index) => answers[index] === 'open');
-  const isMember = answers[0] === 'refused' && record.members.length > 0 && !(await isRemoved(record, addrs[answers.indexOf('open')], options));
+  const isMember =
+    answers[0] === 'refused' &&
+    record.members.length > 0 &&
+    !(await isRemoved(record, addrs[answers.indexOf('open')], options));
   const role = roleOfCopy({
     mayRun: isMember,
     ...{ original: record.host, answer: answers[0] ?? null, member, hostname: shortHostname() },
@@ -69,11 +72,22 @@ export async function examineCopy(
 }
 
 /** False also if no member tells. */
-async function isRemoved({ host }: MachineRecord, member: string | undefined, options: AgentConfig['options']): Promise<boolean> {
-  const client = gossipStatusClient(options.peerTls, options.clusterKeyFile === undefined ? [] : readKeys(options.clusterKeyFile));
+async function isRemoved(
+  { host }: MachineRecord,
+  member: string | undefined,
+  options: AgentConfig['options'],
+): Promise<boolean> {
+  const client = gossipStatusClient(
+    options.peerTls,
+    options.clusterKeyFile === undefined ? [] : readKeys(options.clusterKeyFile),
+  );
   const answer = member && (await client?.get(member, '/v1/forgotten').catch(() => null));
   client?.stop();
-  return (answer as { readonly nodes?: readonly { readonly id: string }[] } | null)?.nodes?.some(({ id }) => id === host.id) === true;
+  return (
+    (answer as { readonly nodes?: readonly { readonly id: string }[] } | null)?.nodes?.some(
+      ({ id }) => id === host.id,
+    ) === true
+  );
 }
 
 /** The record of the original stays, so the machine still does nothing, and an interrupted setup can take another role. */
