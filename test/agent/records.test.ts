@@ -182,10 +182,12 @@ describe('a change', () => {
   });
 
   test('that follows from an outdated value is refused, and brings no removed person back', async () => {
-    const { all } = nodes(3);
-    await Promise.all(all.map((node) => node.exchange('1')));
+    const { all, away } = nodes(3);
+    away.add(0);
     const removal = newRecord([key], new Map(), 'people/bob', null, Date.now());
     await Promise.all([1, 2].map((n) => all[n]?.route.handle({ body: { records: [removal] } } as never)));
+    await new Promise(setImmediate);
+    away.delete(0);
     await expect(all[0]?.set({ 'people/bob': 2 }, 'derived')).rejects.toThrow('had missed an earlier change');
     expect([valuesOf(all), all[0]?.hasCompared()]).toEqual([[null, null, null], true]);
   });
