@@ -87,7 +87,7 @@ export interface Apps {
   /** Additional fields of `machine` for the templates of a role. */
   machine(role: string): JsonObject;
   /** Rejects if the role would start a container with a damaged image. */
-  beforeRender(plan: PlannedRole, previous: JsonObject | null): Promise<void>;
+  beforeRender(plan: PlannedRole, previous: JsonObject | null, round: string): Promise<void>;
   routes(scheduling: readonly Route[]): readonly Route[];
   metrics(): readonly OwnMetric[];
   facts(): AppsFacts;
@@ -321,8 +321,8 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     dns: ingress.dns,
     absences: () => witness.absences(),
     machine: (name) => (name === 'router' && settings() !== null ? { router: router.machine() } : {}),
-    async beforeRender({ role: app, template, variables, removed }, previous) {
-      if (template === 'stellwerk/app' && !removed) await guard.beforeStart(app, variables, previous);
+    async beforeRender({ role: app, template, variables, removed }, previous, round) {
+      if (template === 'stellwerk/app' && !removed) await guard.beforeStart(app, variables, previous, round);
     },
     routes: (scheduling) => [
       ...appRoutes({

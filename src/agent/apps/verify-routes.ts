@@ -10,7 +10,7 @@ import type { Peers } from '../../verwalter/ports.ts';
 import { forDeployers } from './for-deployers.ts';
 
 export interface VerifyRoutesOptions {
-  readonly guard: Pick<ImageGuard, 'verify'>;
+  readonly guard: Pick<ImageGuard, 'verify' | 'awaitRepair'>;
   readonly placed: () => PlacedImages;
   readonly state: () => AppsState | null;
   readonly peers: Pick<Peers, 'self' | 'members'>;
@@ -20,6 +20,8 @@ export interface VerifyRoutesOptions {
 const peerPath = '/v1/peer/verify-images';
 /** A host that takes longer verifies its copy before it starts a container. */
 const timeoutMs = 6_000;
+/** A host waits 15 s for a repair. */
+const repairTimeoutMs = 18_000;
 const maxBytes = 256 * 1024;
 
 export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutesOptions): readonly Route[] {
@@ -49,6 +51,25 @@ export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutes
     return { damaged, lost: [...new Set(damaged.map(({ path }) => path))].filter((path) => !hasSoundCopy(path)) };
   }
 
+  async function ownStuck(paths: readonly string[]): Promise<readonly string[]> {
+    const outcomes = await Promise.all(paths.map((path) => guard.awaitRepair(path)));
+    return paths.filter((_, index) => outcomes[index] === 'stuck');
+  }
+
+  /** A host needs no other copy to undo an added file or a changed mode. */
+  async function afterRepairs({ damaged, lost }: ImageDamages): Promise<ImageDamages> {
+    const repairable = async (host: string): Promise<readonly string[]> => {
+      const paths = lost.filter((path) => damaged.some((each) => each.host === host && each.path === path));
+      const addr = peers.members().find(({ hostname }) => hostname === host)?.addr;
+      const ask = async (): Promise<unknown> =>
+        addr && http.postOnce(addr, peerPath, { paths, repair: true }, repairTimeoutMs, maxBytes).catch(() => null);
+      const stuck = paths.length === 0 || host === peers.self.hostname ? await ownStuck(paths) : await ask();
+      return Array.isArray(stuck) ? paths.filter((path) => !stuck.includes(path)) : [];
+    };
+    const saved = (await Promise.all([...new Set(damaged.map(({ host }) => host))].map(repairable))).flat();
+    return { damaged, lost: lost.filter((path) => !saved.includes(path)) };
+  }
+
   return [
     {
       path: '/v1/apps/:app/verify-images',
@@ -60,7 +81,9 @@ export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutes
         const app = ownEntry(state()?.apps, name);
         const kept = app?.releases.find(({ number }) => number === (release === 'previous' ? app.previous : release));
         const ids = Array.isArray(images) ? images.map(String) : (kept?.images.split(' ') ?? []);
-        return damages([...new Set(ids)].map((id) => imagePath(name, id)));
+        const found = await damages([...new Set(ids)].map((id) => imagePath(name, id)));
+        // A client that names images has their files, and uploads them without this wait.
+        return Array.isArray(images) ? found : afterRepairs(found);
       }),
       method: 'POST',
     },
@@ -71,8 +94,8 @@ export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutes
       summary: 'verifies images of this host, for the agent that a deployment has asked',
       async handle({ principal, body }) {
         if (principal !== 'cluster') return problem(403, 'only for agents with the cluster key');
-        const { paths } = isObject(body) ? body : {};
-        return json(await ownDamages(Array.isArray(paths) ? paths.map(String) : []));
+        const { paths, repair } = isObject(body) ? body : {};
+        return json(await (repair === true ? ownStuck : ownDamages)(Array.isArray(paths) ? paths.map(String) : []));
       },
     },
   ];

@@ -60,7 +60,7 @@ export function startScheduling(
     images: () => sync.summary.ready,
     hosts: () => apps().hosts(),
     machine: (role) => apps().machine(role),
-    beforeRender: (plan, previous) => apps().beforeRender(plan, previous),
+    beforeRender: (plan, previous, round) => apps().beforeRender(plan, previous, round),
     recordKeep: options.recordKeep,
     strictSchedule: options.strictSchedule,
     strictScheduler: options.strictScheduler,

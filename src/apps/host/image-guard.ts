@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { errorText } from '../../base/error-text.ts';
 import { type JsonObject, objectOf } from '../../base/json.ts';
-import type { ImageView } from '../../sync/api.ts';
+import type { ImageState, ImageView } from '../../sync/api.ts';
 import type { Verification } from '../../sync/protocols.ts';
 import type { Sync } from '../../sync/shell.ts';
-import { imagePath, missingImages } from '../model/missing-images.ts';
+import { imagePath } from '../model/missing-images.ts';
 
 export interface ImageGuardOptions {
   readonly sync: Pick<Sync, 'summary' | 'mover'>;
@@ -22,6 +22,10 @@ const freshMs = 1_000;
 const hashWaitMs = 2_000;
 const placerMs = 20_000;
 const repairMs = 15_000;
+/** The roles of a round are rendered in turn, so all its starts share these waits. */
+const roundMs = { verify: 5_000, repair: repairMs };
+/** A damaged image is still `ready` in a summary that is late. */
+const repairStates: readonly ImageState[] = ['ready', 'wanted', 'waits: limit', 'fetching', 'placing'];
 /** The router looks again within this time. */
 const clearedMs = 3_000;
 const lookMs = 100;
@@ -32,6 +36,7 @@ export class ImageGuard {
   readonly #cleared = new Map<string, number | null>();
   #damaged: ReadonlySet<string> = new Set();
   #hasSurveyed = false;
+  #round = { id: '', leftMs: { ...roundMs } };
 
   constructor(options: ImageGuardOptions) {
     this.#options = options;
@@ -51,7 +56,8 @@ export class ImageGuard {
   }
 
   /** Call it before the role of an app is rendered. Rejects if a new container would get a damaged image. */
-  async beforeStart(app: string, role: JsonObject, previous: JsonObject | null): Promise<void> {
+  async beforeStart(app: string, role: JsonObject, previous: JsonObject | null, round: string): Promise<void> {
+    if (this.#round.id !== round) this.#round = { id: round, leftMs: { ...roundMs } };
     const before = objectOf(previous?.processes);
     const inUse = new Set(Object.values(before).map((config) => objectOf(config).image));
     const starting = Object.entries(objectOf(role.processes)).flatMap(([name, config]) => {
@@ -59,16 +65,36 @@ export class ImageGuard {
       const isKnown = isDeepStrictEqual(startOf(objectOf(config)), startOf(objectOf(before[name])));
       return isKnown || instances === 0 ? [] : [{ name, image: String(image) }];
     });
-    const admit = async (image: string): Promise<void> => {
+    const damages = new Map<string, string>();
+    await this.#withinRound('verify', [...new Set(starting.map(({ image }) => image))], async (image) => {
       const path = imagePath(app, image);
-      if (isFresh(this.#view(path))) return;
-      const damage = await this.verify(path, inUse.has(image) ? 'in-use' : 'changed');
-      if (damage === null || (await this.#isRepaired(path))) return;
+      const damage = isFresh(this.#view(path))
+        ? null
+        : await this.verify(path, inUse.has(image) ? 'in-use' : 'changed');
+      if (damage !== null) damages.set(image, damage);
+    });
+    const unrepaired = new Map(damages);
+    await this.#withinRound('repair', [...unrepaired.keys()], async (image) => {
+      if ((await this.awaitRepair(imagePath(app, image))) === 'repaired') unrepaired.delete(image);
+    });
+    for (const { name, image } of starting) {
+      const damage = unrepaired.get(image);
       // A refusal for a container that exists would also keep its successor from starting.
-      for (const { name } of starting.filter((each) => each.image === image))
-        if (!(await this.#options.hasContainer(app, name))) throw new Error(`its stored image is damaged: ${damage}`);
-    };
-    await Promise.all([...new Set(starting.map(({ image }) => image))].map(admit));
+      if (damage !== undefined && !(await this.#options.hasContainer(app, name)))
+        throw new Error(`its stored image is damaged: ${damage}`);
+    }
+  }
+
+  /** The work continues after the round has used up its wait. Damage that it finds then replaces the containers. */
+  async #withinRound(
+    wait: keyof typeof roundMs,
+    images: readonly string[],
+    work: (image: string) => Promise<void>,
+  ): Promise<void> {
+    if (images.length === 0) return;
+    const [{ leftMs }, startMs] = [this.#round, performance.now()];
+    await Promise.race([Promise.all(images.map(work)), sleep(Math.max(0, leftMs[wait]), null, { ref: false })]);
+    leftMs[wait] -= performance.now() - startMs;
   }
 
   /** Whether the router may begin to serve the files of an image. It asks again until that is so. */
@@ -110,17 +136,15 @@ export class ImageGuard {
     for (const path of paths) await this.verify(path, depth);
   }
 
-  /** Waits only while another host has the image. */
-  async #isRepaired(path: string): Promise<boolean> {
-    const { sync } = this.#options;
-    for (const endMs = performance.now() + repairMs; ; ) {
-      // The summary follows the answer of the placer with a delay.
+  /** The host may find all content in its own folders, so the repair is `stuck` only when sync says so. */
+  async awaitRepair(path: string): Promise<'repaired' | 'stuck' | 'under way'> {
+    for (const endMs = performance.now() + repairMs; performance.now() < endMs; ) {
       await sleep(lookMs);
       const image = this.#view(path);
-      if (image?.isRepaired && image.state === 'ready' && (await this.verify(path)) === null) return true;
-      const isOnItsWay = image?.percent === 100 || missingImages([path], sync.summary.ready).length === 0;
-      if (!isOnItsWay || performance.now() > endMs) return false;
+      if (image === undefined || !repairStates.includes(image.state)) return 'stuck';
+      if (image.isRepaired && image.state === 'ready' && (await this.verify(path)) === null) return 'repaired';
     }
+    return 'under way';
   }
 
   #images(): readonly ImageView[] {

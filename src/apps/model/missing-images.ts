@@ -27,6 +27,6 @@ export interface ImageDamage {
 /** The answer to POST /v1/apps/APP/verify-images. */
 export interface ImageDamages {
   readonly damaged: readonly ImageDamage[];
-  /** The paths of those that no living host has in a sound copy. */
+  /** The paths of those that no living host has in a sound copy. For a release, also no host can repair them. */
   readonly lost: readonly string[];
 }

@@ -1,6 +1,6 @@
 // Keeps the nginx of this host in step with the role `router`.
 
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { repeater } from '../../base/repeater.ts';
 import { removeFile } from '../../base/replace-file.ts';
 import type { SiteVersions } from '../host/route-progress.ts';
@@ -20,7 +20,7 @@ import { removeOtherPasswords, writePasswords } from './passwords.ts';
 import { writePauses } from './pause.ts';
 import { type RequestLogs, requestLogs } from './request-logs.ts';
 import { locationsOf, type Routing } from './routing.ts';
-import { type FileGuard, linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
+import { type FileGuard, hasArrived, linkStaticFiles, type MissingImage, unlinkOthers } from './static-files.ts';
 
 export interface RouterTarget extends Pick<RouterRole, 'paused' | 'states' | 'files'> {
   readonly routing: Routing;
@@ -95,7 +95,8 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
   }
 
   function writeFiles(): void {
-    if (wanted === null || (wanted === written && !missingImages.some(({ folder }) => existsSync(folder)))) return;
+    if (wanted === null || (wanted === written && !missingImages.some((each) => hasArrived(each, options.guard))))
+      return;
     const locations = locationsOf(wanted.routing);
     for (const name of routerFolders) mkdirSync(routerPath(settings, name), { recursive: true, mode: 0o700 });
     logs.follow(locations);

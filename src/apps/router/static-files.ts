@@ -16,6 +16,7 @@ const linkNumbers = [2, 1, 0];
 
 export interface MissingImage {
   readonly app: string;
+  readonly image: string;
   readonly folder: string;
   /** It has the files of the release that serves. */
   readonly isCurrent: boolean;
@@ -62,7 +63,7 @@ export function linkStaticFiles(
     const targets = releases.flatMap(({ image, static: folders }, index) => {
       const root = join(settings.images, app, image);
       if (!existsSync(root) || !isUsable(image, index)) {
-        missing.push({ app, folder: root, isCurrent: index === 0 });
+        missing.push({ app, image, folder: root, isCurrent: index === 0 });
         return [];
       }
       const inner = folderIn(root, folders?.[path]);
@@ -77,6 +78,11 @@ export function linkStaticFiles(
     }
   }
   return { missing, linked };
+}
+
+/** Whether another call of `linkStaticFiles` may link the image. A damaged one has its folder throughout its repair. */
+export function hasArrived({ app, image, folder }: MissingImage, guard?: FileGuard): boolean {
+  return !guard?.isDamaged(app, image) && existsSync(folder);
 }
 
 function linkOf(path: string): string {

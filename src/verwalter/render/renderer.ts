@@ -38,8 +38,13 @@ export interface RendererOptions {
   readonly lithosSwitch: readonly [string, ...string[]];
   readonly directSwitch?: DirectSwitch | undefined;
   readonly machine: (role: string) => JsonObject;
-  /** Gets the variables of the last successful render too. If it rejects, the role fails and changes nothing. */
-  readonly beforeRender?: ((plan: PlannedRole, previous: JsonObject | null) => Promise<void>) | undefined;
+  /**
+   * Gets the variables of the last successful render too, and the id of the round, whose other roles wait for it. If it
+   * rejects, the role fails and changes nothing.
+   */
+  readonly beforeRender?:
+    | ((plan: PlannedRole, previous: JsonObject | null, round: string) => Promise<void>)
+    | undefined;
   readonly logKeep: LogKeep;
   /** Render templates and log the commands, but write, run and persist nothing. */
   readonly dryRun?: boolean;
@@ -371,7 +376,7 @@ async function renderPlan(
     log(`dry run\n${preview(tree, variables, role, hostname, configDir, log)}`);
     return { ok: true };
   }
-  await options.beforeRender?.(plan, previous);
+  await options.beforeRender?.(plan, previous, id);
   const own = logs.role();
   const tools: RoleTools = {
     configDir,
