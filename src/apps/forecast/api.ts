@@ -25,6 +25,8 @@ export interface Forecast extends Pick<Scenario, 'host' | 'event'> {
   readonly processes: readonly ProcessForecast[];
   /** The jobs and runs on the host, as `APP/NAME.N`. */
   readonly runs: readonly string[];
+  /** Those of `stellwerk run` that a drain leaves there. Unlike a job, they need not end by themselves. */
+  readonly openRuns: readonly string[];
   /** Those that the host holds. */
   readonly volumes: readonly VolumeForecast[];
   /** Those that the host keeps for other hosts or for another site. */

@@ -67,12 +67,26 @@ function processEffect(comparison: Comparison, app: AppState, process: string): 
   };
 }
 
-export function runsOn(state: AppsState, host: string): readonly string[] {
-  return appsOf(state).flatMap(({ name, instances }) =>
-    Object.values(instances).flatMap((each) =>
-      each.kind && each.host === host && !each.result && !each.leaving ? `${name}/${each.process}.${each.index}` : [],
+export function runsOn(
+  state: AppsState,
+  host: string,
+  isWanted = (_app: AppState, _run: InstanceState): boolean => true,
+): readonly string[] {
+  return appsOf(state).flatMap((app) =>
+    Object.values(app.instances).flatMap((each) =>
+      each.kind && each.host === host && !each.result && !each.leaving && isWanted(app, each)
+        ? `${app.name}/${each.process}.${each.index}`
+        : [],
     ),
   );
+}
+
+/** `after` may lack them, because no client renews their leases in a rehearsal. A move stops those that have its volume. */
+export function openRuns({ host, event, before, after }: Comparison): readonly string[] {
+  const stays = (app: AppState, run: InstanceState): boolean =>
+    run.kind === 'run' &&
+    volumesOf(app, run).every((name) => after.apps[app.name]?.volumes[name] === app.volumes[name]);
+  return event === 'drain' ? runsOn(before, host, stays) : [];
 }
 
 function copiesBeside(hosts: Hosts, host: string, volume: string, id: string | undefined): VolumeForecast['copies'] {

@@ -6,7 +6,7 @@ import type { HostFacts } from '../host/facts.ts';
 import { appsOf, specOf } from '../model/state.ts';
 import { votersOf } from '../storage/replication/lease.ts';
 import type { Forecast, Majority, Scenario } from './api.ts';
-import { copyEffects, processEffects, runsOn, standbyEffects, volumeEffects } from './effects.ts';
+import { copyEffects, openRuns, processEffects, runsOn, standbyEffects, volumeEffects } from './effects.ts';
 import { Rehearsal, type RunScheduler } from './rehearsal.ts';
 
 export interface Grounds {
@@ -63,6 +63,7 @@ export async function forecast(scenario: Scenario, grounds: Grounds): Promise<Fo
     ...{ host, event, now: Number(input.now), majority },
     processes: processEffects(comparison),
     runs: runsOn(before, host),
+    openRuns: openRuns(comparison),
     volumes: volumeEffects(comparison, hosts).map((volume) => {
       const { host: target, error } = moves.get(`${volume.app}/${volume.name}`) ?? {};
       const byHand = event === 'loss' && typeof target === 'string' ? target : null;

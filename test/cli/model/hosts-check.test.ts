@@ -8,6 +8,7 @@ import { outlookOf, survives } from '../../../src/cli/cluster/nodes/check/outloo
 import { outlookLines } from '../../../src/cli/cluster/nodes/check/text.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 import { shopWith, web } from '../../apps/scheduled.ts';
+import { programOf, releaseOf } from '../../support/model-cluster.ts';
 import { modelCommands } from '../../support/model-commands.ts';
 
 const full = () => shopWith(web('a', { instances: 3, memory: 1500 * 2 ** 20 }), 3, 2304 * 2 ** 20);
@@ -39,6 +40,16 @@ describe('stellwerk hosts check', () => {
     expect(await exits(1, 'hosts check')).toMatch(/is lost: 1 host left, 2 needed.*h3 is down already/s);
   });
 
+  it('plans no empty host while a run is open there', async () => {
+    const shop = await shopWith(web('a', { instances: 1 }));
+    await shop.deploy(releaseOf('b', { shell: programOf('b') }));
+    const { host } = (await shop.press('run')) as { host: string };
+    await shop.round();
+    const { exits } = await modelCommands(shop);
+    expect(await exits(4, `hosts drain ${host} --plan`)).toMatch(/does not empty it.*stays until its user ends it/s);
+    await exits(0, `hosts drain ${host} --plan --stop-rest`);
+  });
+
   it('predicts the apps beside an own scheduler, and names the other roles', async () => {
     const shop = await shopWith(web('a', { instances: 3 }));
     shop.sources = {
@@ -65,10 +76,17 @@ describe('stellwerk hosts check', () => {
 describe('the outlook', () => {
   const forecast: Forecast = {
     ...{ host: 'h1', event: 'loss', now: 7_300_000, majority: { left: 2, needed: 2, remains: true } },
-    ...{ processes: [], runs: [], volumes: [], copies: [], standbys: {}, updating: [], gaps: [] },
+    ...{ processes: [], runs: [], openRuns: [], volumes: [], copies: [], standbys: {}, updating: [], gaps: [] },
   };
   const router = (hostname: string, more: object = {}) =>
-    ({ hostname, readiness: 'ready', holds: [], floating: {}, ...more }) as unknown as RouterView;
+    ({
+      hostname,
+      readiness: 'ready',
+      holds: [],
+      addresses: ['192.0.2.1'],
+      floating: { routed: [] },
+      ...more,
+    }) as unknown as RouterView;
   const ingressOf = (other: object, more: object = {}): IngressView => ({
     routers: [router('h1', { holds: ['192.0.2.9'] }), router('h2', other)],
     ...{ addresses: [], providers: [], dns: null, domains: ['shop.test'], publicKey: null, ...more },
@@ -80,6 +98,9 @@ describe('the outlook', () => {
     [ingressOf({ readiness: 'down' }), false, 'no other router is ready'],
     [ingressOf({}, floating), true, 'remain: 192.0.2.9 moves to h2'],
     [ingressOf({ floating: { obstacle: 'no keepalived' } }, floating), false, 'no other router can take 192.0.2.9'],
+    [ingressOf({ floating: { routed: ['192.0.2.9'] } }, floating), false, 'no other router can take 192.0.2.9'],
+    [ingressOf({ addresses: [] }, dns), false, 'no other ready router has a public address'],
+    [ingressOf({ addresses: ['2001:db8::2'] }, dns), false, 'no other ready router has a public address'],
     [ingressOf({}, dns), true, 'h1 leaves DNS, but resolvers may use it for 1 min more'],
   ])('tells whether visitors remain (%#)', (ingress, isSurvived, text) => {
     const outlook = outlookOf(forecast, { apps: [], backups: undefined, ingress });

@@ -20,20 +20,32 @@ export interface Way {
   readonly cachedMs?: number;
 }
 
+/** The other routers at which visitors reach a floating address as well as at `own`. */
+export function takersOf(address: string, own: RouterView, routers: readonly RouterView[]): readonly RouterView[] {
+  const handicap = ({ floating }: RouterView): number => (floating === null ? 0 : handicapOf(floating, address));
+  return routers.filter(
+    (each) =>
+      each !== own &&
+      each.readiness === 'ready' &&
+      !each.floating?.obstacle &&
+      (own.floating === null || handicap(each) <= handicap(own)),
+  );
+}
+
+/** Whether no other ready router has an address that can replace those of `own` in DNS. */
+export function staysInDns(own: RouterView, routers: readonly RouterView[]): boolean {
+  const others = routers.flatMap((each) => (each !== own && each.readiness === 'ready' ? each.addresses : []));
+  return !others.some((ip) => isIPv4(ip) || !own.addresses.some(isIPv4));
+}
+
 export function addressesOn(host: string, { routers, addresses }: IngressView): readonly Way[] {
   const own = routers.find(({ hostname }) => hostname === host);
   if (own === undefined) return [];
   return addresses.flatMap((way) => {
-    const handicap = ({ floating }: RouterView): number => (floating === null ? 0 : handicapOf(floating, way));
     const holder = routers.find((each) => each !== own && each.holds?.includes(way));
     // A router that does not answer has given the address up.
     if (own.holds?.includes(way) ?? (holder === undefined && own.readiness !== 'down')) {
-      const isAble = (each: RouterView): boolean =>
-        each !== own &&
-        each.readiness === 'ready' &&
-        !each.floating?.obstacle &&
-        (own.floating === null || handicap(each) <= handicap(own));
-      const stays = !routers.some(isAble);
+      const stays = takersOf(way, own, routers).length === 0;
       const rest = stays
         ? `stays on ${host}, because no other ready router can take it`
         : `${own.holds ? 'is' : 'may be'} still on ${host}`;
@@ -51,7 +63,7 @@ export function addressesOn(host: string, { routers, addresses }: IngressView): 
 }
 
 export function namesOn(host: string, { routers, providers, dns }: IngressView): readonly Way[] {
-  const own = routers.find(({ hostname }) => hostname === host)?.addresses;
+  const own = routers.find(({ hostname }) => hostname === host);
   if (providers.length === 0 || own === undefined) return [];
   const way = 'DNS';
   if (dns === null) return [{ way, stays: false, pending: noKeeperText }];
@@ -66,10 +78,7 @@ export function namesOn(host: string, { routers, providers, dns }: IngressView):
         pending: `Resolvers may lead visitors to ${host} for another ${formatDuration(cachedMs)}`,
       },
     ];
-  const others = routers.flatMap(({ hostname, readiness, addresses }) =>
-    hostname !== host && readiness === 'ready' ? addresses : [],
-  );
-  const stays = !others.some((ip) => isIPv4(ip) || !own.some((each) => isIPv4(each)));
+  const stays = staysInDns(own, routers);
   const problem = dns.names.find((each) => each.problem !== null)?.problem;
   const reason = stays ? ', because no other router is ready' : problem ? `: ${problem}` : '';
   return [{ way, stays, pending: `DNS still leads to ${host}${reason}` }];

@@ -89,7 +89,11 @@ export async function planDrain({ cluster, print }: Session, node: string, optio
   );
   const verdict = isUnknown ? 'has a partly unknown outcome' : isEmptied ? 'empties it' : 'does not empty it';
   print(
-    { ...outlook, empty: isUnknown ? null : isEmptied, stopped: options.stopRest ? staying : [] },
+    {
+      ...outlook,
+      empty: isUnknown ? null : isEmptied,
+      stopped: options.stopRest ? [...staying, ...outlook.openRuns] : [],
+    },
     `A drain of ${host} ${verdict}:`,
     ...outlookLines(outlook),
     ...(staying.length === 0

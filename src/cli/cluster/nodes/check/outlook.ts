@@ -3,6 +3,7 @@ import type { Forecast, VolumeForecast } from '../../../../apps/forecast/api.ts'
 import type { IngressView } from '../../../../apps/ingress/api.ts';
 import type { AppView } from '../../../../apps/model/api.ts';
 import type { BackupsView } from '../../../../apps/storage/backup/api.ts';
+import { staysInDns, takersOf } from '../../ingress/leaving.ts';
 
 export interface Surroundings {
   readonly apps: readonly AppView[];
@@ -26,6 +27,8 @@ export interface Visitors {
   readonly addresses: readonly { readonly address: string; readonly takers: readonly string[] }[];
   /** The longest TTL in seconds. Null: the cluster keeps no DNS records. */
   readonly dnsTtl: number | null;
+  /** No other ready router has an address that can replace those of the host in these records. */
+  readonly staysInDns: boolean;
 }
 
 export interface Outlook extends Forecast {
@@ -63,17 +66,21 @@ function visitorsOf({ host, event, majority }: Forecast, view: IngressView): Vis
   const own = view.routers.find(({ hostname }) => hostname === host);
   if (own === undefined || view.domains.length === 0) return null;
   const ready = view.routers.filter((each) => each !== own && each.readiness === 'ready');
-  const takers = ready.flatMap(({ hostname, floating }) => (floating === null || floating.obstacle ? [] : hostname));
+  const takers = (address: string): readonly string[] =>
+    takersOf(address, own, ready).flatMap(({ hostname, floating }) => (floating === null ? [] : hostname));
   const isHeld = (address: string): boolean =>
     own.holds?.includes(address) ?? !ready.some(({ holds }) => holds?.includes(address));
-  const addresses = view.addresses.filter(isHeld).map((address) => ({ address, takers }));
+  const addresses = view.addresses.filter(isHeld).map((address) => ({ address, takers: takers(address) }));
   const dnsTtl = view.providers.length === 0 ? null : Math.max(...view.providers.map(({ ttl }) => ttl));
+  const stays = dnsTtl !== null && staysInDns(own, ready);
   // Only a leader changes DNS.
   const isStuck =
-    (addresses.length > 0 && takers.length === 0) || (dnsTtl !== null && event === 'loss' && !majority.remains);
+    stays ||
+    addresses.some((each) => each.takers.length === 0) ||
+    (dnsTtl !== null && event === 'loss' && !majority.remains);
   const isManaged = view.addresses.length > 0 || dnsTtl !== null;
   const remain = ready.length === 0 || isStuck ? false : isManaged ? true : null;
-  return { remain, routers: ready.map(({ hostname }) => hostname), addresses, dnsTtl };
+  return { remain, routers: ready.map(({ hostname }) => hostname), addresses, dnsTtl, staysInDns: stays };
 }
 
 /** Whether the cluster gets over the loss by itself. A failover may still lose the last writes. */
@@ -92,10 +99,10 @@ export function empties(
   outlook: Outlook,
   { stopRest, keepVolumes }: Record<'stopRest' | 'keepVolumes', boolean>,
 ): boolean {
-  const { host, processes, copies, visitors } = outlook;
+  const { host, processes, openRuns, copies, visitors } = outlook;
   const isManaged = visitors !== null && (visitors.addresses.length > 0 || visitors.dnsTtl !== null);
   return (
-    (stopRest || processes.every(({ hosts }) => !hosts.includes(host))) &&
+    (stopRest || (openRuns.length === 0 && processes.every(({ hosts }) => !hosts.includes(host)))) &&
     (keepVolumes || copies.every(({ to }) => to !== null)) &&
     !(isManaged && visitors.remain === false)
   );

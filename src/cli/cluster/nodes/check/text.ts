@@ -8,11 +8,16 @@ import type { Outlook, VolumeOutlook } from './outlook.ts';
 type Row = readonly [string, ...string[]];
 
 export function outlookLines(outlook: Outlook): readonly string[] {
-  const { event, processes, runs, volumes, copies, standbys, updating, gaps } = outlook;
-  const ofRun = event === 'loss' ? 'ends without a result' : 'the drain waits for its end';
+  const { event, processes, runs, openRuns, volumes, copies, standbys, updating, gaps } = outlook;
+  const ofRun = (name: string): string =>
+    event === 'loss'
+      ? 'ends without a result'
+      : openRuns.includes(name)
+        ? 'stays until its user ends it, or --stop-rest stops it for good'
+        : 'the drain waits for its end';
   const rows: readonly Row[] = [
     ...processes.map((each): Row => [`${each.app}/${each.process}`, ...processLines(outlook, each)]),
-    ...runs.map((name): Row => [name, ofRun]),
+    ...runs.map((name): Row => [name, ofRun(name)]),
     ...volumes.map((each): Row => [`volume ${each.app}/${each.name}`, ...volumeLines(outlook, each)]),
     ...copies.map((each): Row => [`copy of ${each.app}/${each.name}`, copyText(outlook, each)]),
     ...Object.entries(standbys).map(
@@ -86,7 +91,7 @@ function copyText({ host, event }: Outlook, { site, isOnly, to }: CopyForecast):
 
 function visitorLines({ host, event, majority, visitors }: Outlook): readonly string[] {
   if (visitors === null) return [];
-  const { remain, routers, addresses, dnsTtl } = visitors;
+  const { remain, routers, addresses, dnsTtl, staysInDns } = visitors;
   const when = event === 'drain' ? ` while ${host} is off` : '';
   if (routers.length === 0) return [`fail${when}, because no other router is ready`];
   if (remain === null)
@@ -101,7 +106,9 @@ function visitorLines({ host, event, majority, visitors }: Outlook): readonly st
     ways.push(
       event === 'loss' && !majority.remains
         ? `DNS keeps leading to ${host}, because no leader changes it`
-        : `${host} leaves DNS, but resolvers may use it for ${formatDuration(dnsTtl * 1000)} more`,
+        : staysInDns
+          ? `DNS keeps leading to ${host}, because no other ready router has a public address of the same family`
+          : `${host} leaves DNS, but resolvers may use it for ${formatDuration(dnsTtl * 1000)} more`,
     );
   return [`${remain ? 'remain' : `fail${when}`}: ${ways.join('; ') || `${host} has no floating address`}`];
 }
