@@ -100,6 +100,9 @@ function callsOfMain(code: string): readonly string[] {
   return [...new Set([...calls].map(([, name]) => `${name}()`))];
 }
 
+/** These start a server. Outside the block for __main__, they would block the import. */
+const serverCall = /(?:^|(?<!subprocess)\.)(?:run(?:_server|_app|_simple|_forever)?|serve(?:_forever)?)\(\)$/;
+
 /** Looks only at the usual names. */
 export function usualProgramOf(files: Files, uses: (name: string) => boolean): PythonProgram | undefined {
   const [script] = existing(files, ['main.py', 'app.py', 'server.py']);
@@ -131,7 +134,7 @@ function servedApp(files: Files, path: string, uses: (name: string) => boolean):
     .slice(isBelowSrc ? 'src/'.length : 0)
     .replace(/(?:\/__init__)?\.py$/, '')
     .replaceAll('/', '.');
-  const skipped = callsOfMain(code);
+  const skipped = callsOfMain(code).filter((call) => !serverCall.test(call));
   return {
     title,
     notes: [

@@ -211,3 +211,11 @@ it('names the calls of the block for __main__ that a server does not run', () =>
   );
   expect(said('')).toBe('');
 });
+
+it.each(['socketio.run(app)', 'serve(app)', 'run(app)', 'app.run_server()', 'api.run()'])(
+  'does not advise to move %s out of the block for __main__',
+  (call) => {
+    const code = `${flask['app.py']}\nif __name__ == '__main__':\n  seed()\n  ${call}`;
+    expect(starter({ 'requirements.txt': 'flask', 'app.py': code }).said).toContain('which calls seed(). Move');
+  },
+);
