@@ -1,17 +1,19 @@
 // Finds the files in a served folder that were probably not meant for visitors.
 import { posix } from 'node:path';
 import type { Item } from './image/tree.ts';
-import { programParts, programSigns } from './program-signs.ts';
+import { bundle, programParts, programSigns, serverParts } from './program-signs.ts';
 import { type Files, listedFiles } from './starter/files.ts';
 
 /**
  * Those of the files in a folder of the image that are new to visitors, or have changed. Null: the app does not serve that
  * folder. An app that is public already must stay deployable, but must not publish more: any of these files may get a password.
+ * Those in `editable` count only if they are new.
  */
 export type Unpublished = (
   folder: string,
   paths: readonly string[],
   itemAt: (path: string) => Item | undefined,
+  editable: readonly string[],
 ) => Promise<readonly string[] | null>;
 
 /** The image of a generated site has its files here. */
@@ -33,8 +35,6 @@ const hiddenKeys = [
   [/(?:^|\/)[^./]+(?:\.(?:txt|bak|old))?$/, /^-----BEGIN [A-Z ]*PRIVATE KEY-----/],
   [/^(?:[^/]+\/)?[^/]+\.json$/, /"private_key": *"-----BEGIN/],
 ] as const;
-/** The name of a bundle is that of a page, such as Settings, and a hash. Unlike a word, a hash has a digit or a capital within. */
-const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-](?=[\w-]+[\dA-Z]|\d)[\w-]{8,}\.js$/;
 /** A site may have these for its scripts or as downloads, so they count only beside a program. */
 const suspects = [
   /(?:^|[/._-])(?:config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account)(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$/i,
@@ -43,29 +43,63 @@ const suspects = [
   /\.(?:ini|conf|config|cfg|properties|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
 ];
 
+/** The package lists and lock files among the signs of a program. */
+const packageList =
+  /(?:^|\/)(?:package\.(?:json5?|yaml)|pnpm-workspace\.yaml|(?:composer|deno)\.jsonc?|Gemfile|Pipfile|requirements(?:\/\w+)?\.txt|(?:pyproject|Cargo|gleam)\.toml|go\.(?:mod|work)|pom\.xml|(?:build|settings)\.gradle(?:\.kts)?|mix\.exs|(?:pubspec|stack)\.yaml|shard\.yml|build\.sbt|project\.clj|deps\.edn|dune-project|cpanfile|Package\.swift|[^/]+\.(?:lock|[cf]sproj|slnx?|cabal|nimble))$/;
+const toolScript =
+  /\.sh$|(?:^|\/)(?:(?:scripts|tools)\/.+|(?:build|deploy|release|publish|generate)(?:[._-][^/]*)?)\.(?:[cm]?[jt]s|py|rb|pl)$/;
+/** `suspects` lacks these, because each shell script beside a program is private. */
+const shellSettings =
+  /(?:^|[/._-])(?:config|conf|settings|secrets?|credentials?|passwords?|env|vars)(?:[._-][^/]*)?\.sh$/i;
+/** The usual names of servers, for a search without content. */
+const serverName =
+  /^(?:[^/]+\/)?(?:server\.(?:[cm]?[jt]s|py|rb|go)|(?:app|main|bot|[aw]sgi)\.py|app\.rb|config\.ru|main\.go)$/;
+
 /** Limits the search in a large site. */
 const maxEntries = 5_000;
 
 /** Paths within the folder. Keys and configuration come before the files that show a program. Empty for a plain site. */
 export function privateFiles(files: Files): readonly string[] {
-  const [signs, paths] = [programSigns(files), pathsIn(files)];
+  return privateBeside(files, programSigns(files));
+}
+
+function privateBeside(files: Files, signs: readonly string[]): readonly string[] {
+  const paths = pathsIn(files);
   const secrets = [
     ...paths.filter((path) => secret.test(path)),
     ...[...secretTexts, ...hiddenKeys].flatMap(([name, text]) =>
       paths.filter((path) => name.test(path) && text.test(files.text(path))),
     ),
   ];
-  const beside =
-    signs.length === 0
-      ? []
-      : paths.filter((path) => !bundle.test(path) && suspects.some((pattern) => pattern.test(path)));
+  const beside = signs.length === 0 ? [] : paths.filter(isSuspect);
   return [...new Set([...secrets, ...beside, ...signs, ...programParts(files, signs, paths)])];
 }
 
-/** For a folder whose content is not at hand. Certificates and textures have some of these names too. */
-export function probablyPrivate(paths: readonly string[]): readonly string[] {
+function isSuspect(path: string): boolean {
+  return !bundle.test(path) && suspects.some((pattern) => pattern.test(path));
+}
+
+/** The package lists and tool scripts among the private files `found`. They change in the ordinary work on a site. */
+export function editableAmong(files: Files, found: readonly string[]): readonly string[] {
+  const ofServer = serverParts(files, found);
+  const isTool = (path: string): boolean =>
+    toolScript.test(path) && !ofServer.has(path) && !isSuspect(path) && !shellSettings.test(path);
+  return found.filter((path) => packageList.test(path) || isTool(path));
+}
+
+/**
+ * For a folder whose content is not at hand. Certificates and textures have some of these names too, and plain sites have
+ * package lists. `isJudged`: a deployment has read the content, so such names count only beside a program.
+ */
+export function probablyPrivate(paths: readonly string[], isJudged = false): readonly string[] {
+  const files = listedFiles(paths, () => '');
+  const searched = pathsIn(files);
+  const signs = [...programSigns(files), ...searched.filter((path) => serverName.test(path))];
+  const found = privateBeside(files, signs);
+  if (isJudged && signs.length === 0) return found;
   const named = paths.filter((path) => secretTexts.some(([name]) => name.test(path)));
-  return [...new Set([...named, ...privateFiles(listedFiles(paths, () => ''))])];
+  const hasPackages = files.list('.').some((name) => packageList.test(name));
+  return [...new Set([...named, ...found, ...(hasPackages ? searched.filter(isSuspect) : [])])];
 }
 
 /** The upper folders come first. */

@@ -76,12 +76,32 @@ const nodeModule = new RegExp(
 /** Libraries for the browser test whether they run in Node.js. */
 const universalModule = /\btypeof (?:module|exports|define|require|process)\b/;
 
+/** The name of a bundle is that of a page, such as Settings, and a hash. Unlike a word, a hash has a digit or a capital within. */
+export const bundle = /(?:^|\/)(?:assets|static|_next|_app|_astro)\/.*[.-](?=[\w-]+[\dA-Z]|\d)[\w-]{8,}\.js$/;
+
 /** The further sources among `paths` of the program that `signs` show. A site may have such files for its tools. */
 export function programParts(files: Files, signs: readonly string[], paths: readonly string[]): readonly string[] {
   if (signs.length === 0) return [];
-  const scripts = new Set(paths.filter((path) => /\.[cm]?[jt]s$/.test(path) && !toolSources.test(path)));
+  const scripts = scriptsAmong(paths);
   const isForNode = (text: string): boolean => nodeModule.test(text) && !universalModule.test(text);
-  const parts = new Set([...scripts].filter((path) => signs.includes(path) || isForNode(sourceText(files, path))));
+  const roots = [...scripts].filter(
+    (path) => signs.includes(path) || (!bundle.test(path) && isForNode(sourceText(files, path))),
+  );
+  return [...withImports(files, roots, scripts), ...paths.filter((path) => otherLanguages.test(path))];
+}
+
+/** The sources among `paths` that run on a server, and the scripts that these import. */
+export function serverParts(files: Files, paths: readonly string[]): ReadonlySet<string> {
+  const roots = paths.filter((path) => isServerSource(files, path));
+  return withImports(files, roots, scriptsAmong(paths));
+}
+
+function scriptsAmong(paths: readonly string[]): ReadonlySet<string> {
+  return new Set(paths.filter((path) => /\.[cm]?[jt]s$/.test(path) && !toolSources.test(path)));
+}
+
+function withImports(files: Files, roots: readonly string[], scripts: ReadonlySet<string>): ReadonlySet<string> {
+  const parts = new Set(roots);
   // The loop also visits what it adds.
   for (const path of parts)
     for (const [, name = ''] of sourceText(files, path).matchAll(/\b(?:require\(|from |import[ (])["'](\.[^"'\n]*)/g))
@@ -89,7 +109,7 @@ export function programParts(files: Files, signs: readonly string[], paths: read
         const imported = posix.join(path, '..', name + ending);
         if (scripts.has(imported)) parts.add(imported);
       }
-  return [...parts, ...paths.filter((path) => otherLanguages.test(path))];
+  return parts;
 }
 
 /** Whether a command line only serves the files of a folder, as the router does. */

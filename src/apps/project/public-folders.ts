@@ -5,7 +5,7 @@ import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import type { Tree } from './image/tree.ts';
 import { manifestFile } from './manifest/manifest.ts';
-import { privateFiles, siteFolder } from './private-files.ts';
+import { editableAmong, privateFiles, siteFolder } from './private-files.ts';
 import type { BuildContext } from './sources/source.ts';
 import { type Files, listedFiles } from './starter/files.ts';
 
@@ -27,7 +27,8 @@ export async function publicFoldersOf(
     if (found.length === 0) continue;
     if (path === null || (starter?.isSite && manifest.originOf(`static.${path}`) === starter.title)) {
       // Nobody has chosen this folder.
-      const added = (await unpublished?.(folder, found, (each) => tree.find(posix.join(folder, each)))) ?? found;
+      const itemAt = (each: string) => tree.find(posix.join(folder, each));
+      const added = (await unpublished?.(folder, found, itemAt, editableAmong(files, found))) ?? found;
       const text = `The built site contains source or private files: ${someOf(added.length > 0 ? added : found)}. Remove them from its output. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path ?? '/'}: ${folder}}`;
       if (added.length > 0) throw new Error(`${text}\nNothing was sent.`);
       warn(text);

@@ -5,7 +5,7 @@ import { someOf } from './image/incomplete.ts';
 import type { Item } from './image/tree.ts';
 import { matchesIn } from './kind-rules.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
-import { privateFiles, type Unpublished } from './private-files.ts';
+import { editableAmong, privateFiles, type Unpublished } from './private-files.ts';
 import { hasBuildScript, programSigns } from './program-signs.ts';
 import { type Files, filesIn } from './starter/files.ts';
 
@@ -49,7 +49,7 @@ export async function judgeUnbuiltSite(
       : signs[0] === 'package.json' && hasBuildScript(files)
         ? 'package.json has a build script, but this project is deployed without a build.'
         : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
-  const added = await unpublished(projectRoot, sent, sentAs);
+  const added = await unpublished(projectRoot, sent, sentAs, editableAmong(files, sent));
   const advice = [
     ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs, added !== null).catch(errorText)]),
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,

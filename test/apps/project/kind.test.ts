@@ -3,7 +3,7 @@ import { composeCandidate } from '../../../src/apps/project/candidates.ts';
 import { decisionOf, decisionText } from '../../../src/apps/project/decision.ts';
 import { type AppFacts, newApp, withProjectDefaults } from '../../../src/apps/project/defaults.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
-import { privateFiles } from '../../../src/apps/project/private-files.ts';
+import { editableAmong, privateFiles, probablyPrivate } from '../../../src/apps/project/private-files.ts';
 import { programSigns } from '../../../src/apps/project/program-signs.ts';
 import { nothingToDeploy } from '../../../src/apps/project/sources/sources.ts';
 import { judgeUnbuiltSite } from '../../../src/apps/project/unbuilt-site.ts';
@@ -170,6 +170,40 @@ it('the sources of a server are private, and the scripts for the browser are not
     'slider.js': 'if (typeof module) module.exports = 1',
   };
   expect(privateFiles(filesOf({ ...parts, ...others })).toSorted()).toEqual(Object.keys(parts).sort());
+});
+
+it('a bundle that mentions Node.js is no part of a program', () => {
+  const files = filesOf({ 'contact.php': '', 'assets/index-Bx_91aQz.js': 'process.env.API' });
+  expect(privateFiles(files)).toEqual(['contact.php']);
+});
+
+it('package lists and tool scripts are editable, and settings and the sources of a server are not', () => {
+  const tools = { 'package.json': greeter['package.json'], 'deploy.sh': '', 'scripts/icons.js': "require('fs')" };
+  const files = filesOf({
+    ...tools,
+    ...{ 'server.js': `require('./scripts/db'); ${nodeServer}`, 'scripts/db.js': '', 'cgi-bin/count.sh': '' },
+    ...{ 'env.sh': '', 'tools/settings.py': '', 'mail.py': '', Dockerfile: '' },
+  });
+  expect(editableAmong(files, privateFiles(files)).toSorted()).toEqual(Object.keys(tools).sort());
+});
+
+it.each([
+  [
+    ['package.json', 'server.js', 'config.json'],
+    ['config.json', 'server.js'],
+    ['config.json', 'server.js'],
+  ],
+  [
+    ['app.py', 'key.pem'],
+    ['key.pem', 'app.py'],
+    ['key.pem', 'app.py'],
+  ],
+  [['package.json', 'app.js', 'config.json'], ['config.json'], []],
+  [['ca.pem', 'studio.env', '.env'], ['ca.pem', 'studio.env', '.env'], ['.env']],
+  [['lib/slider/package.json', 'app.js', 'config.json'], [], []],
+])('of the names %j, %j look private, and %j after a deployment has read them', (paths, unread, judged) => {
+  expect(probablyPrivate(paths).toSorted()).toEqual(unread.toSorted());
+  expect(probablyPrivate(paths, true).toSorted()).toEqual(judged.toSorted());
 });
 
 it('an app that publishes a bare server is told both steps', async () => {

@@ -138,3 +138,18 @@ it('a promotion names the private files that only the stage publishes', async ()
     /look private.*conn.php.*--strict stops/s,
   );
 });
+
+it('an app that publishes its package list and a tool script may change them', async () => {
+  const list = (version: string) => JSON.stringify({ dependencies: { express: version } });
+  const { deploy } = await site({ 'package.json': list('4'), 'deploy.sh': 'a', 'stellwerk.yaml': 'static: {/: .}\n' });
+  const output = await deploy({ 'package.json': list('5'), 'deploy.sh': 'b', 'stellwerk.yaml': '' });
+  expect(output).toContain('The whole folder is public');
+  await expect(deploy({ 'backup.sh': '' })).rejects.toThrow('This deployment would publish backup.sh.');
+});
+
+it('a strict promotion accepts the files that the deployment has found harmless', async () => {
+  const { exits, folder, cwd } = await site({});
+  folder('site', { 'ca.pem': '-----BEGIN CERTIFICATE-----', 'studio.env': '{}' });
+  await exits(0, 'deploy --stage test --strict', { cwd });
+  expect(await exits(0, 'releases promote test production --strict', { cwd })).not.toContain('look private');
+});

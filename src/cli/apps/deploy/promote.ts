@@ -159,7 +159,8 @@ async function checkPromotion(
   const shown = { ...plan, release: reused ?? plan.release, unchanged: isUnchanged };
   const unchosen = withFolders(release, (path) => !release.publicFolders?.includes(path));
   const serving = old && view?.release ? { number: view.release, release: old } : null;
-  const published = await publishedText(cluster, { number: shown.release, release: unchosen, images }, serving);
+  const next = { number: shown.release, release: unchosen, images, isJudged: true };
+  const published = await publishedText(cluster, next, serving).catch(() => null);
   if (published !== null) report.warn(published);
   const confirmed = async (): Promise<void> => {
     if (!isUnchanged)

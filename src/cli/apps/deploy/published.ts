@@ -9,7 +9,7 @@ import { imageReader } from './planned-changes.ts';
 import type { Session } from './session.ts';
 
 export function unpublishedIn({ cluster, app }: Session, serving: Release | undefined): Unpublished {
-  return async (folder, paths, itemAt) => {
+  return async (folder, paths, itemAt, editable) => {
     // The nginx of a generated site serves its folder without `static`.
     if (serving === undefined || ![siteFolder, ...Object.values(serving.static)].includes(folder)) return null;
     const number = (await appView(cluster, app, ''))?.release;
@@ -18,8 +18,9 @@ export function unpublishedIn({ cluster, app }: Session, serving: Release | unde
     // Without evidence, no file counts as public.
     const before = contentsIn(await images.index(serving.image));
     return paths.filter((path) => {
-      const item = itemAt(path);
-      return before.get(toBytes(posix.join(folder, path))) !== (item?.kind === 'file' ? item.digests.join() : '');
+      const [item, old] = [itemAt(path), before.get(toBytes(posix.join(folder, path)))];
+      if (editable.includes(path)) return old === undefined;
+      return old !== (item?.kind === 'file' ? item.digests.join() : '');
     });
   };
 }

@@ -29,6 +29,8 @@ interface Numbered {
   readonly release: Release;
   /** Its images, if the cluster does not have the release yet. */
   readonly images?: readonly PackedImage[];
+  /** The deployment to a stage has judged the content of its files. */
+  readonly isJudged?: boolean;
 }
 
 type Client = Pick<Cluster, 'get'>;
@@ -43,7 +45,7 @@ export async function publishedText(cluster: Client, next: Numbered, serving: Nu
 /** The paths in URLs that look private, and that `other` does not serve. */
 export async function privateUrls(cluster: Client, one: Numbered, other: Numbered | null): Promise<readonly string[]> {
   const found = (await servedBy(cluster, one)).flatMap(({ path, files }) =>
-    urlsOf({ path, files: probablyPrivate(files) }),
+    urlsOf({ path, files: probablyPrivate(files, one.isJudged) }),
   );
   if (found.length === 0 || other === null) return found;
   const served = new Set((await servedBy(cluster, other)).flatMap(urlsOf));
