@@ -181,6 +181,16 @@ describe('a change', () => {
     expect(valuesOf(all)).toEqual([null, null, null]);
   });
 
+  test('raises only the version of its own prefix, also if it is a removal', async () => {
+    const [node] = nodes(1).all;
+    await node?.set({ 'app-secrets/shop:A': 1 });
+    const before = Number(node?.version('app-secrets', 'shop:'));
+    await node?.set({ 'app-secrets/shop2:A': 1 });
+    expect(node?.version('app-secrets', 'shop:')).toBe(before);
+    await node?.set({ 'app-secrets/shop:A': null });
+    expect(node?.version('app-secrets', 'shop:')).toBeGreaterThan(before);
+  });
+
   test('that follows from an outdated value is refused, and brings no removed person back', async () => {
     const { all, away } = nodes(3);
     away.add(0);

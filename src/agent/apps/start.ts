@@ -225,7 +225,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
       certificates: router.certificateExchange,
       imagePart: async (path, piece) => Buffer.from(await parts.part(path, piece), 'base64'),
       signer: () => deployAuthority(options).sign,
-      recordsVersion: (kind) => records.version(kind),
+      recordsVersion: (kind, prefix) => records.version(kind, prefix),
       onCleared: () => loop.wake(),
     },
     { stops, warn },

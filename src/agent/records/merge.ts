@@ -69,10 +69,10 @@ export function successorOf(keys: readonly Uint8Array[], { key, at }: SharedReco
   return signed(keys, { key, value, at: at + 1 });
 }
 
-/** Time of the newest record of this kind, including removed ones; 0 if there is none. */
-export function newestOf(records: SharedRecords, kind: string): number {
+/** Time of the newest record of this kind whose name has the prefix, including removed ones; 0 if there is none. */
+export function newestOf(records: SharedRecords, kind: string, prefix = ''): number {
   let newest = 0;
-  for (const { key, at } of records.values()) if (at > newest && key.startsWith(`${kind}/`)) newest = at;
+  for (const { key, at } of records.values()) if (at > newest && key.startsWith(`${kind}/${prefix}`)) newest = at;
   return newest;
 }
 

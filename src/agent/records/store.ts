@@ -43,8 +43,8 @@ export interface RecordStore {
    * have all records, and rejects with a RequestFailure otherwise.
    */
   rewrite(formOf: (key: string, value: Json) => Json): Promise<void>;
-  /** Increases with each change or removal of a record of this kind; 0 if there never was one. */
-  version(kind: string): number;
+  /** Increases with each change or removal of a record of this kind whose name has the prefix; 0 if there never was one. */
+  version(kind: string, prefix?: string): number;
   /** Exchanges all records with the agent at this address. Rejects on failure, for example with a 0.1.0 agent. */
   exchange(addr: string): Promise<void>;
   /** Calls the listener after each change from any node. Returns a function that unsubscribes. */
@@ -267,7 +267,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     hasCompared: () => hasCompared,
     rewrite,
     setWithoutMajority: async (changes) => (await spread(changes, [])).missing,
-    version: (kind) => newestOf(records, kind),
+    version: (kind, prefix) => newestOf(records, kind, prefix),
     exchange: compareWith,
     onChange(listener) {
       listeners.add(listener);

@@ -28,7 +28,7 @@ export interface PairState {
   readonly obstacle?: string;
   /** The site is active only according to a backup. It keeps the app stopped, and its standby takes nothing from it. */
   readonly recovered?: true;
-  /** With `recovered`: the cause is no backup, but a reset to a disk from an earlier epoch. */
+  /** With `recovered`: the cause is no backup, but a reset to a disk from an earlier epoch or generation of a volume. */
   readonly reset?: true;
   /** This standby has heard of a later state than the active site has, and takes no releases, settings or secrets from it. */
   readonly ahead?: true;
@@ -40,7 +40,7 @@ export interface SeenProgress {
   readonly resumed: number;
   /** The last revision of the app that its hosts have. */
   readonly settled: number;
-  /** The version of its stored secrets. */
+  /** The version of the app's stored secrets. */
   readonly secrets: number;
 }
 

@@ -138,7 +138,7 @@ function resetLack({ name, standby: own }: PairedApp, here: string, told: PairRe
   if (told?.role === own.role || !(active?.reset || standby?.ahead)) return null;
   const [reset, other] = isActive ? [here, own.site] : [own.site, here];
   const effect = active?.reset
-    ? `It has missed a change of roles, and keeps ${name} stopped.`
+    ? `It has missed a change of roles or the move or restore of a volume, and keeps ${name} stopped.`
     : `${other} keeps its later releases, settings and secrets of ${name}, and takes no new ones.`;
   return `The site ${reset} was reset to an earlier disk. ${effect} To continue with what ${other} has, which drops the changes since the reset: stellwerk sites takeover ${name} --to ${other}. To continue with what ${reset} has, which drops the later releases, settings and secrets: stellwerk apps start ${name} --to ${reset}`;
 }

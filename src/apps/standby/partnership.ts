@@ -26,7 +26,7 @@ export interface PartnershipOptions extends FetcherSources, SupplySources {
   readonly state: () => AppsState | null;
   /** As in `Viewpoint`. */
   readonly isRecovering: () => boolean;
-  readonly secretsVersion: () => number;
+  readonly secretsVersion: (app: string) => number;
   readonly roles: () => readonly string[];
   readonly notes: () => ReadonlyMap<string, HostNotes>;
   readonly imageBytes: (app: AppState) => number;
@@ -160,7 +160,7 @@ export class Partnership {
     const viewpoint = this.#viewpoint(told);
     if (viewpoint === null) throw new Error(`the leader of ${this.#options.here()} has no schedule yet`);
     const { isRecovering, secretsVersion } = this.#options;
-    const own = ownReport({ ...viewpoint, isRecovering: isRecovering(), secretsVersion: secretsVersion() });
+    const own = ownReport({ ...viewpoint, isRecovering: isRecovering(), secretsVersion });
     return { ...own, figures: this.#figures(), routers: this.#options.ownRouters() };
   }
 

@@ -103,12 +103,12 @@ export interface Viewpoint {
   readonly told: SiteReport | null;
   /** The state is that of a backup, and `backups recover` has not marked all its pairs yet. */
   readonly isRecovering?: boolean;
-  /** It rises with each change of a stored secret. */
-  readonly secretsVersion?: number;
+  /** It rises with each change of a stored secret of the app. */
+  readonly secretsVersion?: (app: string) => number;
 }
 
 export function ownReport(viewpoint: Viewpoint): Omit<SiteReport, 'figures' | 'routers'> {
-  const { state, site, limits, told, isRecovering, secretsVersion = 0 } = viewpoint;
+  const { state, site, limits, told, isRecovering, secretsVersion } = viewpoint;
   const isTold = ({ standby: { mark, role, recovered } }: PairedApp): boolean =>
     !mark && !(isRecovering && role === 'active' && !recovered);
   const pairs = pairsOf(state, site);
@@ -123,7 +123,7 @@ export function ownReport(viewpoint: Viewpoint): Omit<SiteReport, 'figures' | 'r
   );
   return {
     apps: Object.fromEntries(
-      pairs.flatMap((app) => (isTold(app) ? [[app.name, pairReport(app, secretsVersion)]] : [])),
+      pairs.flatMap((app) => (isTold(app) ? [[app.name, pairReport(app, secretsVersion?.(app.name) ?? 0)]] : [])),
     ),
     names,
     ended: Object.fromEntries(ended),

@@ -35,8 +35,8 @@ export interface StandbyOptions
   readonly sites: { name(): string | null; ownView(): DatacentersView; readonly direct: DirectAccess };
   readonly settings: () => HostSettings | null;
   readonly state: () => AppsState | null;
-  /** It rises with each change of a shared record of this kind. */
-  readonly recordsVersion: (kind: string) => number;
+  /** It rises with each change of a shared record of this kind whose name has the prefix. */
+  readonly recordsVersion: (kind: string, prefix: string) => number;
   /** `isCleared` has become true. */
   readonly onCleared: () => void;
   readonly notes: (hosts: readonly string[]) => Promise<ReadonlyMap<string, HostNotes>>;
@@ -124,7 +124,7 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
         const recovery = unfinishedRecovery(options.settings);
         return recovery !== null && !recovery.isHeld;
       },
-      secretsVersion: () => options.recordsVersion(secretsKind),
+      secretsVersion: (app) => options.recordsVersion(secretsKind, `${app}:`),
       roles: () => Object.keys(verwalter.schedule()?.data.roles ?? {}),
       notes: () => notes,
       ownRouters: () => ownRouters(state(), readSettings(records), options.settings()),

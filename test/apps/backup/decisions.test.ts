@@ -1,5 +1,8 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { backupFindings } from '../../../src/agent/problems/backups.ts';
 import type { StorageView } from '../../../src/apps/model/api.ts';
 import type { AppState, AppsState } from '../../../src/apps/model/state.ts';
@@ -19,9 +22,11 @@ import {
   receiptTags,
   viewOf,
 } from '../../../src/apps/storage/backup/catalog.ts';
-import { Comparisons } from '../../../src/apps/storage/backup/comparison.ts';
+import { Comparisons, numberBackup } from '../../../src/apps/storage/backup/comparison.ts';
+import { confirmation } from '../../../src/apps/storage/backup/confirmation.ts';
+import { noteFetched } from '../../../src/apps/storage/backup/fetches.ts';
 import { isTaskOf, planTasks, setRulesOf, type Task } from '../../../src/apps/storage/backup/plan.ts';
-import { changedPolicy, type Result, type Shared } from '../../../src/apps/storage/backup/records.ts';
+import { changedPolicy, type Result, readShared, type Shared } from '../../../src/apps/storage/backup/records.ts';
 import { chooseVolumes } from '../../../src/apps/storage/backup/recovery-point.ts';
 import { versionProblem } from '../../../src/apps/storage/backup/restic-version.ts';
 import {
@@ -30,8 +35,9 @@ import {
   silentStages,
   snapshotsToForget,
 } from '../../../src/apps/storage/backup/retention.ts';
-import { backupsView } from '../../../src/apps/storage/backup/routes.ts';
+import { backupRoutes, backupsView } from '../../../src/apps/storage/backup/routes.ts';
 import { runNext } from '../../../src/apps/storage/backup/runner.ts';
+import { originOfNewSeries } from '../../../src/apps/storage/backup/setup.ts';
 import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
 import { chooseBackups, lastSaved } from '../../../src/cli/apps/backups/choose.ts';
 import { chooseState, olderStateLines } from '../../../src/cli/host/backup/choose-state.ts';
@@ -492,13 +498,114 @@ it('a leader that has lost its schedule does not back up its state', async () =>
       ...{ signal: new AbortController().signal, log: () => {} },
     } as never;
     expect(backupsView(context, 0).tasks.state?.obstacle).toEqual(
-      lacksSchedule ? expect.stringContaining('no schedule') : null,
+      lacksSchedule
+        ? expect.stringContaining('no schedule')
+        : isConfirmed
+          ? null
+          : expect.stringContaining('scheduler'),
     );
     await runNext(context, new Comparisons());
     return results;
   }
   expect([await attempts(true), await attempts(false)]).toEqual([[], ['backup-result/state']]);
   expect(await attempts(false, false)).toEqual([]);
+});
+
+it('backups wait for a failing scheduler only for 3 minutes with a leader', () => {
+  const facts = { isCurrent: false, hasLeader: false, nowMs: 0 };
+  const isConfirmed = confirmation(() => facts);
+  const at = (minutes: number, hasLeader: boolean) =>
+    Object.assign(facts, { nowMs: minutes * minute, hasLeader }) && isConfirmed();
+  expect([at(0, false), at(9, false), at(10, true), at(12, true), at(13, true)]).toEqual([
+    false,
+    false,
+    false,
+    false,
+    true,
+  ]);
+  expect(confirmation(() => ({ ...facts, isCurrent: true }))()).toBe(true);
+});
+
+it('the first series of a recovered cluster has its origin, also if it begins later', () => {
+  const origin = { cluster: 'lost', backup: '0000000a', atMs: 1 };
+  const before = { repository: '/r', repositoryId: 'r', cluster: 'lost', sealed: null, sinceMs: 0, origin };
+  expect(originOfNewSeries({ ...before, isInherited: true }, { sealed: '' })).toBe(origin);
+  expect(originOfNewSeries(before, { sealed: '' })).toBeUndefined();
+});
+
+describe('a backup that waits for a decision', () => {
+  const left = [{ id: '0000000a', atMs: start, serial: 5, volume: 'v', generation: 1 }];
+  /** The volume wiki/data is on a host without a pool. The backup was made under the name `former`. */
+  function holder(former: string, identity: object = {}) {
+    const folder = mkdtempSync(join(tmpdir(), 'stellwerk-backups-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const values: Record<string, unknown> = {
+      'backups/target': { repository: '/r', repositoryId: 'r', cluster: 'ours', sealed: 'v2:', sinceMs: start },
+      [`backup-ancestry/wiki:${former}`]: { cluster: 'ours', serial: 5, left },
+    };
+    const all = (kind: string) =>
+      new Map(
+        Object.entries(values).flatMap(([key, value]) =>
+          key.startsWith(`${kind}/`) ? [[key.slice(kind.length + 1), value] as const] : [],
+        ),
+      );
+    const state = { apps: { wiki: wiki(identity) }, hosts: {}, serial: 0 };
+    const lines: string[] = [];
+    const context = {
+      records: {
+        all,
+        get: () => null,
+        isComplete: () => true,
+        set: async (news: object) => Object.assign(values, news),
+      },
+      ...{
+        state: () => state,
+        settings: () => ({ state: folder }),
+        lacksSchedule: () => false,
+        isConfirmed: () => true,
+      },
+      ...{ peers: { self: { hostname: 'web2' } }, keeper: { list: async () => ({ volumes: {} }) } },
+      ...{ signal: new AbortController().signal, log: (line: string) => lines.push(line) },
+    } as never;
+    const shared = () => readShared({ all } as never);
+    const task = () => planTasks(shared(), state, start).find(({ name }) => name === 'wiki/data') as Task;
+    const marked = () => [...(shared().ancestries?.values() ?? [])].flatMap((each) => each.left);
+    return { context, task, marked, lines };
+  }
+
+  it.each(['data', 'former'])('under the name %s is settled by a restore that uses its snapshot up', async (name) => {
+    const { context, task, marked } = holder(name, { generation: 2 });
+    await numberBackup(context, task(), []);
+    expect(task().left).toEqual(left);
+    noteFetched(context, 'wiki/data', 'backup-0000000a01234567');
+    await numberBackup(context, task(), []);
+    expect(marked()).toEqual([]);
+  });
+
+  it('is accepted under the new name of its volume', async () => {
+    const { context, marked } = holder('former');
+    const accept = backupRoutes(context).find(({ path }) => path.endsWith('/accept'));
+    expect(await accept?.handle({ body: { subject: 'wiki/data' } } as never)).toMatchObject({ status: 200 });
+    expect(marked()).toEqual([]);
+  });
+
+  it('does not concern a new volume of the same name', async () => {
+    const { context, task, marked } = holder('data', { id: 'w' });
+    expect(task().left).toBeUndefined();
+    expect([await numberBackup(context, task(), []), marked()]).toEqual([{ serial: 6 }, []]);
+  });
+
+  it('is not compared for ever if the repository cannot be opened', async () => {
+    const { context, task, lines } = holder('data');
+    const [comparisons, now] = [new Comparisons(), vi.spyOn(performance, 'now')];
+    onTestFinished(() => now.mockRestore());
+    for (let minutes = 0; minutes < 9; minutes++) {
+      now.mockReturnValue(minutes * minute);
+      await comparisons.run(context, [task()]);
+    }
+    expect(lines).toHaveLength(5);
+    expect(lines.at(-1)).toMatch(/wiki\/data is not compared.*next backup tries again/);
+  });
 });
 
 describe('after a reset to an earlier disk', () => {
@@ -585,6 +692,8 @@ describe('after a reset to an earlier disk', () => {
     const ids = new Map([['wiki/data', 'v']]);
     expect(chooseVolumes({ backups, state: before }, ids).backups.get('wiki/data')?.id).toBe(last.id);
     expect(chooseVolumes({ backups, state: after }, ids).warnings.join()).toContain(`--backup ${last.id}`);
+    const unmarked = [after, backup(later.atMs), before, last];
+    expect(chooseVolumes({ backups: unmarked, state: before }, ids).backups.get('wiki/data')?.id).toBe(last.id);
     const accepted = stateAt(later.atMs + 1, { serial: 7 });
     expect(chooseState([accepted, ...backups], {})).toBe(accepted);
   });

@@ -11,6 +11,7 @@ import { stanceOf } from '../../../src/apps/standby/clearance.ts';
 import { hasProblem } from '../../../src/cli/apps/status-text.ts';
 import { awaitApps } from '../../../src/cli/host/backup/recover-apps.ts';
 import { answering } from '../../cli/answering.ts';
+import { modelCommands } from '../../support/model-commands.ts';
 import { edited } from '../data-model/defects.ts';
 import { Pair, type PairDefects, release } from './pair.ts';
 import type { Site } from './site.ts';
@@ -169,6 +170,14 @@ describe('an active site that is reset to an earlier disk', () => {
     }
     await deploy(pair);
   }
+  async function restore(pair: Pair) {
+    // A restore gives up writes too.
+    pair.hasTakenOver = true;
+    const { id } = pair.fra.machines.get('h1')!.takeSnapshot(pair.fra.nowMs);
+    await pair.tick(pair.fra, { action: 'promote', host: 'h1', snapshots: { data: id } });
+    await pair.until('generation 2', () => pair.active() && pair.ams.app?.standby?.volumes.data?.generation === 2);
+    await deploy(pair);
+  }
   async function reset(change: (pair: Pair) => unknown) {
     const pair = await new Pair({}, 1).start();
     const { fra, ams } = pair;
@@ -194,6 +203,7 @@ describe('an active site that is reset to an earlier disk', () => {
   it.each([
     ['a deployment', deploy, 1],
     ['a switch and back', switchAndBack, 0],
+    ['a restore', restore, 0],
   ])('from before %s leaves the standby its release until an operator decides', async (_, change, writers) => {
     for (const isTaken of [true, false]) {
       const pair = await reset(change);
@@ -207,6 +217,36 @@ describe('an active site that is reset to an earlier disk', () => {
       for (const site of pair.sites)
         expect([site.app?.release, site.standbys().apps.shop?.isAhead]).toEqual([isTaken ? 2 : 1, undefined]);
     }
+  });
+
+  it('is not taken over while the link is cut and its routers answer', async () => {
+    const pair = await reset(deploy);
+    pair.muted.add(pair.fra);
+    pair.ams.routersAnswer = true;
+    await pair.pass(20);
+    expect(await pair.tick(pair.ams, { action: 'takeover' })).toMatchObject({
+      error: expect.stringContaining('twice'),
+    });
+  });
+
+  it('overrules the standby with the start of a stopped app, but not when a stop expires', async () => {
+    const pair = await reset(deploy);
+    const { fra, ams } = pair;
+    await pair.tick(fra, { action: 'stop', token: 't' });
+    await pair.pass(130);
+    expect([fra.app?.halt, ams.app?.standby?.ahead]).toEqual([undefined, true]);
+    await pair.tick(fra, { action: 'stop' });
+    await pair.pass(10);
+    const { run } = await modelCommands(fra, {
+      step: (button) => pair.tick(fra, button),
+      standbys: () => fra.standbys(),
+    });
+    expect(await run('apps start shop')).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('ams now gives up'),
+    });
+    await pair.pass(10);
+    expect([ams.app?.standby?.ahead, ams.app?.release]).toEqual([undefined, 1]);
   });
 
   it('from before a new secret stays behind, whatever changes there afterwards', async () => {

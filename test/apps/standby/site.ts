@@ -25,6 +25,7 @@ export class Site extends Shop {
   memory = { told: null as SiteReport | null, heardMs: 0, sinceMs: this.nowMs, files: {} as Record<string, string> };
   /** Those of the other site. */
   routers: Knowledge['routers'];
+  routersAnswer = false;
   #epoch = 1;
   #lastInput = '';
 
@@ -145,7 +146,7 @@ export class Site extends Shop {
       limits: this.limits,
       roles: [],
       isRecovering: this.isRecovering,
-      secretsVersion: this.secretsVersion,
+      secretsVersion: () => this.secretsVersion,
       told: this.memory.told,
     };
   }
@@ -156,7 +157,7 @@ export class Site extends Shop {
     return {
       ...{ told, isCurrent, silence: 'It is silent.', routers: this.routers, files: { shop: files } },
       here: this.name,
-      answers: isCurrent || this.nowMs - sinceMs < 15_000,
+      answers: isCurrent || this.routersAnswer || this.nowMs - sinceMs < 15_000,
       hasWaited: this.nowMs - sinceMs >= 30_000,
       refusals: refusalsOf(this.#viewpoint()),
       figures: { shop: { credentials: 'same' } },

@@ -377,7 +377,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
         await once(receiver.listen(8335, `${cluster.network.prefix}.254`), 'listening');
         const url = `http://${cluster.network.prefix}.254:8335/`;
         await succeed(cluster.exec([...stellwerk, 'notify', 'add', url, '--no-test', '--to', host.addr]));
-        await useRepository(client, restic, access);
+        await useRepository(client, restic, access, origin);
         await restoreData(recovering);
         expect((await awaitApps(client, 60_000, say)).isServing, lines.join('\n')).toBe(true);
         expect(await inApp('cat /data/note; ls /cache; echo later > /data/note; echo new > /cache/page')).toBe(

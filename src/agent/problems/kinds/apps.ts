@@ -157,7 +157,7 @@ export const appKinds = {
       const accept = stellwerk('backups', 'accept', subject);
       return subject === 'state'
         ? advice`No backup is pruned until you decide. To return to that backup, which loses all changes since the reset, switch all hosts off and run on a new one: ${stellwerk('backups', 'recover', 'REPOSITORY', '--backup', backup)}. To continue without its changes, repeat those removals, and run: ${accept}`
-        : advice`Its backups are not pruned until you decide. To return to that backup, which sets the writes since the reset aside: ${stellwerk('backups', 'restore', subject, '--backup', backup)}. To continue without its writes: ${accept}`;
+        : advice`Its backups are not pruned until you decide. To return to that backup, which sets the writes since the reset aside: ${stellwerk('backups', 'restore', subject, '--backup', backup)}. To keep the present data, also after you have restored newer diverged data: ${accept}`;
     },
     manual: 'a backup has changes that a volume or the cluster lacks [since a reset](backups.md#after-a-reset)',
   }),

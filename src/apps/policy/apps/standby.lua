@@ -62,14 +62,16 @@ local function hold(round, app, reason, by)
   progress.resume(round, own)
 end
 
---- The action `start`. For an app that runs, it overrules a standby that is ahead.
+--- The action `start`. It overrules a standby that is ahead, unless it only ends the stop of another command.
 ---@param round Round
 ---@param app AppState
 ---@param button { token: any }
 ---@return Answer
 function standby.start(round, app, button)
-  local told = app.standby and not app.halt and not button.token and pairing.report(round, app)
-  if not (told and told.ahead) then return halt.start(round, app, button) end
+  local has_expired = app.halt and app.halt.expires and round:reached(app.halt.expires)
+  local told = app.standby and not (button.token or has_expired) and pairing.report(round, app)
+  local answer = halt.start(round, app, button)
+  if answer.error or not (told and told.ahead) then return answer end
   progress.resume(round, app.standby)
   return {}
 end
@@ -112,6 +114,18 @@ local function follow_distrust(round, app, told)
   entries.keep_action(app, { action = 'distrust', by = by })
 end
 
+--- A standby that is ahead accepts no copy of an earlier generation, so no transfer would show that the files are old.
+---@param app AppState
+---@param told PairFacts
+---@return boolean
+local function has_later_volume(app, told)
+  for name, each in pairs(told.ahead and told.volumes or {}) do
+    local identity = app.identities[name]
+    if identity and identity.id == each.id and identity.generation < each.generation then return true end
+  end
+  return false
+end
+
 ---@param round Round
 ---@param app AppState
 ---@param told PairFacts?
@@ -129,7 +143,7 @@ local function as_active(round, app, told)
     own.volumes = {}
   elseif told and told.role == 'standby' and not told.handed then
     -- The epoch is higher there if this site has continued from a backup of its schedule, or from an earlier disk.
-    if told.epoch > own.epoch and not (own.recovered or own.unheard) then
+    if (told.epoch > own.epoch or has_later_volume(app, told)) and not (own.recovered or own.unheard) then
       hold(round, app, 'the site was reset to an earlier disk', 'the site ' .. own.site)
       own.reset = true
       entries.revise(round, app)

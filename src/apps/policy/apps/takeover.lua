@@ -190,7 +190,7 @@ local function danger(round, app)
   if told and told.role == 'standby' and told.epoch > standby.epoch then return nil, told.epoch end
   -- The other site has come back with a state from before it was active.
   local is_behind = told and told.role == 'standby' and told.epoch < standby.epoch and not (told.handed or standby.handed)
-  local is_outdated = is_behind or standby.ahead or told and told.recovered
+  local is_outdated = is_behind or told and (standby.ahead or told.recovered)
   if is_outdated or not partner.answers or partner.unpaired[app.name] == 'absent' then return nil, standby.epoch + 1 end
   local way = told and told.role == 'active' and ('To move the app without a loss: stellwerk sites switch %s %s --to %s')
     :format(app.name, (pairing.facts(round) or {}).here, standby.site) or 'To take over all the same, first switch its hosts off.'

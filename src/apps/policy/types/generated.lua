@@ -887,7 +887,7 @@
 ---@field obstacle? string
 --- The site is active only according to a backup. It keeps the app stopped, and its standby takes nothing from it.
 ---@field recovered? true
---- With `recovered`: the cause is no backup, but a reset to a disk from an earlier epoch.
+--- With `recovered`: the cause is no backup, but a reset to a disk from an earlier epoch or generation of a volume.
 ---@field reset? true
 --- This standby has heard of a later state than the active site has, and takes no releases, settings or secrets from it.
 ---@field ahead? true
@@ -1242,7 +1242,7 @@
 ---@field resumed number
 --- The last revision of the app that its hosts have.
 ---@field settled number
---- The version of its stored secrets.
+--- The version of the app's stored secrets.
 ---@field secrets number
 
 ---@class SentFacts

@@ -23,7 +23,7 @@ export interface Holding extends VolumeIdentity {
   readonly serial: number;
   /** What the snapshots show about the last backup. Undefined: nothing. */
   readonly descends: boolean | undefined;
-  /** The ids of the volume's snapshots. */
+  /** The ids of the volume's snapshots, and of the last one that was made from a backup. A restore may use that up. */
   readonly snapshots: readonly string[];
 }
 
@@ -42,14 +42,34 @@ export function isOfHolder({ host, meta }: Backup, holding: Holding): boolean {
   return host === holding.host && meta?.volume?.id === holding.id && meta.volume.generation === holding.generation;
 }
 
+/** The restore of one of them is a decision against the others. */
+export function isRestored(left: readonly LeftBackup[], holding: Holding | undefined): boolean {
+  return left.some(
+    ({ id, generation = 0 }) =>
+      holding !== undefined &&
+      holding.generation > generation &&
+      holding.snapshots.some((snapshot) => snapshot.startsWith(`backup-${id}`)),
+  );
+}
+
+/** What waits for a decision about a volume or the state, by subject. A renamed volume also has its former names. */
+export function leftOf(
+  ancestries: ReadonlyMap<string, Ancestry> | undefined,
+  subject: string,
+  volumeId: string | undefined,
+): readonly (readonly [string, readonly LeftBackup[]])[] {
+  return [...(ancestries ?? [])].flatMap(([name, { left }]) => {
+    const isOfApp = name.split('/')[0] === subject.split('/')[0];
+    const own = left.filter(({ volume }) => (volume === undefined ? name === subject : isOfApp && volume === volumeId));
+    return own.length > 0 ? [[name, own] as const] : [];
+  });
+}
+
 /** `last` is the result of `lastNumbered`. The state has no `holding`. */
 export function nextAncestry(known: Ancestry, last: Backup | undefined, holding?: Holding): Ancestry {
-  const isRestored = ({ id, generation = 0 }: LeftBackup): boolean =>
-    holding !== undefined &&
-    holding.generation > generation &&
-    holding.snapshots.some((snapshot) => snapshot.startsWith(`backup-${id}`));
-  // The restore of one of them is a decision against the others.
-  const left = known.left.some(isRestored) ? [] : known.left;
+  // Whoever replaces a volume with a new one has decided against all of its data.
+  const own = known.left.filter(({ volume }) => volume === undefined || volume === holding?.id);
+  const left = isRestored(own, holding) ? [] : own;
   if (last?.serial === undefined) return { ...known, left };
   const { id, atMs, serial } = last;
   const seen = holding && isOfHolder(last, holding) ? Math.min(holding.serial, known.serial) : known.serial;
@@ -58,7 +78,7 @@ export function nextAncestry(known: Ancestry, last: Backup | undefined, holding?
   // After a second reset, the last backup may itself have old data.
   const found = [...(last.left ?? []).filter((each) => each.serial > seen), { id: shortId(id), atMs, serial }]
     .filter((each) => !left.some((other) => other.id === each.id))
-    .map((each) => ({ ...each, ...(holding && { generation: holding.generation }) }));
+    .map((each) => ({ ...each, ...(holding && { volume: holding.id, generation: holding.generation }) }));
   return { ...next, left: [...left, ...found].slice(0, maxLeft) };
 }
 

@@ -48,6 +48,8 @@ export interface TaskView {
   readonly isRequested: boolean;
   /** Why it cannot start, as a clause. */
   readonly obstacle: string | null;
+  /** The obstacle ends by itself. */
+  readonly isDelayed?: true;
   /** The backups that wait for a decision, oldest first. Absent: there are none. */
   readonly left?: readonly LeftBackup[];
 }
@@ -57,7 +59,8 @@ export type LeftBackup = {
   readonly id: string;
   readonly atMs: number;
   readonly serial: number;
-  /** That of the volume when this was noticed. */
+  /** The id and the generation of the volume when this was noticed. */
+  readonly volume?: string;
   readonly generation?: number;
 };
 

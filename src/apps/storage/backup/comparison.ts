@@ -4,14 +4,17 @@ import { dirname, join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { hasLeft } from '../pool/lineage.ts';
-import { type Ancestry, type Holding, isOfHolder, lastNumbered, nextAncestry } from './ancestry.ts';
+import { type Ancestry, type Holding, isOfHolder, isRestored, lastNumbered, leftOf, nextAncestry } from './ancestry.ts';
 import type { Backup, Receipt } from './catalog.ts';
 import { type BackupContext, inRepository, patienceMs, resticOptions } from './context.ts';
+import { lastFetched } from './fetches.ts';
 import { planTasks, type Task } from './plan.ts';
-import { ancestryKey, ancestryKind, readShared } from './records.ts';
+import { acceptance, ancestryKey, ancestryKind, readShared } from './records.ts';
 import { listBackups } from './repository.ts';
 
 const retryMs = 60_000;
+/** The next backup compares too, so an idle host need not try for ever. */
+const maxAttempts = 5;
 /** After a boot, a copy that is ahead makes the volume lost within this time. The operator then usually continues from the copy. */
 const copiesMs = 30_000;
 
@@ -19,6 +22,7 @@ const copiesMs = 30_000;
 export class Comparisons {
   /** When each is due. */
   readonly #dueMs = new Map<string, number>();
+  readonly #failures = new Map<string, number>();
   #sinceMs: number | undefined;
 
   /** Returns the tasks that must wait for their result. */
@@ -30,19 +34,31 @@ export class Comparisons {
     const settledMs = this.#sinceMs + copiesMs;
     const numbered = tasks.filter((task) => isNumbered(task) && task.obstacle === null);
     const due = numbered.filter((task) => (this.#dueMs.get(keyOf(task)) ?? 0) <= nowMs);
-    for (const task of due) this.#dueMs.set(keyOf(task), nowMs + retryMs);
+    const fail = (task: Task, error: unknown): void => {
+      if (context.signal.aborted) return;
+      const failures = (this.#failures.get(keyOf(task)) ?? 0) + 1;
+      this.#failures.set(keyOf(task), failures);
+      const isLast = failures >= maxAttempts;
+      this.#dueMs.set(keyOf(task), isLast ? Number.POSITIVE_INFINITY : nowMs + retryMs);
+      const next = isLast ? '. Its next backup tries again' : '';
+      context.log(`backups: ${task.name} is not compared with its last backup: ${errorText(error)}${next}`);
+    };
+    const settle = async (task: Task, backups: readonly Backup[]): Promise<void> => {
+      const { known, next } = await compare(context, task, backups);
+      const isNews = next.left.some(({ id }) => !known.left.some((each) => each.id === id));
+      const isEarly = task.volume !== undefined && isNews && nowMs < settledMs;
+      if (!isEarly && JSON.stringify(next) !== JSON.stringify(known)) await store(context, task, next);
+      this.#dueMs.set(keyOf(task), isEarly ? settledMs : Number.POSITIVE_INFINITY);
+    };
     if (due.length > 0)
-      await inRepository(context, patienceMs.contact, async (restic) => {
-        const { backups } = await listBackups(restic);
-        for (const task of due) {
-          const { known, next } = await compare(context, task, backups);
-          const isEarly = task.volume !== undefined && next.left.length > known.left.length && nowMs < settledMs;
-          if (!isEarly && JSON.stringify(next) !== JSON.stringify(known)) await store(context, task, next);
-          this.#dueMs.set(keyOf(task), isEarly ? settledMs : Number.POSITIVE_INFINITY);
-        }
-      }).catch(() => {
-        // The next backup compares too, and reports a repository that is out of reach.
-      });
+      await inRepository(context, patienceMs.contact, listBackups).then(
+        async ({ backups }) => {
+          for (const task of due) await settle(task, backups).catch((error: unknown) => fail(task, error));
+        },
+        (error: unknown) => {
+          for (const task of due) fail(task, error);
+        },
+      );
     return numbered.filter((task) => this.#dueMs.get(keyOf(task)) === settledMs);
   }
 }
@@ -85,7 +101,12 @@ async function compare(context: BackupContext, task: Task, backups: readonly Bac
     throw new Error('the volume or the repository has changed');
   const known = shared.ancestries?.get(task.name) ?? { cluster, serial: 0, left: [] };
   const last = lastNumbered(backups.filter((each) => each.cluster === cluster && each.subject === task.name));
-  const next = nextAncestry(known, last, await holdingOf(context, task, last));
+  const holding = await holdingOf(context, task, last);
+  const left = leftOf(shared.ancestries, task.name, task.volume?.id);
+  // `nextAncestry` sees only the present name of a volume.
+  if (left.some(([name]) => name !== task.name) && left.some(([, all]) => isRestored(all, holding)))
+    await context.records.set(acceptance(cluster, left));
+  const next = nextAncestry(known, last, holding);
   const accepted = shared.accepted?.get(task.name) ?? 0;
   return { known, next: { ...next, left: next.left.filter(({ serial }) => serial > accepted) } };
 }
@@ -95,7 +116,7 @@ async function holdingOf(context: BackupContext, task: Task, last: Backup | unde
   if (volume === undefined) return undefined;
   const { keeper, peers } = context;
   const kept = (await keeper.list()).volumes[name];
-  const snapshots = kept?.snapshots.map(({ id }) => id) ?? [];
+  const snapshots = [...(kept?.snapshots.map(({ id }) => id) ?? []), ...lastFetched(context, name)];
   const file = serialFile(context, task);
   const serial = (existsSync(file) && Number(readFileSync(file, 'utf8'))) || 0;
   const holding = { ...volume, host: peers.self.hostname, serial, snapshots, descends: undefined };

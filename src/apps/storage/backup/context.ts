@@ -19,7 +19,7 @@ export interface BackupContext extends Omit<StateSources, 'agents'> {
   readonly settings: () => HostSettings | null;
   /** This host has no schedule, and is not about to make the first one. */
   readonly lacksSchedule: () => boolean;
-  /** It has had the schedule of a leader since the agent started. The stored one may be from an earlier disk. */
+  /** It has had the schedule of a leader since the agent started, or has waited long enough for one. */
   readonly isConfirmed: () => boolean;
   readonly records: Records;
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;

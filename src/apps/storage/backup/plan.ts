@@ -11,6 +11,7 @@ import {
   isExcludedFromBackups,
   usedVolumes,
 } from '../../model/state.ts';
+import { leftOf } from './ancestry.ts';
 import type { RequestKind, TaskView } from './api.ts';
 import { stateSubject } from './catalog.ts';
 import type { Result, Shared } from './records.ts';
@@ -80,7 +81,7 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
     const result = results.get(name)?.series === series ? results.get(name) : undefined;
     const { last = null, failure = null } = result ?? {};
     const request = requests[kind];
-    const { left = [] } = shared.ancestries?.get(name) ?? {};
+    const left = leftOf(shared.ancestries, name, more.volume?.id).flatMap(([, all]) => all);
     // A recovery learns of a reset, and of the decision about it, only from the next receipt.
     const version = left.length === 0 ? own : [own, ...left.map(({ id }) => id)].join(' ');
     const isRequested = request !== undefined && request !== result?.request;

@@ -3,7 +3,15 @@ import type { Json } from '../../../base/json.ts';
 import type { Records } from '../../certificates/catalog.ts';
 import { drillOf } from '../../model/drill.ts';
 import type { Ancestry } from './ancestry.ts';
-import { type Failure, type Origin, type Policy, type RequestKind, type Success, usualPolicy } from './api.ts';
+import {
+  type Failure,
+  type LeftBackup,
+  type Origin,
+  type Policy,
+  type RequestKind,
+  type Success,
+  usualPolicy,
+} from './api.ts';
 
 export type Target = {
   readonly repository: string;
@@ -67,8 +75,17 @@ export function ancestryKey(subject: string): string {
   return `${ancestryKind}/${subject.replace('/', ':')}`;
 }
 
-export function acceptedKey(subject: string): string {
-  return `${acceptedKind}/${subject.replace('/', ':')}`;
+/** The records that give these backups up. They are by subject. */
+export function acceptance(
+  cluster: string,
+  left: readonly (readonly [string, readonly LeftBackup[]])[],
+): Readonly<Record<string, Json>> {
+  return Object.fromEntries(
+    left.map(([subject, all]) => [
+      `${acceptedKind}/${subject.replace('/', ':')}`,
+      { cluster, serial: Math.max(...all.map(({ serial }) => serial)) },
+    ]),
+  );
 }
 
 export function readShared(records: Pick<Records, 'all'>): Shared {

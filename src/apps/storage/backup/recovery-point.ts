@@ -23,11 +23,10 @@ export function chooseVolumes(point: RecoveryPoint, ids: VolumeIds, rules: SetRu
   const { backups, state, untilMs } = point;
   const left = leftIds(backups);
   const isLeft = ({ id }: Backup): boolean => left.has(shortId(id));
+  const ofCluster = backups.filter(({ cluster }) => cluster === state.cluster);
   // The state from before a reset gets the volumes from before it.
-  const own = backups.filter(
-    (each) => each.cluster === state.cluster && !(isLeft(state) && each.left && each.atMs > state.atMs),
-  );
-  const isNewest = own.find(({ subject }) => subject === state.subject)?.id === state.id;
+  const own = ofCluster.filter((each) => !(isLeft(state) && each.left && each.atMs > state.atMs));
+  const isNewest = ofCluster.find(({ subject }) => subject === state.subject)?.id === state.id;
   const volumes = [...ids].map(([name, id]) => ({ name, series: own.filter((each) => isOf(each, name, id)) }));
   const sets = new Set(
     volumes.flatMap(({ series }) => {

@@ -2,22 +2,22 @@ import { randomUUID } from 'node:crypto';
 import { errorText } from '../../../base/error-text.ts';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import { json, problem, RequestFailure, type Route } from '../../../http/route.ts';
-import { type Ancestry, leftIds } from './ancestry.ts';
+import { type Ancestry, leftIds, leftOf } from './ancestry.ts';
 import {
   type BackupsView,
   type BackupView,
   backupsPath,
   type FetchRequest,
-  type LeftBackup,
   requestKinds,
   type SetupRequest,
 } from './api.ts';
-import { type Backup, backupNamed, shortId, stateSubject, viewOf } from './catalog.ts';
+import { type Backup, backupNamed, isOrigin, shortId, stateSubject, viewOf } from './catalog.ts';
+import { unconfirmedText } from './confirmation.ts';
 import { type BackupContext, inRepository, patienceMs } from './context.ts';
 import { fetcher } from './fetches.ts';
 import { retirePasswords, usePassword } from './password.ts';
 import { planTasks, volumesOfCluster } from './plan.ts';
-import { acceptedKey, changedPolicy, policyKey, readShared, requestKey, type Target, targetKey } from './records.ts';
+import { acceptance, changedPolicy, policyKey, readShared, requestKey, type Target, targetKey } from './records.ts';
 import { forget, listBackups } from './repository.ts';
 import { ResticError } from './restic.ts';
 import { snapshotsToForget } from './retention.ts';
@@ -26,15 +26,27 @@ import { triedDatabases } from './upkeep.ts';
 
 const fetchPath = '/v1/peer/backups/fetch';
 
-export function backupsView({ records, state, settings, lacksSchedule }: BackupContext, nowMs: number): BackupsView {
+export function backupsView(context: BackupContext, nowMs: number): BackupsView {
+  const { records, state, settings, lacksSchedule, isConfirmed } = context;
   const shared = readShared(records);
   const target = shared.target?.sealed == null ? null : shared.target;
   const common = lacksSchedule() ? 'this host has no schedule; see stellwerk status' : null;
+  const delay = common === null && !isConfirmed() && ({ obstacle: unconfirmedText, isDelayed: true } as const);
   const tasks = planTasks(shared, state(), nowMs).map(
     ({ name, host, last, failure, nextMs, isOverdue, isRequested, obstacle, left }) =>
       [
         name,
-        { host, last, failure, nextMs, isOverdue, isRequested, obstacle: common ?? obstacle, ...(left && { left }) },
+        {
+          host,
+          last,
+          failure,
+          nextMs,
+          isOverdue,
+          isRequested,
+          obstacle: common ?? obstacle,
+          ...(obstacle === null && delay),
+          ...(left && { left }),
+        },
       ] as const,
   );
   return {
@@ -75,14 +87,6 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
     ]);
     return backups.map(viewOf).map((each) => (left.has(each.id) ? { ...each, isLeft: true } : each));
   };
-  const giveUp = (left: readonly (readonly [string, readonly LeftBackup[]])[]): Promise<unknown> => {
-    const cluster = view().cluster;
-    const values = left.map(([subject, all]) => [
-      acceptedKey(subject),
-      { cluster, serial: Math.max(...all.map(({ serial }) => serial)) },
-    ]);
-    return records.set(Object.fromEntries(values));
-  };
   return [
     route('GET', backupsPath, 'read', 'the repository for backups, and the last backup of each volume', view),
     route('GET', `${backupsPath}/list`, 'admin', 'all backups in the repository', () =>
@@ -97,10 +101,10 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
       'source',
       '{sealed, repositoryId} → makes a drill or a running recovery read this repository',
       async (body) => {
-        const { sealed, repositoryId } = body;
+        const { sealed, repositoryId, origin } = body;
         if (typeof sealed !== 'string' || typeof repositoryId !== 'string')
           throw new RequestFailure(400, 'expected {sealed, repositoryId}');
-        await readFrom(context, sealed, repositoryId);
+        await readFrom(context, sealed, repositoryId, isOrigin(origin) ? origin : undefined);
         return view();
       },
     ),
@@ -132,16 +136,19 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
     }),
     admin('accept', '{subject} → gives up the backups that the present data lacks since a reset', async (body) => {
       refuseChange(false);
-      const left = [...(readShared(records).ancestries ?? [])]
-        .filter(
-          ([name, each]) =>
-            each.left.length > 0 &&
-            (name === body.subject || (body.subject !== stateSubject && name.startsWith(`${body.subject}/`))),
-        )
-        .map(([name, each]) => [name, each.left] as const);
+      const shared = readShared(records);
+      const isMeant = (name: string): boolean =>
+        name === body.subject || (body.subject !== stateSubject && name.startsWith(`${body.subject}/`));
+      const named = [...(shared.ancestries ?? [])].flatMap(([name, each]) =>
+        each.left.length > 0 && isMeant(name) ? [[name, each.left] as const] : [],
+      );
+      const ofVolumes = planTasks(shared, context.state(), Date.now()).flatMap(({ name, volume }) =>
+        isMeant(name) ? leftOf(shared.ancestries, name, volume?.id) : [],
+      );
+      const left = [...new Map([...ofVolumes, ...named])];
       if (left.length === 0)
         throw new Error(`no backup of ${body.subject} waits for a decision; see: stellwerk backups status`);
-      await giveUp(left);
+      await records.set(acceptance(shared.target?.cluster ?? '', left));
       return Object.fromEntries(left);
     }),
     admin('forget', '{id} → deletes a backup, or all backups of another cluster', ({ id }) =>

@@ -7,7 +7,7 @@ import { errorText } from '../../../base/error-text.ts';
 import { can, levelOfHost } from '../../../base/host-capabilities.ts';
 import { RequestFailure } from '../../../http/route.ts';
 import { type Access, locationOf, openAccess, sealAccess } from './access.ts';
-import type { SetupAnswer, SetupRequest } from './api.ts';
+import type { Origin, SetupAnswer, SetupRequest } from './api.ts';
 import { isOrigin } from './catalog.ts';
 import { type BackupContext, isRecovering, patienceMs, resticOptions } from './context.ts';
 import { changedPolicy, policyKey, readShared, type Target, targetKey } from './records.ts';
@@ -54,7 +54,7 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
       const deletes = isTested ? await mayDelete(restic, written) : undefined;
       const isAppendOnly = request.isAppendOnly === true || !(deletes ?? !wasAppendOnly);
       const mode = isAppendOnly && ({ isAppendOnly } as const);
-      const origin = isSame ? before.origin : request.origin;
+      const origin = isSame ? before.origin : originOfNewSeries(before, request);
       const knownHosts = restic.knownHosts();
       const sealed = sealAccess(
         { ...access, ...(knownHosts && { knownHosts }) },
@@ -89,17 +89,30 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
   }
 }
 
+/** A recovery with credentials for reading only cannot begin its series, and leaves that to a later `backups setup`. */
+export function originOfNewSeries(before: Target | null, { origin }: SetupRequest): Origin | undefined {
+  return origin ?? (before?.isInherited ? before.origin : undefined);
+}
+
 /**
  * The restored state names the repository as the lost cluster has reached it. This makes a recovered cluster read where
  * `recover` has read. It does not contact the repository, and starts no backups.
  */
-export async function readFrom(context: BackupContext, sealed: string, repositoryId: string): Promise<void> {
+export async function readFrom(
+  context: BackupContext,
+  sealed: string,
+  repositoryId: string,
+  origin: Origin | undefined,
+): Promise<void> {
   const { target, drill } = readShared(context.records);
   if (drill === undefined && !isRecovering(context))
     throw new Error('this cluster is not being recovered; use: stellwerk backups setup REPOSITORY');
   if (target === null) throw new Error('the restored state names no repository');
   const { repository } = openAccess(sealed, context.secretsKeyFile);
-  await context.records.set({ [targetKey]: { ...target, repository, repositoryId, sealed, isInherited: true } });
+  // The restored origin is that of the lost cluster.
+  const { origin: _, ...rest } = target;
+  const next: Target = { ...rest, repository, repositoryId, sealed, isInherited: true, ...(origin && { origin }) };
+  await context.records.set({ [targetKey]: next });
 }
 
 function checkFolder({ repository }: Access): void {

@@ -10,6 +10,7 @@ import type { StorageContext } from '../context.ts';
 import type { StopRequest } from '../model/state.ts';
 import type { BackupsView } from './api.ts';
 import { Comparisons } from './comparison.ts';
+import { confirmation } from './confirmation.ts';
 import type { BackupContext } from './context.ts';
 import { backupRoutes, backupsView } from './routes.ts';
 import { runNext } from './runner.ts';
@@ -32,14 +33,14 @@ export function startBackups(storage: StorageContext): Backups {
   const stopped = new AbortController();
   const backupStops = new Stops({ peers: cluster, state, signal: stopped.signal, onChange });
   const comparisons = new Comparisons();
-  let wasConfirmed = false;
   const context: BackupContext = {
     ...{ records, http, peers: cluster, settings, state, keeper, signal: stopped.signal, log: warn },
     lacksSchedule: () => verwalter.schedule() === null && verwalter.status().phase !== 'leading',
-    isConfirmed() {
-      wasConfirmed ||= verwalter.status().scheduleStatus === 'ok';
-      return wasConfirmed;
-    },
+    isConfirmed: confirmation(() => ({
+      isCurrent: verwalter.status().scheduleStatus === 'ok',
+      hasLeader: cluster.leadership().role !== 'none',
+      nowMs: performance.now(),
+    })),
     sync: () => sync.summary,
     withImage: (path, use) => withBorrowedImage({ images, sync, signal: stopped.signal }, path, use),
     stops: backupStops,

@@ -127,12 +127,14 @@ export async function runTasks({ cluster, print }: Session, kind: RequestKind, w
       ([name]) => (name === 'verify' || name === 'prune' ? name : 'backup') === kind,
     );
   const tasks = await poll(clockOf(cluster), Number.POSITIVE_INFINITY, look, (all) => {
-    const awaited = all.filter(([, { isRequested, isOverdue, obstacle, failure }]) => {
-      return isRequested && obstacle === null && !(isOverdue && failure?.isWaiting);
+    const awaited = all.filter(([, { isRequested, isOverdue, obstacle, isDelayed, failure }]) => {
+      return isRequested && (obstacle === null || isDelayed) && !(isOverdue && failure?.isWaiting);
     });
-    progress.show(
-      `waiting for ${awaited.map(([name, { failure }]) => (failure?.isWaiting ? `${name} (${failure.text})` : name))}`,
-    );
+    const names = awaited.map(([name, { obstacle, failure }]) => {
+      const reason = obstacle ?? (failure?.isWaiting && failure.text);
+      return reason ? `${name} (${reason})` : name;
+    });
+    progress.show(`waiting for ${names}`);
     return awaited.length === 0;
   }).finally(progress.clear);
   if (tasks.length === 0) throw new Error('backups were switched off');

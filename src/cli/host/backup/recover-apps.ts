@@ -8,6 +8,7 @@ import type { AppView } from '../../../apps/model/api.ts';
 import { imagePath, missingImages } from '../../../apps/model/missing-images.ts';
 import { type AppState, appsOf, identityOf } from '../../../apps/model/state.ts';
 import type { Access } from '../../../apps/storage/backup/access.ts';
+import type { Origin } from '../../../apps/storage/backup/api.ts';
 import { type Backup, backupNamed, shortId } from '../../../apps/storage/backup/catalog.ts';
 import { scanOfStream } from '../../../apps/storage/backup/image.ts';
 import { setRulesOf, volumesOfCluster } from '../../../apps/storage/backup/plan.ts';
@@ -49,11 +50,11 @@ const uploadMs = 3_600_000;
 const hearingMs = 15_000;
 
 /** The address and the credentials in the restored state are those of the lost cluster, and may no longer work. */
-export async function useRepository(cluster: Cluster, restic: Restic, access: Access): Promise<void> {
+export async function useRepository(cluster: Cluster, restic: Restic, access: Access, origin: Origin): Promise<void> {
   const id = await repositoryId(restic);
   const knownHosts = restic.knownHosts();
   const sealed = await sealedFor(cluster, { ...access, ...(knownHosts && { knownHosts }) });
-  accepted(await post(cluster, 'source', { sealed, repositoryId: id }));
+  accepted(await post(cluster, 'source', { sealed, repositoryId: id, origin }));
 }
 
 /** Names the releases that `status` lists although the backup has no images of them. */

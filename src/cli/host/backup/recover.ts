@@ -157,7 +157,7 @@ async function perform(first: Recovery['step'], found: Found, { address, deadlin
       await holdPairedApps(cluster, state.id);
       begin('data', true);
     }
-    if (first !== 'apps' || isDrill) await useRepository(cluster, restic, access);
+    if (first !== 'apps' || isDrill) await useRepository(cluster, restic, access, origin);
     if (first !== 'apps') {
       const sign = findSigner(keyFileOf(options.configDir, 'deploy'), {});
       const keeper = keeperOf(options.lithosMaster);
