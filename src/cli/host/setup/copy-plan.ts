@@ -10,7 +10,7 @@ export interface CopyFacts {
   readonly answer: 'open' | 'refused' | null;
   /** An agent of the cluster that answers, as `IP:PORT`. */
   readonly member: string | undefined;
-  /** A machine without an agent is at that address, and the cluster has not removed the original. */
+  /** A machine without an agent is at that address, and a member answers that has not removed the original. */
   readonly mayRun: boolean;
   readonly hostname: string;
   readonly hasSameId: boolean;

@@ -59,12 +59,12 @@ export async function examineCopy(
     addrs.map((addr) => (hasAddress(splitAddr(addr)?.host ?? '') ? null : answerAt(addr))),
   );
   const member = join ?? addrs.find((_, index) => answers[index] === 'open');
-  const isMember =
+  const mayRun =
     answers[0] === 'refused' &&
-    record.members.length > 0 &&
+    answers.includes('open') &&
     !(await isRemoved(record, addrs[answers.indexOf('open')], options));
   const role = roleOfCopy({
-    mayRun: isMember,
+    mayRun,
     ...{ original: record.host, answer: answers[0] ?? null, member, hostname: shortHostname() },
     ...{ hasSameId: machine.machineId === record.machineId, given, address },
   });
