@@ -64,6 +64,8 @@ export interface VolumeForecast {
   readonly name: string;
   /** The host on which it continues without a further command. */
   readonly to: string | null;
+  /** Its folder on the host is missing or outdated already. */
+  readonly isLost?: true;
   /** After a loss: the host that `volumes move` would choose. */
   readonly byHand: string | null;
   /** Why the scheduler would refuse to move it. */
@@ -79,6 +81,8 @@ export interface CopyForecast {
   readonly site?: string;
   /** No other living host of this site has a copy. */
   readonly isOnly: boolean;
+  /** The volume is lost already, and no other host has these writes. */
+  readonly isLast?: true;
   /** With `site`: the host that gets it next. */
   readonly to?: string | null;
 }

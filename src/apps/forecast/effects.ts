@@ -107,7 +107,7 @@ export function volumeEffects(
       if (volumes[name] !== host) return [];
       const home = after.apps[app]?.volumes[name] ?? host;
       const copies = copiesBeside(hosts, host, `${app}/${name}`, identities?.[name]?.id);
-      return { app, name, to: home === host ? null : home, copies };
+      return { app, name, to: home === host ? null : home, copies, ...(identities?.[name]?.lost && { isLost: true }) };
     }),
   );
 }
@@ -115,8 +115,12 @@ export function volumeEffects(
 export function copyEffects({ host, before, after }: Comparison, hosts: Hosts): readonly CopyForecast[] {
   return appsOf(before).flatMap(({ name: app, identities = {}, standby }) => {
     const isOnly = (name: string, id: string): boolean => copiesBeside(hosts, host, `${app}/${name}`, id).length === 0;
-    const own = Object.entries(identities).flatMap(([name, { id, copies }]) =>
-      copies?.[host] === undefined ? [] : { app, name, isOnly: isOnly(name, id) },
+    const own = Object.entries(identities).flatMap(
+      ([name, { id, copies, lost, away, ahead }]): readonly CopyForecast[] => {
+        if (copies?.[host] === undefined) return [];
+        const isLast = ahead ? Object.keys(ahead).join() === host : (lost || away) && isOnly(name, id);
+        return [{ app, name, isOnly: isOnly(name, id), ...(isLast && { isLast: true }) }];
+      },
     );
     if (standby?.role !== 'standby') return own;
     return Object.entries(standby.volumes).flatMap(([name, paired]) => {

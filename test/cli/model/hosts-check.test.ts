@@ -107,6 +107,18 @@ describe('the outlook', () => {
     expect([survives(outlook), outlookLines(outlook).join()]).toEqual([isSurvived, expect.stringContaining(text)]);
   });
 
+  it('names the host that has the last writes of a lost volume', () => {
+    const lostWith = (copy: object) => {
+      const copies = [{ app: 'shop', name: 'data', isOnly: true, ...copy }];
+      const outlook = outlookOf({ ...forecast, copies }, { apps: [], backups: undefined, ingress: ingressOf({}) });
+      return [survives(outlook), outlookLines(outlook).join().includes('they are lost with it')];
+    };
+    expect([lostWith({}), lostWith({ isLast: true })]).toEqual([
+      [true, false],
+      [false, true],
+    ]);
+  });
+
   it('has the ages of the copies, the standby and the backup', () => {
     const volume = {
       app: 'shop',

@@ -87,7 +87,8 @@ export async function planDrain({ cluster, print }: Session, node: string, optio
   const staying = outlook.processes.flatMap(({ app, process, hosts }) =>
     hosts.includes(host) ? `${app}/${process}` : [],
   );
-  const verdict = isUnknown ? 'has a partly unknown outcome' : isEmptied ? 'empties it' : 'does not empty it';
+  const emptied = outlook.volumes.some(({ to }) => to === null) ? 'empties it, except for volumes' : 'empties it';
+  const verdict = isUnknown ? 'has a partly unknown outcome' : isEmptied ? emptied : 'does not empty it';
   print(
     {
       ...outlook,

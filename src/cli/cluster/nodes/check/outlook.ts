@@ -84,12 +84,13 @@ function visitorsOf({ host, event, majority }: Forecast, view: IngressView): Vis
 }
 
 /** Whether the cluster gets over the loss by itself. A failover may still lose the last writes. */
-export function survives({ majority, processes, volumes, visitors, standbys }: Outlook): boolean {
+export function survives({ majority, processes, volumes, copies, visitors, standbys }: Outlook): boolean {
   return (
     majority.remains &&
     visitors?.remain !== false &&
     processes.every(({ missing }) => missing === 0) &&
     volumes.every(({ to }) => to !== null) &&
+    copies.every(({ isLast }) => !isLast) &&
     Object.keys(standbys).length === 0
   );
 }

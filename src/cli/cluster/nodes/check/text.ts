@@ -58,7 +58,7 @@ function processLines({ host, event }: Outlook, process: ProcessForecast): reado
 }
 
 function volumeLines({ host, event, now, majority }: Outlook, volume: VolumeOutlook): readonly string[] {
-  const { app, name, to, byHand, refusal, copies, standby, backupUpTo } = volume;
+  const { app, name, to, byHand, refusal, isLost, copies, standby, backupUpTo } = volume;
   const age = (upTo: number): string => `${formatDuration(Math.max(1000, Math.round((now - upTo) / 1000) * 1000))} old`;
   const kept = [
     ...copies.map((each) => `the copy on ${each.host} is ${age(each.upTo)}`),
@@ -69,6 +69,7 @@ function volumeLines({ host, event, now, majority }: Outlook, volume: VolumeOutl
     if (to !== null) return [`moves to ${to} with all its data`];
     return [`stays on ${host}; ${kept || 'it has neither a copy nor a backup'}`, ...(refusal?.split('\n') ?? [])];
   }
+  if (isLost) return [`is lost already; ${kept || 'it has neither a copy nor a backup'}. See: stellwerk status ${app}`];
   if (kept === '') return [`all its data is at risk: it has neither a copy on a living host nor a backup`];
   const risk = `later writes are at risk: ${kept}`;
   if (to !== null) return [risk, `It fails over to ${to}.`];
@@ -81,7 +82,9 @@ function volumeLines({ host, event, now, majority }: Outlook, volume: VolumeOutl
   ];
 }
 
-function copyText({ host, event }: Outlook, { site, isOnly, to }: CopyForecast): string {
+function copyText({ host, event }: Outlook, { site, isOnly, isLast, to }: CopyForecast): string {
+  if (isLast)
+    return `has the last writes of a volume that is lost already; they are ${event === 'loss' ? 'lost with it' : `only on ${host}`}`;
   if (site !== undefined && !to) return `is for the site ${site}, and no other host gets it`;
   if (site !== undefined)
     return `${to} fetches it from the site ${site}${event === 'loss' && isOnly ? '; until then, a takeover lacks the data' : ''}`;
