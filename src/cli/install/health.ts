@@ -10,12 +10,19 @@ export interface Fault {
   readonly key: string;
   readonly text: string;
   readonly isWarning: boolean;
+  /** The app has a process without any ready instance. */
+  readonly downApp?: string;
+  /** Requests to the app fail. */
+  readonly erringApp?: string;
   /** It usually ends by itself, but that may take minutes. */
   readonly isPassing?: true;
 }
 
 /** The work on the hosts causes these itself, or they say nothing about its success. */
 const ignoredKinds = ['version-difference', 'keys-changing', 'job-failing', 'private-files-served'] as const;
+
+/** This alert rule fires for minutes after the planned stop of an app. */
+export const requestErrors = 'app-errors';
 
 const error = (key: string, text: string): Fault => ({ key, text, isWarning: false });
 
@@ -33,9 +40,12 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
       .map(({ hostname }) => error(`host ${hostname}`, `${hostname} does not answer ${asked}`)),
     ...apps
       .filter(({ removing }) => !removing)
-      .flatMap(({ name, processes }) => processes.map((each) => ({ ...each, name: `${name}/${each.name}` })))
+      .flatMap(({ name, processes }) => processes.map((each) => ({ ...each, app: name, name: `${name}/${each.name}` })))
       .filter(({ ready, wanted }) => ready < wanted)
-      .map(({ name, ready, wanted }) => error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`)),
+      .map(({ app, name, ready, wanted }) => ({
+        ...error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`),
+        ...(ready === 0 && { downApp: app }),
+      })),
     // Versions differ in when a failed run is a problem, so an upgrade would seem to cause an earlier failure.
     ...apps.flatMap(({ name: app, jobs = [] }) =>
       jobs.filter(hasFailed).map(({ name }) => ({
@@ -47,7 +57,8 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
     // Older agents do not group problems, and a group can change while its members stay.
     ...ungrouped(problems)
       .filter((problem) => !ignoredKinds.some((kind) => isKind(problem, kind)))
-      .map(({ kind, severity, message, host, sandbox, role }) => ({
+      .map(({ kind, severity, message, host, sandbox, role, app }) => ({
+        ...(kind === requestErrors && app && { erringApp: app }),
         key: [kind, severity, host, sandbox, role].join(' '),
         text: `${host === null ? '' : `${host}: `}${message} (${kind})`,
         isWarning: severity === 'warning',
@@ -59,7 +70,10 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
 export function newFaults(faults: readonly Fault[], known: readonly Fault[]): readonly Fault[] {
   const byKey = new Map(faults.map((fault) => [fault.key, fault]));
   for (const { key } of known) byKey.delete(key);
-  return [...byKey.values()];
+  // The errors of an app that was down appear on each router, and with each visitor.
+  return [...byKey.values()].filter(
+    ({ erringApp }) => !erringApp || !known.some(({ downApp }) => downApp === erringApp),
+  );
 }
 
 export interface Clock {

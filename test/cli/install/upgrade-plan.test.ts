@@ -100,6 +100,12 @@ describe('the health of a cluster', () => {
     expect(newFaults(after, [])).toMatchObject([{ key: 'job shop/report' }]);
   });
 
+  it('has no new fault if visitors of an app that was down get errors', () => {
+    const shop = (ready: number) => [{ name: 'shop', removing: false, processes: [{ name: 'web', ready, wanted: 2 }] }];
+    const errors = faults({ problems: [{ ...problem, kind: 'app-errors', app: 'shop' }] });
+    expect([0, 1].map((ready) => newFaults(errors, faults({ apps: shop(ready) })).length)).toEqual([0, 1]);
+  });
+
   it('does not suffer from the files that an app publishes', () => {
     expect(faults({ problems: [{ ...problem, kind: 'private-files-served', severity: 'error' }] })).toEqual([]);
   });

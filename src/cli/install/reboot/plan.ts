@@ -1,5 +1,5 @@
 // Decides what `stellwerk hosts reboot` does with each host, and what it says when it stops.
-import { type Fault, faultsOf } from '../health.ts';
+import { type Fault, faultsOf, requestErrors } from '../health.ts';
 import { isMember, type NamedHost, refuseIfAny } from '../refusals.ts';
 import type { ClusterStatus } from '../status.ts';
 import { nextStep } from '../upgrade-plan.ts';
@@ -66,9 +66,6 @@ export function nextHost<S extends Step<NamedHost>>(left: readonly S[], leader: 
   const others = left.filter(({ isLocal, isUnfinished }) => !isLocal || isUnfinished);
   return nextStep(others, leader) ?? left[0];
 }
-
-/** This alert rule fires for minutes after the planned stop of an app. */
-export const requestErrors = 'app-errors';
 
 /** No host may go down while a volume has only one current disk. A repeated command would accept a mere warning. */
 export function faultsWithCopies(asked: string, status: ClusterStatus | string): readonly Fault[] {

@@ -5,9 +5,10 @@ import type { Silence } from '../../../agent/alerts/silence.ts';
 import type { ProblemKind } from '../../../agent/problems/kinds/all.ts';
 import type { Work } from '../../cluster/nodes/drain-work.ts';
 import { losesMajority } from '../../cluster/nodes/majority.ts';
+import { requestErrors } from '../health.ts';
 import { quoted, type Shell } from '../shell.ts';
 import { type ClusterStatus, jsonIn } from '../status.ts';
-import { ownReason, requestErrors } from './plan.ts';
+import { ownReason } from './plan.ts';
 
 export type Scope = Pick<Silence, 'kind' | 'host' | 'app'>;
 
