@@ -16,6 +16,7 @@ import { connectMachines, type MachineNetwork } from './network.ts';
 import { debianPackage } from './place.ts';
 
 const reason = cannotBoot() ?? databasesObstacle() ?? missingPrograms('keepalived');
+const keyFile = '/etc/verwalter/cluster.key';
 const floating = '10.78.0.80';
 
 describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? ''))(
@@ -80,6 +81,27 @@ describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? 
       expect(await lostWrites()).toEqual([]);
       await writeAndCopy();
     }
+
+    async function changeKey(on: readonly SoakHost[]): Promise<void> {
+      const [old, next] = [readFileSync(on[0]!.path(keyFile), 'utf8').trim(), newKey()];
+      for (const keys of [[old, next], [next, old], [next]]) {
+        for (const host of on) writeFileSync(host.path(keyFile), `${keys.join('\n')}\n`);
+        await Promise.all(on.map((host) => host.must('systemctl restart stellwerk-agent')));
+      }
+    }
+
+    const untilSound = () =>
+      wait('a cluster without errors', async () => {
+        const ofMachine = /^(?:disk-full|memory-low|app-errors|oom-kills)$/;
+        const left = problemsIn(await status()).filter(({ kind }) => !ofMachine.test(kind));
+        if (left.length > 0) throw new Error(JSON.stringify(left));
+        return true;
+      });
+    const untilReported = (host: SoakHost, text: string) =>
+      wait(text, async () => {
+        const { output } = await host.run('stellwerk status');
+        return output.includes(text) && output;
+      });
 
     beforeAll(async () => {
       dir = mkdtempSync(join(tmpdir(), 'provider-'));
@@ -158,35 +180,49 @@ describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? 
       next.name = former.name;
       hosts = hosts.map((host) => (host === former ? next : host));
       await continueFromCopy(next);
-      await wait('a cluster without errors', async () => {
-        const left = problemsIn(await status()).filter(
-          ({ kind }) => !/^(?:disk-full|memory-low|app-errors|oom-kills)$/.test(kind),
-        );
-        if (left.length > 0) throw new Error(JSON.stringify(left));
-        return true;
-      });
+      await untilSound();
     });
 
     step('takes neither the address nor its volume when it returns after its removal and a new key', async () => {
-      const file = 'etc/verwalter/cluster.key';
-      const [old, next] = [readFileSync(asked().path(file), 'utf8').trim(), newKey()];
-      for (const keys of [[old, next], [next, old], [next]]) {
-        for (const host of hosts) writeFileSync(host.path(file), `${keys.join('\n')}\n`);
-        await Promise.all(hosts.map((host) => host.must('systemctl restart stellwerk-agent')));
-      }
+      await changeKey(hosts);
       await former.switchOn();
       await wait('the wait without a limit', async () => (await treeOf(former)).boot?.obstacle);
       expect(await runningOn(former)).not.toContainEqual(expect.stringContaining('notes'));
       expect((await former.run('pgrep keepalived')).code).toBe(1);
-      const own = await wait('its own explanation', async () => {
-        const { output } = await former.run('stellwerk status');
-        return output.includes('probably removed from the cluster') && output;
-      });
+      const own = await untilReported(former, 'probably removed from the cluster');
       expect(own).not.toMatch(/systemctl restart stellwerk-agent|hosts remove HOST/);
       await wait('the refusal in its tree', async () => (await treeOf(former)).boot?.isRefused);
       await writeAndCopy();
       expect(await lostWrites()).toEqual([]);
       await former.cutPower();
+    });
+
+    step('is named after it has missed a change of the key, and joins again', async () => {
+      const [member, , late] = hosts as [SoakHost, SoakHost, SoakHost];
+      await late.must('systemctl stop stellwerk-agent');
+      await changeKey(hosts.slice(0, 2));
+      await late.must('systemctl start stellwerk-agent');
+      expect(await untilReported(member, 'has another cluster key')).toContain(`mv ${keyFile} ${keyFile}.old`);
+      await late.must(`mv ${keyFile} ${keyFile}.old`);
+      await late.setUp(member);
+      await untilSound();
+      await writeAndCopy();
+    });
+
+    step('keeps working with a new address', async () => {
+      const host = hosts[2]!;
+      await host.must(`ip address del ${host.ip}/24 dev eth0; ip address add 10.78.0.33/24 dev eth0`);
+      expect(await untilReported(host, `has its address ${host.ip} any more`)).not.toContain('hosts remove');
+      expect(await host.run('stellwerk setup')).toMatchObject({
+        code: 1,
+        output: expect.stringContaining('--address 10.78.0.33'),
+      });
+      await host.must('stellwerk setup --address 10.78.0.33');
+      await untilSound();
+      await writeAndCopy();
+      await host.must(`ip address del 10.78.0.33/24 dev eth0; ip address add ${host.ip}/24 dev eth0`);
+      await host.must(`stellwerk setup --address ${host.ip}`);
+      await untilSound();
     });
 
     step('serves as a survivor that reaches nobody', async () => {

@@ -51,7 +51,8 @@ const maxBytes = 16 * 1024;
 const leaderTries = 8;
 /** Enough addresses to discover the rest of the cluster. */
 const maxJoin = 5;
-const changingKeys = 'the keys of the cluster are being replaced. Complete that first: stellwerk keys replace HOST…';
+const changingKeys =
+  'the keys of the cluster are being replaced. Complete that first: stellwerk keys replace HOST…. If this host was a member, remove it for that time: stellwerk hosts remove --force HOST';
 
 /**
  * The leader decides who may join, so that an invitation for one host admits only one. Without a leader, the host that

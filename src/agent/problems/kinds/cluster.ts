@@ -81,7 +81,7 @@ export const clusterKinds = {
     advice: ({ host, side }) =>
       side === 'either'
         ? 'Find out which of them has the present keys and data. Then let the other one join again; see "A host that has missed the change" in docs/reference/keys.md'
-        : advice`${side === 'own' ? advice`If ${stellwerk('hosts')} on another host does not list it, it was removed: switch it off, or first run there: ${stellwerk('hosts', 'remove', '--undo', host)}. ` : ''}To let it join again, run on ${host}: ${command('mv', '/etc/verwalter/cluster.key', '/etc/verwalter/cluster.key.old')}. Then name a member and this host: ${stellwerk('setup', 'root@MEMBER', `root@${host}`)}`,
+        : advice`${side === 'own' ? advice`If ${stellwerk('hosts')} on another host does not list it, it was removed: switch it off, or first run there: ${stellwerk('hosts', 'remove', '--undo', host)}. ` : ''}To let it join again, complete any change of the keys without it. Then run on ${host}: ${command('mv', '/etc/verwalter/cluster.key', '/etc/verwalter/cluster.key.old')}. Then name a member and this host: ${stellwerk('setup', 'root@MEMBER', `root@${host}`)}`,
     manual: 'the agent of a host runs, but has [another cluster key](keys.md#a-host-that-has-missed-the-change)',
   }),
   'address-lost': kind({
