@@ -18,7 +18,7 @@ export function drainCommand(): Command {
         false,
       )
       .option('--keep-volumes', 'leave processes with volumes on the host instead of moving their data', false)
-      .option('--plan', 'show what would move, stop and stay, and change nothing', false),
+      .option('--dry-run, --plan', 'show what would move, stop and stay, and change nothing', false),
   ).action((node: string, options: DrainOptions & { readonly plan: boolean }) =>
     onCluster(nameOf(command), options, (session) => (options.plan ? planDrain : drain)(session, node, options)),
   );
