@@ -98,10 +98,15 @@ async function moveVolumes(rehearsal: Rehearsal, { host, event }: Scenario): Pro
   return moves;
 }
 
-function gapsOf(host: string, { input, isOwnScheduler }: Grounds, { first, isCutShort }: Rehearsal): readonly string[] {
-  const schedule = objectOf(Array.isArray(input.parents) ? input.parents[0] : undefined);
+function gapsOf(
+  host: string,
+  { input, isOwnScheduler }: Grounds,
+  { first, firstSchedule, isCutShort }: Rehearsal,
+): readonly string[] {
   const isOfApps = (role: string): boolean => (role === 'router' ? host in first.hosts : role in first.apps);
-  const roles = Object.keys(objectOf(objectOf(objectOf(schedule.nodes)[host]).roles)).filter((role) => !isOfApps(role));
+  const roles = Object.keys(objectOf(objectOf(objectOf(firstSchedule.nodes)[host]).roles)).filter(
+    (role) => !isOfApps(role),
+  );
   const subject = `${roles.length === 1 ? 'role' : 'roles'} ${roles.join(', ')}`;
   const ofRoles = isOwnScheduler
     ? `Your own scheduler places the ${subject} on ${host}, and only apps are predicted. To test it with a lost host, see: stellwerk verwalter simulate --help`

@@ -19,6 +19,7 @@ const horizonMs = 50_000;
 export class Rehearsal {
   /** It has run out of rounds before the schedule was at rest. */
   isCutShort = false;
+  readonly firstSchedule: JsonObject;
   readonly first: AppsState;
   readonly #run: RunScheduler;
   readonly #hasTime: () => boolean;
@@ -33,7 +34,8 @@ export class Rehearsal {
     this.#input = input;
     this.#run = run;
     this.#hasTime = hasTime;
-    this.#schedule = objectOf(Array.isArray(input.parents) ? input.parents[0] : undefined);
+    this.firstSchedule = objectOf(Array.isArray(input.parents) ? input.parents[0] : undefined);
+    this.#schedule = this.firstSchedule;
     this.#hosts = { ...(input.hosts as unknown as Readonly<Record<string, HostFacts>>) };
     this.#images = { ...(input.images as Readonly<Record<string, readonly string[]>>) };
     this.#nowMs = Number(input.now);

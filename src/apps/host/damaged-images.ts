@@ -9,9 +9,13 @@ import type { InstanceFacts } from './facts.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 
+export function appImages({ shares }: SyncView): readonly ImageView[] {
+  return shares.find(({ name }) => name === 'apps')?.images ?? [];
+}
+
 /** The images that are damaged, or were. */
-export function affectedImages({ shares }: SyncView): readonly Pick<ImageView, 'path' | 'since' | 'damage'>[] {
-  return (shares.find(({ name }) => name === 'apps')?.images ?? []).flatMap(({ path, since, damage, isRepaired }) =>
+export function affectedImages(sync: SyncView): readonly Pick<ImageView, 'path' | 'since' | 'damage'>[] {
+  return appImages(sync).flatMap(({ path, since, damage, isRepaired }) =>
     damage !== undefined || isRepaired ? [{ path, since, ...(damage !== undefined && { damage }) }] : [],
   );
 }

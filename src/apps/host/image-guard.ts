@@ -1,4 +1,5 @@
 // Keeps a damaged image from coming into service on this host. docs/reference/sync.md describes the rules.
+
 import { dirname } from 'node:path/posix';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -8,6 +9,7 @@ import type { ImageState, ImageView } from '../../sync/api.ts';
 import type { Verification } from '../../sync/protocols.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { imagePath } from '../model/missing-images.ts';
+import { appImages } from './damaged-images.ts';
 
 export interface ImageGuardOptions {
   readonly sync: Pick<Sync, 'summary' | 'mover'>;
@@ -148,7 +150,7 @@ export class ImageGuard {
   }
 
   #images(): readonly ImageView[] {
-    return this.#options.sync.summary.shares.find(({ name }) => name === 'apps')?.images ?? [];
+    return appImages(this.#options.sync.summary);
   }
 
   #view(path: string): ImageView | undefined {
