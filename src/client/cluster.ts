@@ -26,6 +26,9 @@ export interface Cluster extends AgentClient {
   close(): void;
 }
 
+/** What also works inside the leader, for long operations. */
+export type ClusterApi = Pick<Cluster, 'get' | 'post' | 'user' | 'clock' | 'targets'>;
+
 const probeMs = 10_000;
 
 /** Looks at a host that answers. False: it is used only if no other one is better. It may throw AgentUnreachable. */

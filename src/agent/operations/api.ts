@@ -1,0 +1,73 @@
+// What commands and pages see of long operations.
+
+export const operationsPath = '/v1/operations';
+
+/** At most one operation runs for each app and for each host. */
+export type Subject =
+  | { readonly app: string; readonly host?: undefined }
+  | { readonly host: string; readonly app?: undefined };
+
+export interface OperationLine {
+  readonly text: string;
+  /** For --json. Absent: the line belongs on standard error. */
+  readonly facts?: object;
+}
+
+export interface Progress {
+  readonly text: string;
+  readonly bytes?: number;
+  readonly totalBytes?: number;
+}
+
+export type OperationSummary = Subject & {
+  readonly id: string;
+  readonly kind: string;
+  /** The command without its options, such as `hosts drain web2`. */
+  readonly title: string;
+  readonly by: string;
+  /** Milliseconds since the epoch, like `endedMs`. */
+  readonly startedMs: number;
+  /** Those that have begun, in their order. */
+  readonly steps: readonly string[];
+  readonly cancelledBy: string | null;
+  /** The exit code of the command. Null: it runs. */
+  readonly exit: number | null;
+  readonly endedMs: number | null;
+};
+
+export type OperationView = OperationSummary & {
+  readonly lines: readonly OperationLine[];
+  /** The number of lines before `lines`. It exceeds the requested one if lines were dropped. */
+  readonly from: number;
+  /** Further lines follow in the next answer. */
+  readonly hasMore: boolean;
+  readonly progress: Progress | null;
+  readonly error: string | null;
+  /** The leader that runs it. Null: it has ended, or waits for a leader. */
+  readonly runsOn: string | null;
+};
+
+export interface OperationsView {
+  /** The newest comes first. */
+  readonly operations: readonly OperationSummary[];
+}
+
+export interface StartRequest {
+  /** 12 hex digits. The client chooses it, so that it can repeat a request whose answer was lost. */
+  readonly id: string;
+  readonly kind: string;
+  readonly input: unknown;
+  /** The name of the person, if the token has none. */
+  readonly by?: string;
+}
+
+/** With status 409. `unsupported`: a host is too old for operations, or the cluster has no key. */
+export type StartRefusal =
+  | { readonly error: string; readonly code: 'unsupported' | 'too-many' }
+  | { readonly error: string; readonly code: 'busy'; readonly running: OperationSummary };
+
+export function stateOf({ exit, cancelledBy }: OperationSummary): string {
+  if (exit === null) return cancelledBy === null ? 'running' : 'cancelling';
+  if (exit === 0) return 'done';
+  return cancelledBy !== null ? 'cancelled' : exit === 4 ? 'partly done' : 'failed';
+}
