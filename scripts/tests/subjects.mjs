@@ -95,6 +95,7 @@ export const subjects = [
       'src/apps/model/',
       'src/apps/policy/',
       'src/apps/changes/',
+      'src/apps/deployment/',
       'src/apps/usage/',
       'src/apps/simulate/',
       'src/cli/apps/',
@@ -110,7 +111,7 @@ export const subjects = [
     ],
   ],
   [
-    ['src/apps/project/', 'src/cli/apps/deploy/', 'src/cli/apps/init', 'examples/deploy/'],
+    ['src/apps/project/', 'src/apps/deployment/', 'src/cli/apps/deploy/', 'src/cli/apps/init', 'examples/deploy/'],
     [
       'apps/project/',
       'deploy/examples',

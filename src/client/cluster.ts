@@ -3,6 +3,7 @@ import type { AgentClient } from './agent.ts';
 import type { Clocked } from './clock.ts';
 import { AgentUnreachable } from './exits.ts';
 import { type Link, openLink } from './link.ts';
+import type { Observed } from './observer.ts';
 import { localAgent } from './target.ts';
 import { hostTokens, readableTokens, secretFor, type TokenOptions } from './tokens.ts';
 import { type Failure, unreachableText } from './unreachable.ts';
@@ -14,7 +15,7 @@ export interface ClusterOptions extends TokenOptions, Clocked {
 }
 
 /** If an agent stops answering, that request fails with AgentUnreachable and the next one tries the other targets. */
-export interface Cluster extends AgentClient {
+export interface Cluster extends AgentClient, Observed {
   /** The name of the person, for `by`. */
   readonly user: string;
   /** The one in use comes first. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type CheckPlace, checkRequestOf } from '../../src/apps/host/check-request.ts';
+import { checkAnswerLines } from '../../src/apps/model/process-notes.ts';
 import type { Release } from '../../src/apps/model/release.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
-import { checkAnswerLines } from '../../src/cli/apps/status-text.ts';
 import { programOf } from '../support/model-cluster.ts';
 import { ready, Shop, shopWith, web } from './scheduled.ts';
 

@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import type { Report } from '../../src/cli/apps/deploy/report.ts';
+import type { Report } from '../../src/apps/deployment/report.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 
 /** A session for the app shop, whose agent has a fixed answer for each path. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { warnOfEndedConnections } from '../../src/apps/deployment/start/unchanged.ts';
 import { checkNames } from '../../src/cli/apps/connections.ts';
-import { warnOfEndedConnections } from '../../src/cli/apps/deploy/unchanged.ts';
 import { answering } from './answering.ts';
 
 const apps = [

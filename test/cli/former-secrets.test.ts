@@ -1,19 +1,19 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { warnOfFormerSecrets } from '../../src/cli/apps/deploy/former-secrets.ts';
+import { warnOfFormerSecrets } from '../../src/apps/deployment/check/former-secrets.ts';
 import { secret } from '../../src/cli/apps/deploy/secret.ts';
 import { rollBack } from '../../src/cli/apps/volume/rollback.ts';
 import { connectTo } from '../../src/cli/remote/connect.ts';
 import { answering } from './answering.ts';
 
 vi.mock('../../src/cli/remote/connect.ts');
-vi.mock('../../src/cli/apps/deploy/follow.ts', () => ({ rollOut: async () => 0 }));
-vi.mock('../../src/cli/apps/written.ts', () => ({ possibleLosses: async () => [] }));
+vi.mock('../../src/apps/deployment/start/follow.ts', () => ({ rollOut: async () => 0 }));
+vi.mock('../../src/apps/deployment/cluster/written.ts', () => ({ possibleLosses: async () => [] }));
 vi.mock('../../src/cli/apps/deploy/secret-input.ts', () => ({ readValue: async () => 'value' }));
-vi.mock('../../src/cli/apps/deploy/release-secrets.ts', async (original) => ({
+vi.mock('../../src/apps/deployment/build/release-secrets.ts', async (original) => ({
   ...(await original<object>()),
   seal: () => 'sealed',
 }));
-vi.mock('../../src/cli/apps/deploy/send.ts', () => ({ signerOf: async () => [], send: async () => {} }));
+vi.mock('../../src/apps/deployment/send/send.ts', () => ({ signerOf: async () => [], send: async () => {} }));
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { httpsWarnings } from '../../src/apps/deployment/check/https-warnings.ts';
+import type { Report } from '../../src/apps/deployment/report.ts';
+import { UpdatePrinter } from '../../src/apps/deployment/start/update-printer.ts';
 import type { AppView, UpdateView } from '../../src/apps/model/api.ts';
-import { httpsWarnings } from '../../src/cli/apps/deploy/https-warnings.ts';
-import type { Report } from '../../src/cli/apps/deploy/report.ts';
-import { UpdatePrinter } from '../../src/cli/apps/deploy/update-printer.ts';
 import { filesOf } from '../apps/project/starter/project.ts';
 
 const path = 'config/environments/production.rb';

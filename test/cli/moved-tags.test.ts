@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { tagDoubts } from '../../src/apps/deployment/deploy.ts';
+import type { Session } from '../../src/apps/deployment/session.ts';
 import type { Release } from '../../src/apps/model/release.ts';
 import type { BuildContext } from '../../src/apps/project/sources/source.ts';
-import { tagDoubts } from '../../src/cli/apps/deploy/deploy.ts';
-import type { Session } from '../../src/cli/apps/deploy/session.ts';
 
 const moved = 'The tag postgres:17 has moved, so db restarts with another image on its data.';
 const releaseWith = (digest: string) =>

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Session } from '../../src/cli/apps/deploy/session.ts';
-import { variableDoubts } from '../../src/cli/apps/deploy/site-comparison.ts';
+import type { Session } from '../../src/apps/deployment/session.ts';
+import { variableDoubts } from '../../src/apps/deployment/sites/site-comparison.ts';
 import { releaseOf } from '../support/model-cluster.ts';
 
 it('doubts a site that lacks a sealed variable of another one, unless it has a secret for it', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Connections } from '../../src/cli/apps/deploy/session.ts';
-import { openSites } from '../../src/cli/apps/deploy/site-list.ts';
+import type { Connections } from '../../src/apps/deployment/session.ts';
+import { openSites } from '../../src/apps/deployment/sites/site-list.ts';
 
 /** `answers` has the site name of each cluster, and its hosts with an earlier version. Version 0.3.0 omits those. */
 function open(answers: Record<string, { self: string; earlier?: string[] }>, to?: string) {

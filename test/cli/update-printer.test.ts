@@ -1,8 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { whyNotOrdered } from '../../src/apps/certificates/authority.ts';
+import type { Report } from '../../src/apps/deployment/report.ts';
+import { UpdatePrinter } from '../../src/apps/deployment/start/update-printer.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../src/apps/model/api.ts';
-import { Report } from '../../src/cli/apps/deploy/report.ts';
-import { UpdatePrinter } from '../../src/cli/apps/deploy/update-printer.ts';
+import { terminalReport } from '../../src/cli/apps/deploy/terminal-report.ts';
 
 const view = { runs: [], urls: [] } as unknown as AppView;
 const container = 'app@shop/web-r2-0.0';
@@ -55,7 +56,7 @@ it('prints times that add up to the total, whatever the clock of the leader show
   const clock = vi.spyOn(performance, 'now');
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => void vi.restoreAllMocks());
-  const report = new Report(false);
+  const report = terminalReport(false);
   const printer = new UpdatePrinter({ get: expect.unreachable }, 'shop', report);
   const app = { ...view, processes: [], certificates: [], paused: null };
   const steps = [

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { writtenNotes } from '../../src/cli/apps/written.ts';
+import { writtenNotes } from '../../src/apps/deployment/cluster/written.ts';
 import type { DesiredInstance } from '../../src/lithos/instance/desired.ts';
 import { writtenFiles } from '../../src/lithos/written/shell.ts';
 import { scratchFolder } from '../support/scratch.ts';

@@ -1,10 +1,10 @@
+import { type LogAnswer, type LogLine, type LogNote, maxLines } from '../../apps/model/logs.ts';
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { errorText } from '../../base/error-text.ts';
 import { peerFailure } from '../../base/host-capabilities.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { urgentParameter } from '../http-threads/desk.ts';
-import { type LogAnswer, type LogLine, type LogNote, maxLines } from './api.ts';
 import { holdBack } from './hold-back.ts';
 import { inOrder } from './line.ts';
 import { type LogName, nearestNames } from './name.ts';

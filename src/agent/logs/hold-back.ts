@@ -1,4 +1,4 @@
-import type { LogLine } from './api.ts';
+import type { LogLine } from '../../apps/model/logs.ts';
 import { inOrder } from './line.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { type LogLine, maxLines } from './api.ts';
+import { type LogLine, maxLines } from '../../apps/model/logs.ts';
 import { parseRequest } from './line.ts';
 import { type LogPlace, lastLines, nextLines } from './log-file.ts';
 import type { LogName } from './name.ts';

@@ -1,8 +1,8 @@
+import { type LogAnswer, maxLines } from '../../apps/model/logs.ts';
 import { appOfSandbox, sandboxOf } from '../../apps/model/names.ts';
 import { outputRefusal } from '../../http/access/rights.ts';
 import { json, problem, type Route, type Stream } from '../../http/route.ts';
 import { forOwnApp } from '../containers/find.ts';
-import { type LogAnswer, maxLines } from './api.ts';
 import { type ClusterLogs, type LogQuestion, peerLogsPath } from './cluster-logs.ts';
 import { type LogName, parseLogName } from './name.ts';
 import type { OwnLogs, OwnQuestion } from './own-logs.ts';

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { measuredApps } from '../../apps/deployment/cluster/requests.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
@@ -10,7 +11,6 @@ import { forwardCommand } from './forward/command.ts';
 import { lockCommand, unlockCommand } from './lock.ts';
 import { outdatedCommand } from './outdated/command.ts';
 import { purgeCommand } from './purge.ts';
-import { measuredApps } from './requests.ts';
 import { appTableLines } from './status-list.ts';
 import { startCommand, stopCommand } from './stop.ts';
 import { variablesCommand } from './variables.ts';

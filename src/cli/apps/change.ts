@@ -1,27 +1,29 @@
 // Commands that send an action and wait for its effect.
 
+import { overviewOf } from '../../agent/overview/client.ts';
 import { isKind } from '../../agent/problems/kinds/all.ts';
+import { appNamed, appsView, appView, sendAction, usageOf } from '../../apps/deployment/cluster/requests.ts';
+import { lateLines, spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
+import { KillWatch } from '../../apps/deployment/start/kill-watch.ts';
 import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
+import { shortfallLines } from '../../apps/model/process-notes.ts';
 import { readyText } from '../../apps/model/process-text.ts';
 import { hasSettled, isAmong, isStuck, oldInstances, unstopped } from '../../apps/model/progress.ts';
 import { mayRun } from '../../apps/model/sighting.ts';
 import { placesOf } from '../../apps/storage/model/writers.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
+import { poll } from '../../client/poll.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { canAsk } from '../../terminal/ask.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { inSteps, partlyDoneText } from '../remote/interrupt.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
-import { poll } from '../remote/watch.ts';
 import { confirmLoss, listedVolumes, removalLoss } from './data-loss.ts';
-import { KillWatch } from './kill-watch.ts';
 import { knownState } from './lost-volumes.ts';
-import { appNamed, appsView, appView, overviewOf, sendAction, usageOf } from './requests.ts';
 import { confirmRestart } from './restart-losses.ts';
-import { lateLines, spreadAction } from './spread-action.ts';
-import { placeText, shortfallLines } from './status-text.ts';
+import { placeText } from './status-text.ts';
 
 export async function scale(
   session: Session,

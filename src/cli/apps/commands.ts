@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { measuredApps, usageOf } from '../../apps/deployment/cluster/requests.ts';
 import { production } from '../../apps/model/stages.ts';
 import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { attempt, exits } from '../../client/exits.ts';
@@ -10,7 +11,6 @@ import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { type RemoveOptions, remove, scale, setPause } from './change.ts';
 import { type MoveOptions, move } from './move.ts';
-import { measuredApps, usageOf } from './requests.ts';
 import { type StageOptions, withStage } from './stage-option.ts';
 import { topLines } from './status-text.ts';
 import { detailLines, detailSeconds } from './top-details.ts';

@@ -1,12 +1,12 @@
 // `stellwerk init --print` in a Compose project.
 
+import { settingsLines } from '../../apps/deployment/plan-text.ts';
 import { equivalentSettings, remainingSteps } from '../../apps/project/compose/equivalent.ts';
 import { convertStack, notDeployed } from '../../apps/project/compose/project.ts';
 import { notesOf, planSettings } from '../../apps/project/compose/remarks.ts';
 import type { Stack } from '../../apps/project/compose/stack.ts';
 import { errorOf, manifestFile } from '../../apps/project/manifest/manifest.ts';
 import { formatProblem } from '../../config/problem.ts';
-import { settingsLines } from './deploy/plan-text.ts';
 
 /** A stellwerk.yaml with the meaning of the Compose files. Throws a ManifestError. */
 export function manifestLines(stack: Stack): readonly string[] {

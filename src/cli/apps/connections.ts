@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { Command } from 'commander';
+import { allApps, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { type ConnectionsView, connectionsPath, targetAppOf } from '../../apps/model/connections.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { offered } from '../../client/capabilities.ts';
@@ -9,7 +10,6 @@ import { aligned } from '../../terminal/table.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { exitStatus } from './commands.ts';
-import { allApps, sendAction } from './requests.ts';
 import { warn } from './volume/requests.ts';
 
 export function connectionsCommand(): Command {

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { allApps, appNamed, appsView, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import type { CertificateView } from '../../apps/model/api.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { exits } from '../../client/exits.ts';
@@ -7,7 +8,6 @@ import { nameOf, noun } from '../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { exitStatus, forApp } from './commands.ts';
-import { allApps, appNamed, appsView, sendAction } from './requests.ts';
 import { certificateState } from './status-text.ts';
 
 export function domainsCommand(): Command {

@@ -1,3 +1,4 @@
+import { appView } from '../../apps/deployment/cluster/requests.ts';
 import {
   type MoveOutcome,
   type MoveRuns,
@@ -7,7 +8,6 @@ import {
 } from '../../apps/model/move-view.ts';
 import { clockOf } from '../../client/clock.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { appView } from './requests.ts';
 
 export interface MoveListeners {
   readonly onProgress?: (moving: Moving, isAppStopped: boolean) => void;

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
+import { sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { exits } from '../../client/exits.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster } from '../remote/session.ts';
 import { exitStatus, forApp } from './commands.ts';
-import { sendAction } from './requests.ts';
 
 export function lockCommand(): Command {
   const command = withRemoteOptions(forApp('lock', 'Refuse the deployments of an app until it is unlocked'))

@@ -1,3 +1,5 @@
+import { overviewOf } from '../../agent/overview/client.ts';
+import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
 import { continuingText, moveText, runsText, type StartedMove } from '../../apps/model/move-view.ts';
 import { mayRun } from '../../apps/model/sighting.ts';
@@ -14,7 +16,6 @@ import { settle } from './change.ts';
 import { confirmLoss, moveLoss } from './data-loss.ts';
 import { followMove } from './follow-move.ts';
 import { awayHostOf, holdingsOf, knownState, lostAmong, waysLines } from './lost-volumes.ts';
-import { appView, overviewOf, Refusal, sendAction } from './requests.ts';
 import { warn } from './volume/requests.ts';
 
 export interface MoveOptions extends WaitOptions {
@@ -70,7 +71,9 @@ export async function move(
     ...(data && { data }),
   };
   const answer = await sendAction(cluster, app, action).catch(async (error: unknown) => {
-    throw error instanceof Refusal ? new Refusal({ error: [error.message, ...(await ways())].join('\n') }) : error;
+    throw error instanceof ActionRefused
+      ? new ActionRefused({ error: [error.message, ...(await ways())].join('\n') })
+      : error;
   });
   const { revision, note, dataUpTo, moving, host: target = host ?? '' } = answer;
   const away = awayHostOf(lost);
@@ -123,7 +126,7 @@ async function survey({ cluster }: Session, app: string): Promise<boolean> {
     await sendAction(cluster, app, { action: 'survey' });
     return true;
   } catch (error) {
-    if (error instanceof Refusal && error.message.includes('has no action')) return false;
+    if (error instanceof ActionRefused && error.message.includes('has no action')) return false;
     throw error;
   }
 }

@@ -6,9 +6,9 @@ import { timeText } from '../../base/time-text.ts';
 import type { AgentClient } from '../../client/agent.ts';
 import { offered } from '../../client/capabilities.ts';
 import { clockOf } from '../../client/clock.ts';
+import { poll } from '../../client/poll.ts';
 import { progressLine } from '../../terminal/progress-line.ts';
 import { duration } from '../remote/duration-option.ts';
-import { poll } from '../remote/watch.ts';
 import { certificateText } from './status-text.ts';
 
 /** The agent tells the other hosts, and may ask the authority, before it answers. */

@@ -1,8 +1,9 @@
 // Finds the app and the process that one word names.
+
+import { appNamed, appsView } from '../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../apps/model/api.ts';
 import { UsageError } from '../../client/exits.ts';
 import type { Session } from '../remote/session.ts';
-import { appNamed, appsView } from './requests.ts';
 
 export interface NamedProgram {
   readonly app: AppView;

@@ -1,15 +1,15 @@
 // Finds or starts the container in which `exec` and `run` execute a program.
 
 import { constants } from 'node:os';
+import { ActionRefused, appView, patiently, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import type { AppView, InstanceView } from '../../apps/model/api.ts';
 import { elsewhereText } from '../../apps/model/standby-view.ts';
 import { accepted } from '../../client/agent.ts';
 import { clockOf } from '../../client/clock.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { poll } from '../../client/poll.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { type Execution, exec } from '../cluster/containers/exec.ts';
-import { poll } from '../remote/watch.ts';
-import { appView, patiently, Refusal, sendAction } from './requests.ts';
 
 /** `part` is PROCESS or PROCESS.N; without it, `web` or the first process. Ready instances come first. */
 export function instanceOf(app: AppView, part: string | undefined, host: string | undefined): InstanceView {
@@ -58,7 +58,7 @@ export async function runOnce(
   const renew = (): Promise<unknown> =>
     sendAction(cluster, app, { action: 'keep-run', container }, renewMs).catch((error: Error) =>
       program.complain(
-        error instanceof Refusal
+        error instanceof ActionRefused
           ? error.message
           : `the program ends within two minutes unless the leader answers: ${error.message}`,
       ),

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
+import { overviewOf } from '../../agent/overview/client.ts';
+import { lateLines, spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { lackOf } from '../../base/host-capabilities.ts';
 import { exits } from '../../client/exits.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { exitStatus, forApp } from './commands.ts';
-import { overviewOf } from './requests.ts';
-import { lateLines, spreadAction } from './spread-action.ts';
 
 export function purgeCommand(): Command {
   const command = withRemoteOptions(forApp('purge', 'Stop serving the static files of former releases')).action(

@@ -1,8 +1,8 @@
+import { lossWarnings, writtenOf } from '../../apps/deployment/cluster/written.ts';
 import type { WrittenData } from '../../apps/storage/model/written.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { canAsk, confirm } from '../../terminal/ask.ts';
 import { plainText } from '../../terminal/plain.ts';
-import { lossWarnings, writtenOf } from './written.ts';
 
 /** Warns of the data that a restart discards. Rejects if the user then declines. */
 export async function confirmRestart(

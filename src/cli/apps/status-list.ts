@@ -1,13 +1,13 @@
 // What `stellwerk status` prints about all apps of a cluster.
 
 import type { Problem } from '../../agent/problems/problem.ts';
-import { ungrouped } from '../../agent/problems/ungrouped.ts';
+import type { MeasuredApp } from '../../apps/deployment/cluster/requests.ts';
 import { hasFailed } from '../../apps/model/job-view.ts';
 import { busiestOf, shownTraffic, totalReadyText } from '../../apps/model/process-text.ts';
+import { ungrouped } from '../../apps/model/ungrouped-problems.ts';
 import { counted } from '../../base/quantities.ts';
 import { aligned } from '../../terminal/table.ts';
 import { durationText, maxDetailed } from '../cluster/status/text.ts';
-import type { MeasuredApp } from './requests.ts';
 import { appLines, hasProblem, notesOf, trafficText } from './status-text.ts';
 
 const header = ['APP', 'RELEASE', 'SINCE', 'READY', 'ADDRESS', 'TRAFFIC'];

@@ -1,23 +1,11 @@
 import { isAcmeOff } from '../../apps/certificates/authority.ts';
-import type {
-  AppView,
-  CertificateView,
-  IdleVolumeView,
-  ProcessUsage,
-  ProcessView,
-  UsageView,
-} from '../../apps/model/api.ts';
+import type { MeasuredApp } from '../../apps/deployment/cluster/requests.ts';
+import type { AppView, CertificateView, IdleVolumeView, ProcessUsage, ProcessView } from '../../apps/model/api.ts';
 import { idleVolumeLabels } from '../../apps/model/api.ts';
 import { otherSites } from '../../apps/model/app-sites.ts';
 import { instancesText } from '../../apps/model/autoscale.ts';
-import { unknownHostHint } from '../../apps/model/hints.ts';
-import {
-  readyText,
-  releaseStateText,
-  reservationText,
-  shownTraffic,
-  uncommittedText,
-} from '../../apps/model/process-text.ts';
+import { checkAnswerLines, shortfallLines } from '../../apps/model/process-notes.ts';
+import { readyText, releaseStateText, shownTraffic, uncommittedText } from '../../apps/model/process-text.ts';
 import { scalingNotes } from '../../apps/model/scaling-view.ts';
 import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { isKeptStopped, isNotable, standbyText } from '../../apps/model/standby-view.ts';
@@ -27,9 +15,7 @@ import { timeText } from '../../base/time-text.ts';
 import { aligned } from '../../terminal/table.ts';
 import { durationText } from '../cluster/status/text.ts';
 import { attachedRows, detachedRows, lastText, nextText } from './jobs/text.ts';
-import type { MeasuredApp } from './requests.ts';
 
-const mebibyte = 1024 * 1024;
 const dayMs = 86_400_000;
 
 /** What `stellwerk status` prints about an app. */
@@ -110,20 +96,6 @@ export function notesOf(app: AppView, now: number): readonly string[] {
     ...app.warnings.flatMap((warning) => warning.split('\n').map((line, index) => (index === 0 ? line : `  ${line}`))),
     ...processes.flatMap(checkAnswerLines),
   ].filter((note) => typeof note === 'string');
-}
-
-/** Says that a check passes although the program redirects or refuses it. */
-export function checkAnswerLines({ name, checkAnswer }: ProcessView): readonly string[] {
-  if (checkAnswer === undefined) return [];
-  const { path, status, location } = checkAnswer;
-  const [answer, doubt] =
-    status < 400
-      ? [`a redirect (${status})${location === undefined ? '' : ` to ${location}`}`, 'The check does not follow it']
-      : [`status ${status}`, 'Visitors may be refused too'];
-  return [
-    `${name} answers its check GET ${path} with ${answer}. ${doubt}. ` +
-      `${status === 400 ? `${unknownHostHint} Otherwise set` : 'Set'} check to a path that answers 200, or confirm the answer with check: {path: ${JSON.stringify(path)}, status: ${status}}.`,
-  ];
 }
 
 export function hasProblem({ processes, settled, warnings, release, removing, standby }: AppView): boolean {
@@ -222,49 +194,6 @@ export function releaseLines({ releases, standby }: AppView): readonly string[] 
       [commit?.slice(0, 7), release.uncommitted && `(${uncommittedText})`, note].filter(Boolean).join(' '),
     ]),
   );
-}
-
-/** The instances that are not ready or have no place, each with the reason. */
-export function shortfallLines(app: string, process: ProcessView, usage: UsageView | null): readonly string[] {
-  const peakBytes = usage?.processes[process.name]?.peakMemoryBytes ?? null;
-  const unready = process.instances.filter(({ state }) => ['starting', 'failing', 'lost'].includes(state));
-  return [
-    ...unready.map(({ name, host, state, detail, isAgentDown }) =>
-      state === 'lost' && isAgentDown
-        ? `  ${name} on ${host} is out of service, and the agent there does not answer`
-        : `  ${name} on ${host} is ${state}${detail === null ? '' : `: ${detail}`}`,
-    ),
-    // The warnings of the app explain a lost volume better.
-    ...(process.lacksVolume ? [] : unplacedLines(app, process, process.ready, peakBytes)),
-  ];
-}
-
-/** Why no host takes another instance. `peakBytes`: the most that one instance has used in the last hour. */
-export function unplacedLines(
-  app: string,
-  { name, wanted, memory, cpu, unplaced }: Pick<ProcessView, 'name' | 'wanted' | 'memory' | 'cpu' | 'unplaced'>,
-  placed: number,
-  peakBytes: number | null,
-): readonly string[] {
-  if (unplaced === null) return [];
-  const [reason, ...others] = new Set(Object.values(unplaced));
-  if (others.length === 0 && reason?.startsWith('the volume'))
-    return [`${app}/${name}: ${placed} of ${wanted}, because ${reason}.`];
-  const heading = Object.values(unplaced).some((each) => /(B|cores) free/.test(each))
-    ? `No host has room for one more (${reservationText(formatBytes(memory), cpu)})`
-    : 'No host can take one more';
-  const lines = [
-    `${app}/${name}: ${placed} of ${wanted}. ${heading}:`,
-    ...table(Object.entries(unplaced).sort(([a], [b]) => a.localeCompare(b))),
-  ];
-  if (peakBytes === null || !Object.values(unplaced).some((reason) => /B free/.test(reason))) return lines;
-  // The value is usually also the limit, so leave a quarter for peaks between two measurements.
-  const enough = Math.max(32, 2 ** Math.ceil(Math.log2((1.25 * peakBytes) / mebibyte)));
-  if (enough * mebibyte >= memory) return lines;
-  return [
-    ...lines,
-    `  ${name} has not used more than ${formatBytes(peakBytes)} in the last hour: memory: ${enough}Mi would do.`,
-  ];
 }
 
 /** What `stellwerk apps top` prints. */

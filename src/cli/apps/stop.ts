@@ -1,19 +1,19 @@
 import type { Command } from 'commander';
+import { appNamed, appsView, appView } from '../../apps/deployment/cluster/requests.ts';
+import { lateHosts, lateLines, requireOfHosts, spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
+import { lossWarnings, writtenOf } from '../../apps/deployment/cluster/written.ts';
+import { KillWatch } from '../../apps/deployment/start/kill-watch.ts';
 import { instancesOf, remaining } from '../../apps/model/progress.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
+import { poll } from '../../client/poll.ts';
 import { canAsk, confirm } from '../../terminal/ask.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { type WaitOptions, withWaiting } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
-import { poll } from '../remote/watch.ts';
 import { settle } from './change.ts';
 import { exitStatus, forApp } from './commands.ts';
-import { KillWatch } from './kill-watch.ts';
-import { appNamed, appsView, appView } from './requests.ts';
-import { lateHosts, lateLines, requireOfHosts, spreadAction } from './spread-action.ts';
-import { lossWarnings, writtenOf } from './written.ts';
 
 interface StopOptions extends WaitOptions {
   readonly yes: boolean;

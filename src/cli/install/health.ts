@@ -1,8 +1,8 @@
 // Decides whether a cluster is as healthy as before an upgrade.
 
 import { isKind } from '../../agent/problems/kinds/all.ts';
-import { ungrouped } from '../../agent/problems/ungrouped.ts';
 import { hasFailed } from '../../apps/model/job-view.ts';
+import { ungrouped } from '../../apps/model/ungrouped-problems.ts';
 import type { ClusterStatus } from './status.ts';
 
 export interface Fault {

@@ -1,5 +1,7 @@
 // Turns the command that a noun has as a verb into its released form at the top level.
+
 import type { Command } from 'commander';
+import { isUsualVerb } from '../../base/usual-verbs.ts';
 import { exits } from '../../client/exits.ts';
 import { canAsk, confirm } from '../../terminal/ask.ts';
 import { type FormerName, formerNames } from './names.ts';
@@ -11,12 +13,6 @@ const creations: Partial<Record<FormerName, readonly [what: string, listing: str
   secret: ['an app', 'secrets list'],
   silence: ['an alert', 'alerts list'],
 };
-
-const verbs = ['list', 'ls', 'status', 'show', 'help', 'add', 'set', 'import', 'remove'];
-
-export function isUsualVerb(word: string): boolean {
-  return verbs.includes(word);
-}
 
 export function asFormer(name: FormerName, command: Command): Command {
   return command

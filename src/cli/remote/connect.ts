@@ -1,11 +1,14 @@
 // Connects to the cluster of a command, and tells the user which one it is.
+
 import { type Cluster, type ClusterOptions, connectCluster, type Judge } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 import { hasLocalAgent } from '../../client/local-agent.ts';
+import type { Observer } from '../../client/observer.ts';
 import { localAgent } from '../../client/target.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { changeKnown } from './clusters/file.ts';
 import { afterContact, type KnownCluster, standingOf, type View } from './clusters/known.ts';
+import { inSteps, sayOnInterrupt } from './interrupt.ts';
 import type { Destination } from './targets.ts';
 
 const noClusterText = [
@@ -14,6 +17,8 @@ const noClusterText = [
   'To create one:  stellwerk setup root@HOST',
   'You can also name one with --to, or with "cluster" in stellwerk.yaml.',
 ].join('\n');
+
+const observer: Observer = { note: (text) => tell(`note: ${text}`), sayOnInterrupt, inSteps };
 
 /** With `announces`, standard error names the cluster. The caller closes the connection. */
 export async function connectTo(
@@ -36,7 +41,7 @@ export async function connectTo(
   // An advised command could otherwise act on an app of the same name in another cluster.
   if (detour !== undefined && process.stderr.isTTY) tell(`${text}. Add --to ${detour} to advised commands.`);
   else if ((announces && !isEvident) || (known !== undefined && target !== targets[0])) tell(text);
-  return cluster;
+  return { ...cluster, observer };
 }
 
 function clusterText({ targets, known, stage }: Destination, target: string): string {

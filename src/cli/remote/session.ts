@@ -1,8 +1,8 @@
+import { appNames } from '../../apps/deployment/cluster/requests.ts';
 import { inStage } from '../../apps/project/stages/names.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { AgentUnreachable, attempt, UsageError } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
-import { appNames } from '../apps/requests.ts';
 import type { StageOptions } from '../apps/stage-option.ts';
 import { connectTo } from './connect.ts';
 import { withInterruptMessage } from './interrupt.ts';

@@ -8,8 +8,8 @@ import { instanceFindings } from '../../../src/agent/problems/instances.ts';
 import { remember } from '../../../src/agent/problems/memory.ts';
 import { withoutOtherApps } from '../../../src/agent/problems/of-app.ts';
 import { readProblems } from '../../../src/agent/problems/problem.ts';
-import { ungrouped } from '../../../src/agent/problems/ungrouped.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
+import { ungrouped } from '../../../src/apps/model/ungrouped-problems.ts';
 
 function member(kind: string, part: Partial<Member> = {}): Member {
   return { kind, severity: 'error', message: kind, host: null, app: 'shop', since: 0, ...part };

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
+import { standbyChanges, standbyDoubts } from '../../../src/apps/deployment/standby.ts';
 import { forecast } from '../../../src/apps/forecast/forecast.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
-import { standbyChanges, standbyDoubts } from '../../../src/cli/apps/deploy/standby.ts';
 import { switchSite } from '../../../src/cli/cluster/datacenters/switch.ts';
 import { exits } from '../../../src/client/exits.ts';
 import { answering } from '../../cli/answering.ts';

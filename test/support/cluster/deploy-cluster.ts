@@ -1,11 +1,11 @@
 import { join } from 'node:path';
+import { sendAction } from '../../../src/apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import type { RouterSettings } from '../../../src/apps/model/host-settings.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { writeHostFiles } from '../../../src/apps/setup/host-files.ts';
 import { newAppKeys } from '../../../src/apps/setup/keys.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
-import { sendAction } from '../../../src/cli/apps/requests.ts';
 import type { ClientReply } from '../../../src/client/agent.ts';
 import type { NetworkOptions } from '../network.ts';
 import { childrenOf } from '../proc.ts';

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { LogAnswer } from '../../../src/agent/logs/api.ts';
+import type { LogAnswer } from '../../../src/apps/model/logs.ts';
 import { Cluster, hostsObstacle } from '../../support/cluster/cluster.ts';
 import { installSandboxes } from '../../support/cluster/sandboxes.ts';
 import { skipped } from '../../support/skipped.ts';

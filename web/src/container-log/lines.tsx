@@ -1,6 +1,6 @@
 import './container-log.css';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import type { LogLine, LogNote } from '../../../src/agent/logs/api.ts';
+import type { LogLine, LogNote } from '../../../src/apps/model/logs.ts';
 import { parseInstance } from '../../../src/apps/model/names.ts';
 
 /** `app@shop/web-r7-2.0` → `web.2 r7` */

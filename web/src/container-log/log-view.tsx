@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { LogAnswer, LogLine } from '../../../src/agent/logs/api.ts';
+import type { LogAnswer, LogLine } from '../../../src/apps/model/logs.ts';
 import { appOfSandbox } from '../../../src/apps/model/names.ts';
 import { ConnectionState } from '../client/connection-state.tsx';
 import { PeriodFields, periodOf } from '../events/period-fields.tsx';

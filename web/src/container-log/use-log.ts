@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { LogAnswer, LogLine, LogNote } from '../../../src/agent/logs/api.ts';
+import type { LogAnswer, LogLine, LogNote } from '../../../src/apps/model/logs.ts';
 import { type Connection, connecting } from '../client/connection.ts';
 import { holdSocket } from '../client/held-socket.ts';
 import { asText, member } from '../client/json.ts';

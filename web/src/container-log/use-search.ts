@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { LogAnswer } from '../../../src/agent/logs/api.ts';
+import type { LogAnswer } from '../../../src/apps/model/logs.ts';
 import { asText, member } from '../client/json.ts';
 import type { Period } from '../events/period-fields.tsx';
 import { patternWithout } from './health-checks.ts';

@@ -1,4 +1,5 @@
 import type { HostSettings } from '../../../apps/model/host-settings.ts';
+import { type LogAnswer, maxLines } from '../../../apps/model/logs.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import { requestLogOf } from '../../../apps/router/layout.ts';
 import { can, levelOfVersion } from '../../../base/host-capabilities.ts';
@@ -6,7 +7,6 @@ import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import { loadMaster } from '../../../lithos/config/master.ts';
 import type { Member, Peers } from '../../../verwalter/ports.ts';
 import { urgentParameter } from '../../http-threads/desk.ts';
-import { type LogAnswer, maxLines } from '../api.ts';
 import {
   type HostAnswer,
   isOwnAnswer,

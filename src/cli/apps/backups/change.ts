@@ -16,10 +16,10 @@ import { utcText } from '../../../base/time-text.ts';
 import { type AgentClient, accepted, type ClientReply } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 import { type AccessOptions, readAccess } from './credentials.ts';
 import { backupLines, backupsView, databaseLines, policyText, repositoryMs, taskLines } from './show.ts';
 

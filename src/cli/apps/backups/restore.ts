@@ -1,5 +1,7 @@
 // Restores volumes from their backups into a running cluster.
 
+import { appView, patiently, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { type AppsState, appsStateOf, identityOf, specOf } from '../../../apps/model/state.ts';
 import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
 import { setRulesOf } from '../../../apps/storage/backup/plan.ts';
@@ -11,15 +13,13 @@ import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
-import { appView, patiently, sendAction } from '../requests.ts';
-import { volumesOn } from '../volume/requests.ts';
 import { undoCommand } from '../volume/restore.ts';
 import { post } from './change.ts';
 import { chooseBackups, lastSaved, requireSameVersions } from './choose.ts';

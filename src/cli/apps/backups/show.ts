@@ -1,3 +1,4 @@
+import { patiently } from '../../../apps/deployment/cluster/requests.ts';
 import { drillText } from '../../../apps/model/drill.ts';
 import { type BackupsView, type BackupView, backupsPath, type TaskView } from '../../../apps/storage/backup/api.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
@@ -8,7 +9,6 @@ import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { Session } from '../../remote/session.ts';
-import { patiently } from '../requests.ts';
 
 /** For requests that make the agent call restic several times. */
 export const repositoryMs = 180_000;

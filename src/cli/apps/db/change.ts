@@ -3,6 +3,13 @@
 import { keptImagesOf } from '../../../apps/changes/contents.ts';
 import type { Database } from '../../../apps/databases/of-release.ts';
 import { withDatabaseOf } from '../../../apps/databases/upgrade.ts';
+import { buildRelease } from '../../../apps/deployment/build/build-release.ts';
+import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
+import { openProject } from '../../../apps/deployment/read/open-project.ts';
+import { send, signerOf } from '../../../apps/deployment/send/send.ts';
+import type { Session, Workspace } from '../../../apps/deployment/session.ts';
+import { openStagedProject } from '../../../apps/deployment/stage.ts';
+import { rollOut } from '../../../apps/deployment/start/follow.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import type { ComposeOptions } from '../../../apps/project/compose/options.ts';
@@ -11,14 +18,8 @@ import { packRelease } from '../../../apps/project/image/pack-release.ts';
 import { Settings } from '../../../apps/project/settings.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import type { Session as RemoteSession } from '../../remote/session.ts';
-import { buildRelease } from '../deploy/build-release.ts';
-import { rollOut } from '../deploy/follow.ts';
-import { openProject } from '../deploy/open-project.ts';
-import { send, signerOf } from '../deploy/send.ts';
-import type { Connect, ReleaseOptions, Session } from '../deploy/session.ts';
-import { openStagedProject } from '../deploy/stage.ts';
+import type { ReleaseOptions } from '../deploy/session.ts';
 import { remove } from '../volume/naming.ts';
-import { volumesOn } from '../volume/requests.ts';
 import { databaseIn, type Selected } from './select.ts';
 
 export interface UpgradeOptions extends ReleaseOptions, Pick<ComposeOptions, 'file' | 'envFile' | 'profile'> {
@@ -46,13 +47,17 @@ export interface Change {
 /** For the scheduler and the hosts to confirm a change of volumes. */
 export const volumeDeadlineMs = 300_000;
 
-export async function builtSource(connect: Connect, { app, name }: Database, options: UpgradeOptions): Promise<Source> {
+export async function builtSource(
+  workspace: Workspace,
+  { app, name }: Database,
+  options: UpgradeOptions,
+): Promise<Source> {
   const { file, envFile, profile } = options;
   const selection = { ...(file && { file }), ...(envFile && { envFile }), ...(profile && { profile }) };
   const stage = stageOf(app);
   const opened = await (stage === null
-    ? openProject(connect, app, selection)
-    : openStagedProject(connect, stage.app, selection, stage.stage));
+    ? openProject(workspace, app, selection)
+    : openStagedProject(workspace, stage.app, selection, stage.stage));
   if (opened.project.name !== (stage?.app ?? app))
     opened.session.report.warn(
       `The settings of ${app}/${name} come from this folder, whose project is named ${opened.project.name}.`,

@@ -3,6 +3,8 @@ import { urlOf } from '../../../apps/databases/engine.ts';
 import { titleOf } from '../../../apps/databases/engines.ts';
 import { databasesOf } from '../../../apps/databases/of-release.ts';
 import { scriptCall } from '../../../apps/databases/scripts.ts';
+import { keptRelease } from '../../../apps/deployment/cluster/kept-release.ts';
+import { appNamed, appsView, requireSchedule } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { readyText } from '../../../apps/model/process-text.ts';
 import { formatBytes } from '../../../base/quantities.ts';
@@ -11,8 +13,6 @@ import { plainText } from '../../../terminal/plain.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { exec } from '../../cluster/containers/exec.ts';
 import type { Session } from '../../remote/session.ts';
-import { keptRelease } from '../kept-release.ts';
-import { appNamed, appsView, requireSchedule } from '../requests.ts';
 import { select } from './select.ts';
 import { ask, serverOf } from './server.ts';
 

@@ -2,13 +2,13 @@
 
 import { randomBytes } from 'node:crypto';
 import { type Database, portOf } from '../../../apps/databases/of-release.ts';
+import { ActionRefused, appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { spreadAction } from '../../../apps/deployment/cluster/spread-action.ts';
 import { remaining } from '../../../apps/model/progress.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { poll } from '../../remote/watch.ts';
+import { poll } from '../../../client/poll.ts';
 import { renewMs, untilRunning } from '../programs.ts';
-import { appView, Refusal, sendAction } from '../requests.ts';
-import { spreadAction } from '../spread-action.ts';
 import { ask, type Server, ToolFailure } from './server.ts';
 
 /** The scheduler waits a minute longer than a program may take to stop. */
@@ -51,7 +51,7 @@ export class Isolation {
       sendAction(this.#cluster, this.#app, action, renewMs).catch((error: Error) => {
         const why =
           'somebody has ended its stop or its servers, or the cluster has not heard from this command for two minutes';
-        if (error instanceof Refusal) this.#abort.abort(new Error(`${why}: ${error.message}`));
+        if (error instanceof ActionRefused) this.#abort.abort(new Error(`${why}: ${error.message}`));
       });
   }
 

@@ -1,8 +1,8 @@
 // What an upgrade does if the volume of the new version exists.
 import { upgradeNote } from '../../../apps/databases/upgrade.ts';
 import { allowOption } from '../../../apps/databases/versions.ts';
+import { storedRelease } from '../../../apps/deployment/session.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
-import { storedRelease } from '../deploy/session.ts';
 import { type Change, volumesOnlyOf } from './change.ts';
 
 /** The volumes that the upgrade removes first. Throws if one may have data that exists nowhere else. */

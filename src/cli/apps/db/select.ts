@@ -1,13 +1,13 @@
 // Finds the databases of an app, and the one that the user means.
 import { type Database, databasesOf } from '../../../apps/databases/of-release.ts';
+import { keptRelease, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
+import { appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import type { Release } from '../../../apps/model/release.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import type { Session } from '../../remote/session.ts';
-import { keptRelease, releaseIn } from '../kept-release.ts';
-import { appNamed, appsView } from '../requests.ts';
 
 export interface Selected extends Database {
   readonly view: AppView;

@@ -3,6 +3,8 @@
 import { titleOf } from '../../../apps/databases/engines.ts';
 import { databasesOf } from '../../../apps/databases/of-release.ts';
 import { isUpgradeOf, undoNote, upgradeNote, wasUndone } from '../../../apps/databases/upgrade.ts';
+import type { Workspace } from '../../../apps/deployment/session.ts';
+import { type Session, storedRelease } from '../../../apps/deployment/session.ts';
 import type { ReleaseView } from '../../../apps/model/api.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
 import { timeText } from '../../../base/time-text.ts';
@@ -10,7 +12,6 @@ import { exits, PartlyDone } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import { currentProject } from '../../remote/targets.ts';
-import { type Connect, type Session, storedRelease } from '../deploy/session.ts';
 import { unremove } from '../volume/naming.ts';
 import {
   builtSource,
@@ -26,7 +27,7 @@ import {
 import type { Selected } from './select.ts';
 
 export async function undo(
-  connect: Connect,
+  workspace: Workspace,
   session: Session,
   from: Selected,
   options: UpgradeOptions,
@@ -34,7 +35,7 @@ export async function undo(
   const { app, report } = session;
   const kept = await keptSource(session, from);
   const notes = servedReleases(from).map(({ note }) => note);
-  const source = kept ?? ((await currentProject()) && (await builtSource(connect, from, options)));
+  const source = kept ?? ((await currentProject()) && (await builtSource(workspace, from, options)));
   if (
     !source ||
     (kept === null && !databasesOf(source.release).some((each) => isUpgradeOf(each, from, !wasUndone(from, notes))))

@@ -11,6 +11,10 @@ import {
   versionRefusal,
   versionStep,
 } from '../../../apps/databases/versions.ts';
+import { ActionRefused, appView } from '../../../apps/deployment/cluster/requests.ts';
+import { possibleLosses } from '../../../apps/deployment/cluster/written.ts';
+import type { Session } from '../../../apps/deployment/session.ts';
+import { start } from '../../../apps/deployment/start/start.ts';
 import type { AppView, CopyView } from '../../../apps/model/api.ts';
 import { requireIdle } from '../../../apps/model/progress.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
@@ -19,15 +23,13 @@ import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import { currentProject } from '../../remote/targets.ts';
-import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
-import { onRelease, type Session, start } from '../deploy/session.ts';
-import { appView, Refusal } from '../requests.ts';
+import { onRelease } from '../deploy/session.ts';
 import type { StageOptions } from '../stage-option.ts';
-import { possibleLosses } from '../written.ts';
 import {
   builtSource,
   type Change,
@@ -52,13 +54,13 @@ const diskMs = 120_000;
 export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'wait'> & StageOptions): Promise<void> {
   const stage = given.stage ?? stageOf(word?.split('/')[0] ?? '')?.stage;
   const options = { ...given, stage, wait: true };
-  return onRelease('db upgrade', options, async (connect) => {
+  return onRelease('db upgrade', options, async (connect, workspace) => {
     const [app, name] = await namesIn(word);
     const session = await connect(inStage(app, stage));
     const from = await selectIn(session.cluster, session.app, name);
     requireIdle(from.view);
-    if (options.undo) return undo(connect, session, from, options);
-    const source = await builtSource(connect, from, options);
+    if (options.undo) return undo(workspace, session, from, options);
+    const source = await builtSource(workspace, from, options);
     const change = changeOf(session, from, source, upgradeNote);
     const renaming = renamingRefusal(from.name, from.facts, change.to.facts);
     if (renaming !== null) throw new Error(`${renaming}\nNothing was changed.`);
@@ -176,7 +178,7 @@ async function byCopy(change: Change, { yes }: UpgradeOptions): Promise<number> 
   );
   isolation.close();
   const code = await switchTo(change, isolation.token).catch((error: Error) =>
-    error instanceof Refusal ? giveUp(change, isolation, error) : Promise.reject(error),
+    error instanceof ActionRefused ? giveUp(change, isolation, error) : Promise.reject(error),
   );
   return finish(change, code);
 }

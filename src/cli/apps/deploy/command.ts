@@ -1,5 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { allowOption } from '../../../apps/databases/versions.ts';
+import type { PromoteOptions } from '../../../apps/deployment/promote.ts';
 import { expiryRangeMs, production } from '../../../apps/model/stages.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { parseHumanDuration } from '../../../config/duration.ts';
@@ -7,8 +8,8 @@ import { nameOf } from '../../program/noun.ts';
 import { collect, releaseNumber } from '../arguments.ts';
 import { stageName } from '../stage-option.ts';
 import type { DeployOptions } from './deploy.ts';
-import type { PromoteOptions } from './promote.ts';
 import { releaseNotes, withRelease } from './release-options.ts';
+import type { ReleaseOptions } from './session.ts';
 
 export function deployCommand(): Command {
   const command = new Command('stellwerk deploy')
@@ -52,7 +53,7 @@ export function deployCommand(): Command {
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .addOption(strictOption())
     .action(async (app: string | undefined, options: DeployOptions) =>
-      (await import('./deploy.ts')).deploy(app, options),
+      (await import('./deploy.ts')).runDeploy(app, options),
     );
   return withNotes(withRelease(command), {
     ...releaseNotes,
@@ -89,8 +90,8 @@ export function promoteCommand(): Command {
     .addOption(versionChangeOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .addOption(strictOption())
-    .action(async (from: string, to: string, options: PromoteOptions, self: Command) =>
-      (await import('./promote.ts')).promote(nameOf(self), from, to, options),
+    .action(async (from: string, to: string, options: ReleaseOptions & PromoteOptions, self: Command) =>
+      (await import('./deploy.ts')).runPromote(nameOf(self), from, to, options),
     );
   return withNotes(withRelease(command), {
     ...releaseNotes,

@@ -1,3 +1,18 @@
+import { type Changes, seal, storeSecrets } from '../../../apps/deployment/build/release-secrets.ts';
+import { appView } from '../../../apps/deployment/cluster/requests.ts';
+import { possibleLosses } from '../../../apps/deployment/cluster/written.ts';
+import { warnOfEndedRuns } from '../../../apps/deployment/databases.ts';
+import { send, signerOf } from '../../../apps/deployment/send/send.ts';
+import {
+  type Connections,
+  type Session,
+  secretsOf,
+  servingRelease,
+  storedRelease,
+} from '../../../apps/deployment/session.ts';
+import { adviceNote, inTurn, openSites } from '../../../apps/deployment/sites/site-list.ts';
+import { rollOut } from '../../../apps/deployment/start/follow.ts';
+import { start } from '../../../apps/deployment/start/start.ts';
 import type { SecretsView } from '../../../apps/model/api.ts';
 import { oneSiteText, toEach } from '../../../apps/model/app-sites.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
@@ -13,25 +28,9 @@ import { timeText } from '../../../base/time-text.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { aligned } from '../../../terminal/table.ts';
-import { appView } from '../requests.ts';
 import type { StageOptions } from '../stage-option.ts';
-import { possibleLosses } from '../written.ts';
-import { warnOfEndedRuns } from './databases.ts';
-import { rollOut } from './follow.ts';
-import { type Changes, seal, storeSecrets } from './release-secrets.ts';
 import { readAssignments, readValue } from './secret-input.ts';
-import { send, signerOf } from './send.ts';
-import {
-  type Connections,
-  onRelease,
-  type ReleaseOptions,
-  type Session,
-  secretsOf,
-  servingRelease,
-  start,
-  storedRelease,
-} from './session.ts';
-import { adviceNote, inTurn, openSites } from './site-list.ts';
+import { onRelease, type ReleaseOptions } from './session.ts';
 
 export interface SecretOptions extends ReleaseOptions, StageOptions {
   readonly remove: boolean;
@@ -143,6 +142,7 @@ async function inSites(connections: Connections, task: Task, project: AppIdentit
   // Only a deployment changes the list of sites, because it hands the jobs over.
   const turns = concerned.map(({ sites, ...session }) => ({
     sites,
+    cluster: session.cluster,
     run: async () => perform(session, await secretsOf(session), read, project),
   }));
   return inTurn(connections, turns, (done, rest) =>

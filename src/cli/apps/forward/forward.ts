@@ -2,6 +2,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { json } from 'node:stream/consumers';
 import type { WebSocket } from 'ws';
 import { type Bridge, bridge, type ForwardMessage, forwardPath, reset } from '../../../agent/forward/bridge.ts';
+import { appView } from '../../../apps/deployment/cluster/requests.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { errorOf } from '../../../client/agent.ts';
 import { lackIn } from '../../../client/capabilities.ts';
@@ -10,7 +11,6 @@ import { exits } from '../../../client/exits.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { interrupted, listenLocally, loopback } from '../../remote/local-port.ts';
 import type { Session } from '../../remote/session.ts';
-import { appView } from '../requests.ts';
 
 export async function forward(session: Session, given: string, wanted: number | undefined): Promise<number> {
   const { cluster, print } = session;

@@ -1,15 +1,15 @@
 // `jobs cancel`, `jobs suspend` and `jobs resume`.
 
+import { appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { lateLines, requireOfHosts, spreadAction } from '../../../apps/deployment/cluster/spread-action.ts';
 import type { AppView, InstanceView, JobRunView } from '../../../apps/model/api.ts';
 import { detachedJob } from '../../../apps/model/job-state.ts';
 import { attachedRuns, endText, runName } from '../../../apps/model/job-view.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
-import { appView, sendAction } from '../requests.ts';
-import { lateLines, requireOfHosts, spreadAction } from '../spread-action.ts';
 import { jobIn, runsIn, type Selection, wholeJobIn } from './select.ts';
 import { nextText } from './text.ts';
 

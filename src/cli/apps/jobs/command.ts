@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { maxLines } from '../../../agent/logs/api.ts';
+import { maxLines } from '../../../apps/model/logs.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { attempt } from '../../../client/exits.ts';
 import { lineCount } from '../../cluster/containers/logs.ts';

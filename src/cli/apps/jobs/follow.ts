@@ -1,11 +1,11 @@
 // Follows a run and its retries until they have ended.
 
+import { appView } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView, JobRunView } from '../../../apps/model/api.ts';
 import { endText, runName } from '../../../apps/model/job-view.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { plainText } from '../../../terminal/plain.ts';
-import { appView } from '../requests.ts';
 import { type RunLog, runLog } from './run-log.ts';
 
 export interface Followed {

@@ -1,8 +1,8 @@
 // Prints the output of one run.
 
-import { type LogAnswer, type LogLine, maxLines } from '../../../agent/logs/api.ts';
 import type { JobRunView } from '../../../apps/model/api.ts';
 import { runName } from '../../../apps/model/job-view.ts';
+import { type LogAnswer, type LogLine, maxLines } from '../../../apps/model/logs.ts';
 import { sandboxOf } from '../../../apps/model/names.ts';
 import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';

@@ -1,16 +1,16 @@
 // `jobs run` and `run --detach`.
 
 import { randomBytes } from 'node:crypto';
+import { appView } from '../../../apps/deployment/cluster/requests.ts';
+import { requireOfHosts, spreadAction } from '../../../apps/deployment/cluster/spread-action.ts';
 import type { AppsView, AppView, JobAction, JobRunView } from '../../../apps/model/api.ts';
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { endText, isQueued, runName } from '../../../apps/model/job-view.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
-import { appView } from '../requests.ts';
-import { requireOfHosts, spreadAction } from '../spread-action.ts';
 import { followRuns, note } from './follow.ts';
 import { type Selection, wholeJobIn } from './select.ts';
 

@@ -1,11 +1,12 @@
 // Finds the app, the job and the run that the arguments name.
+
+import { appNamed, appNames, appsView } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppsView, AppView, JobRunView, JobView } from '../../../apps/model/api.ts';
 import { detachedJob } from '../../../apps/model/job-state.ts';
 import { stageApp } from '../../../apps/model/stages.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import type { Session } from '../../remote/session.ts';
-import { appNamed, appNames, appsView } from '../requests.ts';
 
 export interface Name {
   readonly app: string | undefined;

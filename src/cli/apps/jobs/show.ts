@@ -1,10 +1,11 @@
 // `jobs list`, `jobs history` and `jobs logs`.
+
+import { allApps, appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
 import { isFailure } from '../../../apps/model/job-state.ts';
 import { attachedRuns, endText, hasFailed, runName } from '../../../apps/model/job-view.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Session } from '../../remote/session.ts';
-import { allApps, appNamed, appsView } from '../requests.ts';
 import { followRuns, note } from './follow.ts';
 import { type LoggedRun, runLog } from './run-log.ts';
 import { jobIn, runsIn, type Selection } from './select.ts';

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { noun } from '../../program/noun.ts';
@@ -7,7 +8,6 @@ import { onCluster, type Session } from '../../remote/session.ts';
 import { releaseNumber, releasePattern } from '../arguments.ts';
 import { exitStatus, forApp } from '../commands.ts';
 import { promoteCommand } from '../deploy/command.ts';
-import { appNamed, appsView } from '../requests.ts';
 import { releaseLines } from '../status-text.ts';
 
 export function releasesCommand(): Command {

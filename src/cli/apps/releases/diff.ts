@@ -1,12 +1,12 @@
 import type { Comparison } from '../../../apps/changes/compare.ts';
+import { keptRelease, releaseBefore, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
+import { appNamed, appsView, patiently } from '../../../apps/deployment/cluster/requests.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Session } from '../../remote/session.ts';
-import { keptRelease, releaseIn } from '../kept-release.ts';
-import { appNamed, appsView, patiently } from '../requests.ts';
 import { releaseLines } from '../status-text.ts';
-import { differenceLines, releaseBefore } from './differences.ts';
+import { differenceLines } from './differences.ts';
 
 /** The agent may have to compare the lists of files of several large images. */
 const compareMs = 60_000;

@@ -2,21 +2,9 @@
 
 import { programsOf } from '../../../apps/changes/contents.ts';
 import { listText } from '../../../apps/changes/settings.ts';
-import type { AppView } from '../../../apps/model/api.ts';
 import { uncommittedText } from '../../../apps/model/process-text.ts';
 import type { ImageOrigin, Release } from '../../../apps/model/release.ts';
 import { groupBy } from '../../../base/group-by.ts';
-
-/** The release that served before the one that serves. After a rollback, it has a higher number. */
-export function releaseBefore({
-  release,
-  releases,
-  updates,
-}: Pick<AppView, 'release' | 'releases' | 'updates'>): number | undefined {
-  const served = releases.filter(({ state }) => state === 'served').map(({ number }) => number);
-  const replaced = updates.find((each) => each.release === release && served.includes(each.from ?? 0))?.from;
-  return replaced ?? served.find((number) => number < (release ?? 0)) ?? served[0];
-}
 
 /** `compared` are the lines of `compareReleases`, from an agent of any version. */
 export function differenceLines(before: Release, after: Release, compared: readonly string[]): readonly string[] {

@@ -1,3 +1,5 @@
+import { keptRelease, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
+import { patiently } from '../../../apps/deployment/cluster/requests.ts';
 import type { VariablesView } from '../../../apps/model/api.ts';
 import { accepted } from '../../../client/agent.ts';
 import { offered, requireCapability } from '../../../client/capabilities.ts';
@@ -7,9 +9,7 @@ import { exits } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { type Grant, mayAct } from '../../../http/access/rights.ts';
 import type { Session } from '../../remote/session.ts';
-import { keptRelease, releaseIn } from '../kept-release.ts';
 import { programNamed } from '../program-name.ts';
-import { patiently } from '../requests.ts';
 import { variablesOf } from './environment.ts';
 import { pendingLines, variableLines } from './text.ts';
 

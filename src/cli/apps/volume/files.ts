@@ -6,9 +6,12 @@ import { createWriteStream, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Writable } from 'node:stream';
+import { appView, requireActive } from '../../../apps/deployment/cluster/requests.ts';
+import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { plainNamePattern } from '../../../apps/model/names.ts';
 import type { Moment } from '../../../apps/storage/model/choose.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
+import { download, upload } from '../../../apps/storage/tar/client.ts';
 import { requireFiles } from '../../../apps/storage/tar/has-files.ts';
 import type { TarResult } from '../../../apps/storage/tar/messages.ts';
 import { timeText } from '../../../base/time-text.ts';
@@ -19,10 +22,8 @@ import { plainText } from '../../../terminal/plain.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { createWhole } from '../create-whole.ts';
-import { appView, requireActive } from '../requests.ts';
-import { chosen, oneVolume, titleOf, volumeName, volumesOn } from './requests.ts';
+import { chosen, oneVolume, volumeName } from './requests.ts';
 import { announce, promote, type ReplaceOptions } from './restore.ts';
-import { download, upload } from './transfer.ts';
 
 export interface ReadOptions extends RemoteOptions {
   readonly at?: Moment;

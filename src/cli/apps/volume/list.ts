@@ -1,5 +1,7 @@
 // The subcommands that list volumes and snapshots, and take snapshots.
 import { randomUUID } from 'node:crypto';
+import { appNamed, appsView, requireSchedule } from '../../../apps/deployment/cluster/requests.ts';
+import { operate, titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import type { CopyView } from '../../../apps/model/api.ts';
 import { type BackupsView, backupsPath } from '../../../apps/storage/backup/api.ts';
 import {
@@ -16,8 +18,7 @@ import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { Session } from '../../remote/session.ts';
-import { appNamed, appsView, requireSchedule } from '../requests.ts';
-import { oneVolume, operate, someVolumes, titleOf, volumesOn, warn } from './requests.ts';
+import { oneVolume, someVolumes, warn } from './requests.ts';
 import { agoText } from './time.ts';
 
 const none = '-';

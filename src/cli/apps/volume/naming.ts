@@ -1,5 +1,7 @@
 // Renames and removes volumes. The command sends an action, and follows the order that the scheduler gives to the hosts.
 
+import { ActionRefused, appView, Ignored, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import type { VolumeOrder } from '../../../apps/storage/model/orders.ts';
 import { usersOf } from '../../../apps/storage/model/restore-effects.ts';
 import { keptMs, reasonText } from '../../../apps/storage/model/summary.ts';
@@ -7,13 +9,12 @@ import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.t
 import { timeText } from '../../../base/time-text.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
-import { appView, Ignored, Refusal, sendAction } from '../requests.ts';
 import { followOrder } from './orders.ts';
-import { oneVolume, titleOf, unlistedText, volumeName, volumeNamed, volumesOn, warn } from './requests.ts';
+import { oneVolume, unlistedText, volumeName, volumeNamed, warn } from './requests.ts';
 import type { ReplaceOptions } from './restore.ts';
 import { homeLast, walk } from './walk.ts';
 
@@ -23,7 +24,7 @@ function failIfAny(errors: readonly string[]): void {
 
 /** Hosts keep the folders of apps that the scheduler has never known, and a leader of version 0.3.0 lacks some actions. */
 function ignoreUnknown(error: unknown): null {
-  if (error instanceof Refusal && /^(?:There is no app|An app has no action) /.test(error.message)) return null;
+  if (error instanceof ActionRefused && /^(?:There is no app|An app has no action) /.test(error.message)) return null;
   throw error;
 }
 

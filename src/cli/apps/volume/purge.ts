@@ -1,8 +1,9 @@
+import { titleOf } from '../../../apps/deployment/cluster/volumes.ts';
 import { exits } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { Session } from '../../remote/session.ts';
 import { discard } from './naming.ts';
-import { oneVolume, titleOf } from './requests.ts';
+import { oneVolume } from './requests.ts';
 import type { ReplaceOptions } from './restore.ts';
 
 /** Deletes the snapshots of a removed volume. They share their data, so deleting one frees little. */

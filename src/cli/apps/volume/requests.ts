@@ -1,60 +1,16 @@
-// What the subcommands of `stellwerk volumes` ask an agent, and how they find the volumes that the user names.
-
-import { randomUUID } from 'node:crypto';
+import { appsView, requireSchedule } from '../../../apps/deployment/cluster/requests.ts';
+import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import { type Choice, choose, type Moment } from '../../../apps/storage/model/choose.ts';
-import {
-  type OperationAnswer,
-  type OperationName,
-  type OperationRequest,
-  operationMs,
-} from '../../../apps/storage/model/operations.ts';
-import { type VolumesView, type VolumeView, volumesPath } from '../../../apps/storage/model/view.ts';
+import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { accepted, type ClientReply } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
-import { clockOf } from '../../../client/clock.ts';
-import type { Cluster } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
-import { appsView, patiently, requireSchedule } from '../requests.ts';
-
-/** `app` is null for all apps. */
-export async function volumesOn(cluster: Pick<Cluster, 'get' | 'clock'>, app: string | null): Promise<VolumesView> {
-  // Equal requests would share an answer.
-  const query = new URLSearchParams({ ...(app !== null && { app }), fresh: randomUUID() });
-  const reply = await patiently(clockOf(cluster), () => cluster.get(`${volumesPath}?${query}`));
-  return offered(reply, 'snapshots') as VolumesView;
-}
-
-/** Asks the keeper of a host, and repeats that for `patienceMs` while the volume is in use. */
-export async function operate(
-  cluster: Pick<Cluster, 'post' | 'clock'>,
-  [app, volume, operation]: readonly [app: string, volume: string, operation: OperationName],
-  request: OperationRequest,
-  patienceMs = 0,
-): Promise<OperationAnswer> {
-  const path = [volumesPath, ...[app, volume].map(encodeURIComponent), operation].join('/');
-  const answerOf = ({ value }: ClientReply): OperationAnswer => value ?? {};
-  const reply = await poll(
-    clockOf(cluster),
-    patienceMs,
-    () => patiently(clockOf(cluster), () => cluster.post(path, request, { timeoutMs: operationMs + 10_000 })),
-    (each) => answerOf(each).retry !== true,
-  );
-  if (reply.status === 409) throw new Error(answerOf(reply).error);
-  return accepted(reply) as OperationAnswer;
-}
 
 export function warn(text: string): void {
   process.stderr.write(plainText([`warning: ${text}`]));
-}
-
-export function titleOf({ app, name }: Pick<VolumeView, 'app' | 'name'>): string {
-  return `${app}/${name}`;
 }
 
 /** Reads `APP/VOLUME`, or `VOLUME` in a project folder. */

@@ -1,5 +1,7 @@
 // Makes snapshots the content of their volumes, and tells the user how to undo that.
 
+import { appView, requireActive, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { keptIds, type Moment, skewText, takenWith } from '../../../apps/storage/model/choose.ts';
 import { endedRunsLines, mayStillRunText, usersOf } from '../../../apps/storage/model/restore-effects.ts';
 import { reasonText } from '../../../apps/storage/model/summary.ts';
@@ -8,15 +10,14 @@ import { groupBy } from '../../../base/group-by.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 import { settle } from '../change.ts';
 import { awayHostOf, knownState, lostAmong } from '../lost-volumes.ts';
-import { appView, requireActive, sendAction } from '../requests.ts';
-import { chosen, someVolumes, titleOf, volumesOn, warn } from './requests.ts';
+import { chosen, someVolumes, warn } from './requests.ts';
 import { agoText } from './time.ts';
 
 export interface ReplaceOptions extends WaitOptions {

@@ -1,21 +1,22 @@
 // `stellwerk rollback`, with or without the data.
 
 import { randomUUID } from 'node:crypto';
+import { warnOfFormerSecrets } from '../../../apps/deployment/check/former-secrets.ts';
+import { republishedText } from '../../../apps/deployment/check/republished.ts';
+import { appView } from '../../../apps/deployment/cluster/requests.ts';
+import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
+import { possibleLosses } from '../../../apps/deployment/cluster/written.ts';
+import { requireSoundImages } from '../../../apps/deployment/send/stored-images.ts';
+import { rollOut } from '../../../apps/deployment/start/follow.ts';
+import { hintAtData } from '../../../apps/deployment/start/start.ts';
 import { endedRunsLines } from '../../../apps/storage/model/restore-effects.ts';
-import { type Landmark, type VolumesView, volumesPath } from '../../../apps/storage/model/view.ts';
+import type { Landmark, VolumesView } from '../../../apps/storage/model/view.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
-import { rollOut } from '../deploy/follow.ts';
-import { warnOfFormerSecrets } from '../deploy/former-secrets.ts';
-import { Report } from '../deploy/report.ts';
-import { requireSoundImages } from '../deploy/stored-images.ts';
-import { republishedText } from '../releases/republished.ts';
-import { appView } from '../requests.ts';
-import { possibleLosses } from '../written.ts';
-import { volumesOn } from './requests.ts';
+import { terminalReport } from '../deploy/terminal-report.ts';
 import { undoCommand } from './restore.ts';
 import { agoText } from './time.ts';
 
@@ -34,25 +35,13 @@ function landmarkFor({ landmarks }: VolumesView, app: string, to: number | undef
   );
 }
 
-/** Names the way back if a migration has run on the data of the serving release. A failed request here is no error. */
-export async function hintAtData(cluster: Session['cluster'], app: string, report: Report): Promise<void> {
-  const reply = await cluster.get(`${volumesPath}?${new URLSearchParams({ app })}`).catch(() => null);
-  const landmarks = reply?.status === 200 ? (reply.value as VolumesView).landmarks : [];
-  const serving = landmarks.length === 0 ? null : (await appView(cluster, app).catch(() => null))?.release;
-  const found = landmarks.find(({ release, isMigrated }) => isMigrated && release === serving);
-  if (found !== undefined)
-    report.note(
-      `To return the volumes to ${timeText(found.atMs)}, before the migration:  stellwerk rollback ${app} r${found.release} --with-data`,
-    );
-}
-
 export async function rollBack(
   session: Session,
   app: string,
   to: number | undefined,
   { yes, withData, json }: RollbackOptions,
 ): Promise<number> {
-  const [report, careful] = [new Report(json), !yes && canAsk()];
+  const [report, careful] = [terminalReport(json), !yes && canAsk()];
   const wish = { client: session.cluster, app, report, wait: true };
   // Afterwards, because the scheduler chooses the release.
   const warnOfSecrets = async (code: number): Promise<void> => {

@@ -1,8 +1,9 @@
 // Asks the keepers one by one where the scheduler gives no order: beside hosts of version 0.3.0, and for the folders of
 // apps that it has never known. Each step can be repeated.
+
+import { operate } from '../../../apps/deployment/cluster/volumes.ts';
 import type { OperationName, OperationRequest } from '../../../apps/storage/model/operations.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { operate } from './requests.ts';
 
 /** Returns the errors. */
 export async function walk(

@@ -1,10 +1,10 @@
 // The releases that depend on a key which a person loses.
 
 import { peoplePath, type SignedQuestion, type SignedView } from '../../../agent/access/people-api.ts';
+import { sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { sendAction } from '../../apps/requests.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 
 const longestMs = 120_000;

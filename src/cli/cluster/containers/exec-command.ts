@@ -1,4 +1,6 @@
 import { Command, Option } from 'commander';
+import { overviewOf } from '../../../agent/overview/client.ts';
+import { appNamed, appNames, appsView } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { stageApp } from '../../../apps/model/stages.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
@@ -6,7 +8,6 @@ import { type CommandNotes, withNotes } from '../../../base/command-notes.ts';
 import type { ClusterOptions } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
-import { appNamed, appNames, appsView, overviewOf } from '../../apps/requests.ts';
 import { type StageOptions, withStage } from '../../apps/stage-option.ts';
 import { withCluster } from '../../remote/options.ts';
 import { inSession, type Session } from '../../remote/session.ts';

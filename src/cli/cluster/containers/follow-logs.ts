@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
-import type { LogAnswer, LogLine } from '../../../agent/logs/api.ts';
+import type { LogAnswer, LogLine } from '../../../apps/model/logs.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { withStatus } from '../../../client/agent.ts';
 import { lackIn } from '../../../client/capabilities.ts';

@@ -1,7 +1,8 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { type LogAnswer, type LogLine, maxLines } from '../../../agent/logs/api.ts';
 import { appInstanceOf } from '../../../agent/logs/name.ts';
 import { compiled, type Pattern, patternProblem } from '../../../agent/logs/pattern.ts';
+import { appNames, appView } from '../../../apps/deployment/cluster/requests.ts';
+import { type LogAnswer, type LogLine, maxLines } from '../../../apps/model/logs.ts';
 import { appOfSandbox, sandboxOf } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
@@ -10,7 +11,6 @@ import { exits, UsageError } from '../../../client/exits.ts';
 import { closest } from '../../../config/suggest.ts';
 import { writeLogLines } from '../../../terminal/log-lines.ts';
 import { releaseNumber } from '../../apps/arguments.ts';
-import { appNames, appView } from '../../apps/requests.ts';
 import { withStage } from '../../apps/stage-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { checkPeriod, type PeriodOptions, sinceTime, untilTime } from '../../remote/period-options.ts';

@@ -1,9 +1,9 @@
 import { Command, Option } from 'commander';
+import { appsView } from '../../../apps/deployment/cluster/requests.ts';
 import { sandboxOf } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { UsageError } from '../../../client/exits.ts';
 import type { RestartWish } from '../../apps/change.ts';
-import { appsView } from '../../apps/requests.ts';
 import { withStage } from '../../apps/stage-option.ts';
 import { withWaiting } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RestartBegun } from '../../../agent/containers/restart-routes.ts';
 import { appInstanceOf, isMeant, parseLogName } from '../../../agent/logs/name.ts';
+import { overviewOf } from '../../../agent/overview/client.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import type { WrittenData } from '../../../apps/storage/model/written.ts';
 import { type AgentClient, errorOf } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
-import { overviewOf } from '../../apps/requests.ts';
 import { confirmRestart } from '../../apps/restart-losses.ts';
 import type { Session } from '../../remote/session.ts';
 import { restartProgress, type Seen, type Watched, wasKilled } from './restart-progress.ts';

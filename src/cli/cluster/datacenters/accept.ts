@@ -13,10 +13,10 @@ import { offered } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { optional } from '../../apps/lost-volumes.ts';
 import { askSecret } from '../../host/setup/ask.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 
 export interface AcceptOptions {
   readonly askKey?: true;

@@ -1,19 +1,19 @@
 // `sites switch` and `sites takeover`. The scheduler does the work, and these commands follow it.
 
+import { ActionRefused, appNamed, appsView, appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { requireOfHosts } from '../../../apps/deployment/cluster/spread-action.ts';
+import { lossWarnings, writtenOf } from '../../../apps/deployment/cluster/written.ts';
 import type { AppView } from '../../../apps/model/api.ts';
+import { shortfallLines } from '../../../apps/model/process-notes.ts';
 import type { StandbyView } from '../../../apps/model/standby-view.ts';
 import { formatBytes, formatDuration } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { plainText } from '../../../terminal/plain.ts';
-import { appNamed, appsView, appView, Refusal, sendAction } from '../../apps/requests.ts';
-import { requireOfHosts } from '../../apps/spread-action.ts';
-import { shortfallLines } from '../../apps/status-text.ts';
-import { lossWarnings, writtenOf } from '../../apps/written.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 
 export interface SwitchOptions {
   readonly deadline: number;
@@ -149,7 +149,7 @@ export async function takeOver(
   // A site that allows the takeover while it is heard was not lost, and does not return.
   let isLost = !standby?.isHeard;
   const answer = await sendAction(cluster, name, action, 0).catch((error: unknown) => {
-    if (!(error instanceof Refusal && error.isPassing)) throw error;
+    if (!(error instanceof ActionRefused && error.isPassing)) throw error;
     isLost = true;
     const reason = error.message.includes('still answers')
       ? `The site ${standby?.site} has not been silent for long enough`

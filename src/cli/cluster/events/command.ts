@@ -1,11 +1,11 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { type EventsAnswer, eventKinds, eventsPath, maxEvents, usualEvents } from '../../../agent/events/api.ts';
+import { appNames } from '../../../apps/deployment/cluster/requests.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { plain, plainText } from '../../../terminal/plain.ts';
-import { appNames } from '../../apps/requests.ts';
 import { type StageOptions, withStage } from '../../apps/stage-option.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { checkPeriod, type PeriodOptions, sinceTime, untilTime } from '../../remote/period-options.ts';

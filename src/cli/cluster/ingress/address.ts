@@ -2,12 +2,12 @@ import { isIP } from 'node:net';
 import { holdersOf, hookDelay, type IngressView } from '../../../apps/ingress/api.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { plainIp } from '../../../cluster/wire/ips.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 import { changeIngress, ingressView, troubleLines } from './view.ts';
 
 export interface AddressOptions extends WaitOptions {

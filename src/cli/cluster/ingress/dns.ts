@@ -2,13 +2,13 @@ import type { DnsPlan, IngressView, NameStatus, ProviderCode } from '../../../ap
 import { sealCredentials } from '../../../apps/model/credentials.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { appsWildcard, readVariables } from '../../apps/dns-options.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import type { RemoteOptions, WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 import { changeIngress, ingressView, nameText, troubleLines } from './view.ts';
 
 export interface DnsOptions extends WaitOptions {

@@ -1,12 +1,12 @@
 // The copies that a drained host has for another site. The next host gets them over the link, which can take long.
 
+import { allApps } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { type VolumesView, volumesPath } from '../../../apps/storage/model/view.ts';
 import { clockOf } from '../../../client/clock.ts';
+import { poll } from '../../../client/poll.ts';
 import { optional } from '../../apps/lost-volumes.ts';
-import { allApps } from '../../apps/requests.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 import { copiesOn, type OpenCopy, openCopies } from './drain-copies.ts';
 
 /** The scheduler has chosen another host by then, if there is one. */

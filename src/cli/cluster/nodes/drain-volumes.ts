@@ -1,12 +1,12 @@
 import { stderr } from 'node:process';
+import { ActionRefused, appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { areUsersReady, continuingText, runsText } from '../../../apps/model/move-view.ts';
 import { clockOf } from '../../../client/clock.ts';
+import { poll } from '../../../client/poll.ts';
 import { followMove } from '../../apps/follow-move.ts';
-import { appView, Refusal, sendAction } from '../../apps/requests.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import type { Session } from '../../remote/session.ts';
-import { poll } from '../../remote/watch.ts';
 import { interruptedText } from './drain-work.ts';
 
 export interface Moves {
@@ -39,7 +39,7 @@ export async function moveVolumes(
       const waitMs = Math.round(Math.max(0, deadlineMs - awaitedMs));
       const action = { action: 'move', process, careful: true, lossless: true, waitMs } as const;
       const answer = await sendAction(cluster, app, action).catch((error) => {
-        if (!(error instanceof Refusal)) throw error;
+        if (!(error instanceof ActionRefused)) throw error;
         stderr.write(`${app}/${process} cannot leave with its data. ${error.message}\n`);
         return null;
       });

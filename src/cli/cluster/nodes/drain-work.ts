@@ -1,9 +1,9 @@
 import { appInstanceOf } from '../../../agent/logs/name.ts';
 import type { ContainerReport, Overview, OverviewNode } from '../../../agent/overview/api.ts';
-import { ungrouped } from '../../../agent/problems/ungrouped.ts';
 import type { AppView, ProcessView } from '../../../apps/model/api.ts';
 import { continuingText } from '../../../apps/model/move-view.ts';
 import { appOfSandbox, routerSandbox } from '../../../apps/model/names.ts';
+import { ungrouped } from '../../../apps/model/ungrouped-problems.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 

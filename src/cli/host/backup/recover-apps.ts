@@ -4,6 +4,8 @@ import { createWriteStream, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { overviewOf } from '../../../agent/overview/client.ts';
+import { allApps, placedImagesOf } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { imagePath, missingImages } from '../../../apps/model/missing-images.ts';
 import { type AppState, appsOf, identityOf } from '../../../apps/model/state.ts';
@@ -22,6 +24,7 @@ import { utcText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { poll } from '../../../client/poll.ts';
 import { resolveTargets } from '../../../sync/push/gate.ts';
 import type { Signer } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
@@ -29,8 +32,6 @@ import { progressLine } from '../../../terminal/progress-line.ts';
 import { post, sealedFor } from '../../apps/backups/change.ts';
 import { promote, stateOf } from '../../apps/backups/restore.ts';
 import { backupsView } from '../../apps/backups/show.ts';
-import { allApps, overviewOf, placedImagesOf } from '../../apps/requests.ts';
-import { poll } from '../../remote/watch.ts';
 import { isStandby, pairedText } from './recover-pairs.ts';
 
 export interface Recovering extends RecoveryPoint {

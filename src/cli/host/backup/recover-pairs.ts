@@ -1,12 +1,12 @@
 // The apps of a recovered cluster that have a standby. It may have taken them over since the backup.
 
+import { sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { recoveredText } from '../../../apps/model/standby-view.ts';
 import { appsOf } from '../../../apps/model/state.ts';
 import { splitAddr } from '../../../base/address.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { stateOf } from '../../apps/backups/restore.ts';
-import { sendAction } from '../../apps/requests.ts';
 
 /** The new host needs an election first. */
 const leaderMs = 60_000;

@@ -1,15 +1,15 @@
 import { type NotifyAnswer, notifyPath } from '../../../agent/alerts/api.ts';
+import { patiently, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { type PublishedUi, type UiView, uiObstacle } from '../../../apps/model/published-ui.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { clockOf, type WaitClock } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
 import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
-import { patiently, sendAction } from '../../apps/requests.ts';
 import { warn } from '../../apps/volume/requests.ts';
 import type { Session } from '../session.ts';
-import { poll } from '../watch.ts';
 
 export interface PublishOptions {
   /** Empty: all addresses. */

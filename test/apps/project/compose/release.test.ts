@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { settingsLines } from '../../../../src/apps/deployment/plan-text.ts';
 import { composeCandidate } from '../../../../src/apps/project/candidates.ts';
 import { doubtsOf } from '../../../../src/apps/project/compose/doubts.ts';
 import { planSettings } from '../../../../src/apps/project/compose/remarks.ts';
 import { manifestLines } from '../../../../src/cli/apps/compose-manifest.ts';
-import { settingsLines } from '../../../../src/cli/apps/deploy/plan-text.ts';
 import { writeArchive } from '../oci-archive.ts';
 import { build, folder, useProjectFolder, write } from '../project-folder.ts';
 import { convert, services } from './converted.ts';

@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { withImage } from '../../../../src/apps/deployment/read/image-option.ts';
 import { newApp, withProjectDefaults } from '../../../../src/apps/project/defaults.ts';
 import { projectAt, projectIn } from '../../../../src/apps/project/locate.ts';
-import { withImage } from '../../../../src/cli/apps/deploy/image-option.ts';
+import { terminalReport } from '../../../../src/cli/apps/deploy/terminal-report.ts';
 import { build, folder, lithosImage, useProjectFolder, write } from '../../../apps/project/project-folder.ts';
 import { skipped } from '../../../support/skipped.ts';
 
@@ -76,7 +77,10 @@ describe('a machine without Docker and Podman', () => {
   afterEach(() => void vi.unstubAllEnvs());
 
   it('takes --image from its registry', async () => {
-    expect((await withImage(projectAt(folder), 'shop:1')).manifest.processes[0]?.keys.image).toBe('shop:1');
+    expect(
+      (await withImage({ folder, report: terminalReport(false) }, projectAt(folder), 'shop:1')).manifest.processes[0]
+        ?.keys.image,
+    ).toBe('shop:1');
   });
 
   it('names what is missing', async () => {

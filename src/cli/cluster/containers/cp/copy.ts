@@ -1,4 +1,6 @@
 import { containerOf } from '../../../../apps/changes/contents.ts';
+import { keptRelease } from '../../../../apps/deployment/cluster/kept-release.ts';
+import { imageReader } from '../../../../apps/deployment/cluster/planned-changes.ts';
 import type { InstanceView } from '../../../../apps/model/api.ts';
 import { programIn } from '../../../../apps/model/programs.ts';
 import { counted, formatBytes } from '../../../../base/quantities.ts';
@@ -6,8 +8,6 @@ import type { Cluster } from '../../../../client/cluster.ts';
 import { exits, PartlyDone } from '../../../../client/exits.ts';
 import { plainText } from '../../../../terminal/plain.ts';
 import { progressLine } from '../../../../terminal/progress-line.ts';
-import { imageReader } from '../../../apps/deploy/planned-changes.ts';
-import { keptRelease } from '../../../apps/kept-release.ts';
 import { programNamed } from '../../../apps/program-name.ts';
 import { instanceOf } from '../../../apps/programs.ts';
 import type { RemoteOptions } from '../../../remote/options.ts';

@@ -1,5 +1,7 @@
 // `hosts check` and `hosts drain --plan`. Both only read.
 import { Command } from 'commander';
+import { overviewOf } from '../../../../agent/overview/client.ts';
+import { allApps } from '../../../../apps/deployment/cluster/requests.ts';
 import { type Forecast, forecastPath, type Scenario } from '../../../../apps/forecast/api.ts';
 import { type IngressView, ingressPath } from '../../../../apps/ingress/api.ts';
 import { type BackupsView, backupsPath } from '../../../../apps/storage/backup/api.ts';
@@ -8,11 +10,10 @@ import { offered } from '../../../../client/capabilities.ts';
 import { clockOf } from '../../../../client/clock.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { exits } from '../../../../client/exits.ts';
+import { poll } from '../../../../client/poll.ts';
 import { optional } from '../../../apps/lost-volumes.ts';
-import { allApps, overviewOf } from '../../../apps/requests.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../../remote/options.ts';
 import { onCluster, type Session } from '../../../remote/session.ts';
-import { poll } from '../../../remote/watch.ts';
 import type { DrainOptions } from '../drain.ts';
 import { empties, type Outlook, outlookOf, type Surroundings, survives } from './outlook.ts';
 import { outlookLines } from './text.ts';

@@ -1,0 +1,117 @@
+// Builds a release from the project, with the secrets and images that the cluster has for its app.
+
+import type { Signers } from '../../../sync/push/signer.ts';
+import type { SecretsView } from '../../model/api.ts';
+import type { Release } from '../../model/release.ts';
+import { stageOf } from '../../model/stages.ts';
+import { type Built, buildProject } from '../../project/build.ts';
+import { BuildCache } from '../../project/cache.ts';
+import { withDatabases } from '../../project/databases.ts';
+import type { ProjectSource } from '../../project/deploy-request.ts';
+import { lastCommit } from '../../project/git.ts';
+import { someOf } from '../../project/image/incomplete.ts';
+import type { Project } from '../../project/locate.ts';
+import { isUnchanged } from '../../project/origins.ts';
+import type { Settings } from '../../project/settings.ts';
+import type { BuildContext } from '../../project/sources/source.ts';
+import { adviceInStage } from '../../project/stages/names.ts';
+import { uncommittedFiles } from '../../project/uncommitted.ts';
+import { type Passwords, withPasswords } from '../databases.ts';
+import type { ComposeDeployment } from '../read/compose.ts';
+import { signerOf } from '../send/send.ts';
+import { type Session, secretsOf, servingRelease } from '../session.ts';
+import { hostsForBuild } from './hosts.ts';
+import { keptValue, lackingValues, withSourceEnv } from './kept-values.ts';
+import { unpublishedIn } from './published.ts';
+import { chooseSecrets, seal } from './release-secrets.ts';
+
+export interface BuildWish extends Pick<BuildContext, 'upgraded'> {
+  /** Of an earlier build of the same project. */
+  readonly buildOutput?: BuildContext['buildOutput'];
+  readonly project: Project;
+  /** With it, `project` is a stage of this one. */
+  readonly base?: Project | undefined;
+  readonly compose?: ComposeDeployment | undefined;
+  readonly settings: Settings;
+  readonly source: Omit<ProjectSource, 'kind' | 'selection'>;
+  readonly isPlan: boolean;
+}
+
+export interface BuiltRelease {
+  readonly release: Release;
+  readonly built: Built;
+  readonly context: BuildContext;
+  /** Null for a plan. */
+  readonly sign: Signers | null;
+  readonly passwords: Passwords;
+  /** Only a plan is built despite a missing secret. */
+  readonly refusal: string | null;
+}
+
+export async function buildRelease(session: Session, wish: BuildWish): Promise<BuiltRelease> {
+  const { app, cluster, report } = session;
+  const { project, base, settings, isPlan, upgraded, buildOutput } = wish;
+  const { builder, force, verbose, pull } = wish.source;
+  const expanded = withDatabases(project);
+  const { processes, jobs } = expanded.manifest;
+  const hasDatabases = expanded !== project;
+  const keepsImages = hasDatabases || (!pull && [...processes, ...jobs].some(({ keys }) => keys.pull === 'missing'));
+  const asked = Promise.all([
+    secretsOf(session),
+    hostsForBuild(session, keepsImages),
+    hasDatabases ? productionOf(session) : null,
+  ]);
+  asked.catch(() => {});
+  // A missing key or secret is reported before a long build.
+  const sign = isPlan ? null : await signerOf(session);
+  const [stored, hosts, ofProduction] = await asked;
+  const passwords = withPasswords(session, stored, processes);
+  const known: SecretsView = passwords.known;
+  const { sealed, refusal: ofSecrets } = chooseSecrets(session, expanded, known, settings);
+  const refusal = ofSecrets ?? lackingValues(app, project);
+  if (refusal !== null && !isPlan) throw new Error(refusal);
+
+  const context: BuildContext = {
+    ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },
+    tell: (text) => report.progress('build', text),
+    warn: (text) => report.warn(adviceInStage(text, stageOf(app)?.stage)),
+    unpublished: unpublishedIn(session, hosts.serving),
+    secretNames: Object.keys(sealed),
+    // A process keeps running only if its unchanged values are sealed as before.
+    seal: (text) => keptValue(project, text) ?? seal(session, known, text, true),
+    ...(upgraded !== undefined && { upgraded }),
+    ...(buildOutput && { buildOutput }),
+    ...(ofProduction && { ofProduction }),
+    ...(builder !== 'vagga' && { builder }),
+    // The output of --plan must remain a valid manifest.
+    ...(!isPlan && { finished: (text: string, ms: number) => report.part('build', text, ms) }),
+    ...(verbose && { output: (line: string) => report.output(line) }),
+  };
+  const built = await (base
+    ? (await import('../stage.ts')).buildStage(context, base, settings)
+    : buildProject(context, settings));
+  const made: Release = { ...built.content, app, by: cluster.user, ...lastCommit(project.folder), secrets: sealed };
+  const release = withSourceEnv(
+    marked(session, made, () => uncommittedFiles(project, built), hosts.serving),
+    wish.compose?.env,
+    hosts.serving,
+  );
+  return { release, built, context, sign, passwords, refusal };
+}
+
+/** Null also if the user may not read production. The stage then gets the present image of the tag. */
+async function productionOf(session: Session): Promise<Release | null> {
+  const app = stageOf(session.app)?.app;
+  return app === undefined ? null : servingRelease({ ...session, app }).catch(() => null);
+}
+
+/** If the result equals the release that serves, the edits have had no effect on it, and the mark stays as it is. */
+function marked({ report }: Session, release: Release, changed: () => readonly string[], serving?: Release): Release {
+  if (release.commit === undefined) return release;
+  if (serving?.commit === release.commit && isUnchanged(serving, [release]))
+    return serving.uncommitted ? { ...release, uncommitted: true } : release;
+  const files = changed();
+  if (files.length === 0) return release;
+  report.note(`Not committed, so the release is marked: ${someOf(files)}.`);
+  return { ...release, uncommitted: true };
+}

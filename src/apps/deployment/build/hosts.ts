@@ -1,0 +1,36 @@
+import type { Release } from '../../model/release.ts';
+import type { BuildContext } from '../../project/sources/source.ts';
+import { appsView, appView } from '../cluster/requests.ts';
+import { type Session, servingRelease } from '../session.ts';
+
+/** What a build must know about the hosts for apps, and about the release that serves. */
+export async function hostsForBuild(
+  session: Session,
+  keepsImages: boolean,
+): Promise<
+  Pick<BuildContext, 'outdatedHosts' | 'earlierHosts' | 'hostArchitectures' | 'withoutImageMode' | 'serving'>
+> {
+  const { cluster, app } = session;
+  const [view, own] = await Promise.all([appsView(cluster, ''), appView(cluster, app, '')]);
+  const asked = cluster.targets().slice(0, 1);
+  const { outdated = asked, earlier = asked, architectures = {}, strict = [] } = view;
+  const mayLackImageMode = outdated.length + strict.length > 0;
+  // A deployment should be able to replace a release that no host can read.
+  const serving = await servingRelease(session, own).catch((error: Error) => {
+    if (mayLackImageMode || keepsImages) throw error;
+    return null;
+  });
+  return {
+    outdatedHosts: outdated,
+    earlierHosts: earlier,
+    hostArchitectures: Object.values(architectures),
+    ...(serving && { serving }),
+    ...(mayLackImageMode && {
+      withoutImageMode: { hosts: strict, isInUse: serving !== null && hasImageMode(serving) },
+    }),
+  };
+}
+
+function hasImageMode({ processes, jobs }: Release): boolean {
+  return Object.values({ ...processes, ...jobs }).some(({ imageMode }) => imageMode);
+}

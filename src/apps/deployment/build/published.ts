@@ -1,0 +1,31 @@
+// Asks the cluster which files visitors can already read.
+import { posix } from 'node:path';
+import { toBytes } from '../../../base/byte-text.ts';
+import { readIndex } from '../../../sync/image/index-text.ts';
+import type { Release } from '../../model/release.ts';
+import { siteFolder, type Unpublished } from '../../project/private-files.ts';
+import { imageReader } from '../cluster/planned-changes.ts';
+import { appView } from '../cluster/requests.ts';
+import type { Session } from '../session.ts';
+
+export function unpublishedIn({ cluster, app }: Session, serving: Release | undefined): Unpublished {
+  return async (folder, paths, itemAt, editable) => {
+    // The nginx of a generated site serves its folder without `static`.
+    if (serving === undefined || ![siteFolder, ...Object.values(serving.static)].includes(folder)) return null;
+    const number = (await appView(cluster, app, ''))?.release;
+    if (number == null) return null;
+    const images = await imageReader(cluster, { number, release: serving }, [], [serving.image]);
+    // Without evidence, no file counts as public.
+    const before = contentsIn(await images.index(serving.image));
+    return paths.filter((path) => {
+      const [item, old] = [itemAt(path), before.get(toBytes(posix.join(folder, path)))];
+      if (editable.includes(path)) return old === undefined;
+      return old !== (item?.kind === 'file' ? item.digests.join() : '');
+    });
+  };
+}
+
+function contentsIn(index: Buffer | null): ReadonlyMap<string, string> {
+  const entries = index === null ? [] : readIndex(index);
+  return new Map(entries.map((entry) => [entry.path, entry.kind === 'file' ? entry.digests.join() : '']));
+}

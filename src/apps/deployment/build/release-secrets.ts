@@ -1,0 +1,119 @@
+// Selects the secrets of a new release.
+
+import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
+import { sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
+import type { SecretsView } from '../../model/api.ts';
+import type { Release } from '../../model/release.ts';
+import type { Project } from '../../project/locate.ts';
+import type { Manifest } from '../../project/manifest/manifest.ts';
+import { otherSecrets } from '../../project/manifest/secret-keys.ts';
+import { referredNames } from '../../project/program/references.ts';
+import type { Settings } from '../../project/settings.ts';
+import { patiently } from '../cluster/requests.ts';
+import type { Session } from '../session.ts';
+
+/** The databases of `project` must be processes already. */
+export function chooseSecrets(
+  { app, report }: Session,
+  project: Project,
+  { secrets, unverified = [] }: SecretsView,
+  settings: Settings,
+): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
+  const { manifest, stage } = project;
+  const set = Object.keys(secrets).sort();
+  const origin = manifest.originOf('secrets');
+  const shared = settings.pick(
+    'secrets',
+    [
+      [manifest.keys.secrets, origin],
+      [set, 'stellwerk secrets set'],
+    ],
+    [],
+  );
+  const origins = new Map([
+    ...referredTo(project, set),
+    ...namedByPrograms(manifest, stage),
+    ...shared.map((name) => [name, origin] as const),
+  ]);
+  const unused = set.filter((name) => !origins.has(name));
+  if (unused.length > 0) {
+    const line = `secrets: [${[...shared, ...unused].join(', ')}]`;
+    report.warn(
+      `Not listed in secrets (${origin}), and therefore left out: ${unused.join(', ')}. To pass them on, write in stellwerk.yaml:  ${line}`,
+    );
+  }
+  const missing = [...origins]
+    .filter(([name]) => !set.includes(name))
+    .map(([name, place]) => `the secret ${name} (${place}) is not set. Set it:  stellwerk secrets set ${app} ${name}`);
+  if (unverified.length > 0)
+    missing.unshift(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
+  return {
+    sealed: Object.fromEntries(
+      set.filter((name) => origins.has(name)).map((name) => [name, secrets[name]?.sealed ?? '']),
+    ),
+    refusal: missing.join('\n') || null,
+  };
+}
+
+/** Those of `set` that a variable refers to. */
+function referredTo(project: Project, set: readonly string[]): ReadonlyMap<string, string> {
+  const { processes, jobs } = project.manifest;
+  return new Map(
+    [...processes, ...jobs]
+      .flatMap((each) => referredNames(project, each))
+      .filter((name) => set.includes(name))
+      .map((name) => [name, 'environ']),
+  );
+}
+
+/** The secrets that single programs require, each with the place that names it. */
+export function namedByPrograms(
+  { processes, jobs, originOf }: Manifest,
+  stage?: Project['stage'],
+): ReadonlyMap<string, string> {
+  return new Map(
+    [...processes, ...jobs.filter(({ name }) => !stage?.idleJobs.includes(name))].flatMap(
+      ({ keys, sealed, pathOf }) => [
+        ...(keys.secrets ?? [])
+          .filter((name) => name !== otherSecrets)
+          .map((name) => [name, originOf(pathOf('secrets'))] as const),
+        ...[...(keys.secretFiles ?? [])]
+          .filter(([path]) => !sealed?.files.has(path))
+          .map(([path, { secret }]) => [secret, originOf(pathOf(`secret-files.${path}`))] as const),
+      ],
+    ),
+  );
+}
+
+export function seal(
+  { app, cluster }: Session,
+  { publicKey, salt, usedHashes = [] }: SecretsView,
+  value: string,
+  isRepeatable = false,
+): string {
+  if (publicKey === null) throw new Error(`${cluster.targets()[0]} is not set up for apps; run there: stellwerk setup`);
+  // Another form of an unchanged value would restart its processes.
+  const isSalted = salt !== undefined && !(isRepeatable && usedHashes.includes(secretHashOf(value)));
+  const sealed = sealSecret(publicKey, app, value, isRepeatable, isSalted ? Buffer.from(salt, 'base64') : undefined);
+  if ('problem' in sealed) throw new Error(sealed.problem);
+  return sealed.wire;
+}
+
+/** Sealed values by name; null removes a secret. */
+export type Changes = ReadonlyMap<string, string | null>;
+
+export async function storeSecrets(
+  { app, cluster }: Session,
+  changes: Changes,
+  { takesSeveral }: SecretsView,
+): Promise<void> {
+  const bodies =
+    takesSeveral === true && changes.size > 1
+      ? [{ secrets: Object.fromEntries(changes) }]
+      : [...changes].map(([name, sealed]) => ({ name, sealed }));
+  for (const body of bodies)
+    accepted(
+      await patiently(clockOf(cluster), () => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })),
+    );
+}

@@ -1,0 +1,46 @@
+import { inflateSync } from 'node:zlib';
+import type { AgentClient } from '../../../client/agent.ts';
+import { readIndex } from '../../../sync/image/index-text.ts';
+import { compareReleases } from '../../changes/compare.ts';
+import { type ImageReader, imagesOf } from '../../changes/contents.ts';
+import type { ContentsView } from '../../model/api.ts';
+import type { Release } from '../../model/release.ts';
+import type { PackedImage } from '../../project/image/pack.ts';
+
+/** Compares a release whose images exist only on this machine with one of the cluster. */
+export async function plannedChanges(
+  client: Pick<AgentClient, 'get'>,
+  serving: { readonly number: number; readonly release: Release },
+  release: Release,
+  built: readonly PackedImage[],
+): Promise<readonly string[]> {
+  const images = await imageReader(client, serving, built, imagesOf(serving.release));
+  return (await compareReleases(serving.release, release, images)).changes;
+}
+
+/** Reads the built images, the configs of the serving release, and the indexes of its images in `indexed`. */
+export async function imageReader(
+  client: Pick<AgentClient, 'get'>,
+  serving: { readonly number: number; readonly release: Release },
+  built: readonly PackedImage[],
+  indexed: readonly string[] = [],
+): Promise<ImageReader> {
+  const scanOf = (image: string) => built.find(({ id }) => id === image)?.scan;
+  const query = new URLSearchParams(indexed.flatMap((id): [string, string][] => (scanOf(id) ? [] : [['index', id]])));
+  const reply = await client.get(`/v1/apps/${serving.release.app}/releases/${serving.number}/contents?${query}`);
+  // Version 0.2.0 has no such route. The comparison then says what it lacks.
+  const { configs = {}, indexes = {} } = reply.status === 200 ? (reply.value as Partial<ContentsView>) : {};
+  return {
+    async config(image, path) {
+      const scan = scanOf(image);
+      if (scan === undefined) return configs[`${image}${path}`] ?? null;
+      const file = readIndex(scan.index()).find((entry) => entry.path === path);
+      if (file?.kind !== 'file' || scan.read === undefined) return null;
+      return `${scan.read([{ digest: '', size: file.size, places: [{ file, offset: 0 }] }])}`;
+    },
+    async index(image) {
+      const deflated = indexes[image];
+      return scanOf(image)?.index() ?? (deflated === undefined ? null : inflateSync(Buffer.from(deflated, 'base64')));
+    },
+  };
+}

@@ -1,0 +1,267 @@
+import { randomUUID } from 'node:crypto';
+import { workOn } from '../../../base/at-once.ts';
+import { backoffMs } from '../../../base/backoff.ts';
+import { accepted, type ClientReply, errorOf } from '../../../client/agent.ts';
+import { lackIn } from '../../../client/capabilities.ts';
+import { clockOf, type WaitClock } from '../../../client/clock.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { AgentUnreachable } from '../../../client/exits.ts';
+import { observerOf } from '../../../client/observer.ts';
+import { suggestion } from '../../../config/suggest.ts';
+import type {
+  ActionAnswer,
+  AllUsageView,
+  AppAction,
+  AppsView,
+  AppView,
+  HostsAction,
+  UsageView,
+} from '../../model/api.ts';
+import { oneSiteText, removedSiteText } from '../../model/app-sites.ts';
+import type { PlacedImages } from '../../model/missing-images.ts';
+import { elsewhereText } from '../../model/standby-view.ts';
+import type { OverviewSubset } from './overview.ts';
+
+export type Reader = Pick<Cluster, 'get' | 'clock'>;
+export type Actor = Pick<Cluster, 'get' | 'post' | 'user' | 'clock' | 'observer'>;
+
+export type ActionResult = Exclude<ActionAnswer, { readonly error: string }>;
+
+/** The scheduler has refused an action. */
+export class ActionRefused extends Error {
+  /** Set if the only reason is that volumes would be left unused. */
+  readonly unused: readonly string[] | undefined;
+
+  /** The same action may succeed later. */
+  readonly isPassing: boolean;
+
+  constructor({ error, unused, retry }: Extract<ActionAnswer, { readonly error: string }>) {
+    super(error);
+    this.unused = unused;
+    this.isPassing = retry === true;
+  }
+}
+
+/** The scheduler has not answered an action. That of version 0.3.0 does so for new actions on a removed app. */
+export class Ignored extends Error {}
+
+/** Long enough for an election or the restart of an agent. */
+const usualPatienceMs = 45_000;
+const roundSeconds = 15;
+
+/**
+ * Sends an action of an app or of the role `hosts`, and repeats it while the leader changes or asks for it. Throws the
+ * scheduler's refusal, or AgentUnreachable if there is no leader. Unless it is refused, a later Ctrl-C says that the change
+ * continues.
+ */
+export async function sendAction(
+  cluster: Actor,
+  role: string,
+  action: AppAction | HostsAction,
+  patienceMs = usualPatienceMs,
+): Promise<ActionResult> {
+  if (passing.has(action.action)) return answerTo(cluster, role, action, patienceMs);
+  const { note, sayOnInterrupt } = observerOf(cluster);
+  const see = `See:  stellwerk status${role === 'hosts' ? '' : ` ${role}`}`;
+  const before = sayOnInterrupt(`The cluster may have accepted the change, and then completes it. ${see}`);
+  try {
+    const answer = await answerTo(cluster, role, action, patienceMs);
+    if (answer.sites !== undefined && ofOneSite.has(action.action))
+      note((action.action === 'remove' ? removedSiteText : oneSiteText)(answer.sites));
+    sayOnInterrupt(`The cluster has accepted the change, and continues without this command. ${see}`);
+    return answer;
+  } catch (error) {
+    if (error instanceof ActionRefused) sayOnInterrupt(before);
+    throw error;
+  }
+}
+
+/** Actions whose effect ends with the command. */
+const passing: ReadonlySet<string> = new Set([
+  'check-ui',
+  'survey',
+  'run',
+  'run-isolated',
+  'keep-run',
+  'end-run',
+  'keep-stopped',
+]);
+
+/** Actions that the user may expect to reach all sites of an app. */
+const ofOneSite: ReadonlySet<string> = new Set<AppAction['action']>([
+  'rollback',
+  'scale',
+  'restart',
+  'pause',
+  'resume',
+  'stop',
+  'start',
+  'lock',
+  'unlock',
+  'purge',
+  'remove',
+]);
+
+async function answerTo(
+  cluster: Actor,
+  role: string,
+  action: AppAction | HostsAction,
+  patienceMs: number,
+): Promise<ActionResult> {
+  const clock = clockOf(cluster);
+  const body = { button: { role, by: cluster.user, ...action } };
+  const endMs = clock.nowMs() + patienceMs;
+  // The last answer does not tell that failing rounds have used the time up.
+  let failure = '';
+  for (;;) {
+    // The leader remembers its answer to a key, so `retry` needs a new one.
+    const options = { timeoutMs: (roundSeconds + 10) * 1000, headers: { 'idempotency-key': randomUUID() } };
+    const send = async (): Promise<ClientReply> => {
+      const reply = await cluster.post(`/v1/wait_action?deadline=${roundSeconds}`, body, options);
+      if (reply.status === 504) failure = (await schedulerFailure(cluster)) || failure;
+      return reply;
+    };
+    const reply = await patiently(clock, send, endMs - clock.nowMs()).catch((error: unknown) => {
+      throw error instanceof AgentUnreachable && failure !== '' ? new AgentUnreachable(error.message + failure) : error;
+    });
+    const answer = (reply.status === 204 ? null : accepted(reply)) as ActionAnswer | null;
+    if (typeof answer !== 'object' || answer === null)
+      throw new Ignored(
+        `the scheduler has ignored "${action.action}" for ${role}; does it use the module stellwerk/apps?`,
+      );
+    if (!('error' in answer)) return answer;
+    if (answer.retry !== true) throw new ActionRefused(answer);
+    if (clock.nowMs() >= endMs)
+      throw new ActionRefused({ ...answer, error: answer.error + (failure || (await schedulerFailure(cluster))) });
+    await clock.sleep(100);
+  }
+}
+
+/** Further lines for an error. Empty if the scheduler works, or if that is unknown. */
+async function schedulerFailure(cluster: Reader): Promise<string> {
+  const reply = await cluster.get('/v1/overview?brief').catch(() => null);
+  const { problems = [], nodes = [] } = reply?.status === 200 ? (reply.value as Partial<OverviewSubset>) : {};
+  const leader = nodes.find((node) => node.leader)?.hostname;
+  const found = problems.find(({ kind, host }) => kind === 'scheduler-error' && host === leader);
+  return found === undefined
+    ? ''
+    : `\nThe leader reports an error of the scheduler: ${found.message}\nSee:  stellwerk status --all`;
+}
+
+/** Repeats a request while no agent or no leader answers. */
+export async function patiently(
+  clock: WaitClock,
+  send: () => Promise<ClientReply>,
+  patienceMs = usualPatienceMs,
+): Promise<ClientReply> {
+  const endMs = clock.nowMs() + patienceMs;
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      const reply = await send();
+      if (![502, 503, 504].includes(reply.status)) return reply;
+      throw new AgentUnreachable(errorOf(reply));
+    } catch (error) {
+      if (!(error instanceof AgentUnreachable) || clock.nowMs() >= endMs) throw error;
+    }
+    await clock.sleep(backoffMs({ firstMs: 100, maxMs: 2_000 }, attempt));
+  }
+}
+
+/** The value of a route. Waits for an agent and a leader, and throws any other failure. */
+export async function fetched<T>(cluster: Reader, path: string): Promise<T> {
+  return accepted(await patiently(clockOf(cluster), () => cluster.get(path))) as T;
+}
+
+/** For a request whose failure must not change the result of a command. */
+export async function fetchedOrNull<T>(cluster: Pick<Cluster, 'get'>, path: string): Promise<T | null> {
+  const reply = await cluster.get(path).catch(() => null);
+  return reply?.status === 200 ? (reply.value as T) : null;
+}
+
+/** Null: there is no such app. With `unless`, see `AppView.tag`; the empty text never waits. */
+export async function appView(cluster: Reader, app: string, unless?: string): Promise<AppView | null> {
+  const query = unless === undefined ? '' : `?unless=${unless}`;
+  const reply = await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${encodeURIComponent(app)}${query}`));
+  return reply.status === 404 ? null : (accepted(reply) as AppView);
+}
+
+export async function placedImagesOf(cluster: Reader): Promise<PlacedImages> {
+  return accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/sync/ready'))) as PlacedImages;
+}
+
+/** With `only`, the answer may leave out all other apps. */
+export async function appsView(cluster: Reader, only: string | null = null): Promise<Partial<AppsView>> {
+  const reply = await patiently(clockOf(cluster), () =>
+    cluster.get(`/v1/apps${only === null ? '' : `?only=${encodeURIComponent(only)}`}`),
+  );
+  // Commands such as `logs` and `drain` also work with an agent that has no apps.
+  return lackIn(reply, 'apps') === null ? (accepted(reply) as Partial<AppsView>) : {};
+}
+
+export async function allApps(cluster: Reader): Promise<readonly AppView[]> {
+  return (await appsView(cluster)).apps ?? [];
+}
+
+export async function appNames(cluster: Reader): Promise<readonly string[]> {
+  return namesIn(await appsView(cluster, ''));
+}
+
+function namesIn({ names, apps = [] }: Partial<AppsView>): readonly string[] {
+  return names ?? apps.map(({ name }) => name);
+}
+
+/** Call before saying that something does not exist. */
+export function requireSchedule({ isLost }: Partial<AppsView>): void {
+  if (isLost)
+    throw new Error(
+      'the schedule is lost, so the apps and their volumes are not known. They keep running; see: stellwerk status',
+    );
+}
+
+/** Throws in a standby, before a command announces a change that the scheduler would refuse. */
+export function requireActive(view: AppView | null): void {
+  if (view?.standby?.role === 'standby') throw new Error(elsewhereText(view.name, view.standby) ?? '');
+}
+
+/** Throws with a suggestion if there is no such app. */
+export function appNamed(view: Partial<AppsView>, name: string): AppView {
+  const found = view.apps?.find((app) => app.name === name);
+  if (found !== undefined) return found;
+  requireSchedule(view);
+  const names = namesIn(view);
+  throw new Error(
+    `there is no app "${name}"${names.length === 0 ? '; deploy one with: stellwerk deploy' : suggestion(name, names)}`,
+  );
+}
+
+/** Means over the last `seconds`. Null: the agent has no measurements. */
+export async function usageOf(cluster: Reader, app: string, seconds: number): Promise<UsageView | null> {
+  const { status, value } = await cluster.get(`/v1/apps/${app}/usage?seconds=${seconds}&points=1`);
+  return status === 200 ? (value as UsageView) : null;
+}
+
+export interface MeasuredApp extends AppView {
+  readonly usage: UsageView | null;
+}
+
+/** `only` is null for all apps. With `isTrafficOnly`, memory and CPU may be unknown, unless an instance has no place. */
+export async function measuredApps(
+  cluster: Reader,
+  only: string | null,
+  seconds: number,
+  isTrafficOnly = false,
+): Promise<{ readonly view: Partial<AppsView>; readonly apps: readonly MeasuredApp[] }> {
+  const ofAll = async (traffic: boolean): Promise<AllUsageView['apps'] | null> => {
+    const { status, value } = await cluster.get(`/v1/usage?seconds=${seconds}${traffic ? '&traffic' : ''}`);
+    return status === 200 ? ((value as Partial<AllUsageView> | null)?.apps ?? null) : null;
+  };
+  const [view, first] = await Promise.all([appsView(cluster, only), only === null ? ofAll(isTrafficOnly) : null]);
+  const apps = only === null ? (view.apps ?? []) : [appNamed(view, only)];
+  const needsPeaks = isTrafficOnly && apps.some(({ processes }) => processes.some(({ unplaced }) => unplaced !== null));
+  const all = first !== null && needsPeaks ? await ofAll(false) : first;
+  const usage = new Map<string, UsageView | null>(Object.entries(all ?? {}));
+  // An agent of version 0.2.0 measures only single apps, as does one whose hosts have too many series for one query.
+  if (all === null)
+    await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
+  return { view, apps: apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null })) };
+}

@@ -1,0 +1,80 @@
+// An action is safe from the loss of the leader only once the other hosts have its schedule.
+
+import { type Capability, capabilities } from '../../../base/host-capabilities.ts';
+import { clockOf } from '../../../client/clock.ts';
+import type { Cluster, ClusterApi } from '../../../client/cluster.ts';
+import { AgentUnreachable } from '../../../client/exits.ts';
+import { poll } from '../../../client/poll.ts';
+import type { AppAction, AppsView, AppView } from '../../model/api.ts';
+import type { OverviewSubset } from './overview.ts';
+import { type ActionResult, appView, fetched, sendAction } from './requests.ts';
+
+export interface Spread {
+  /** The first one. */
+  readonly answer: ActionResult;
+  readonly view: AppView | null;
+  /** The living hosts that have not applied it. */
+  readonly late: readonly string[];
+}
+
+const applyMs = 15_000;
+/** A schedule that has not arrived in this time may have been lost with its leader. */
+const arrivalMs = 3_000;
+const maxRepetitions = 3;
+
+/** Sends an action that can be repeated, and waits until all hosts have applied it. */
+export async function spreadAction(
+  cluster: ClusterApi,
+  app: string,
+  action: AppAction,
+  patienceMs?: number,
+): Promise<Spread> {
+  const answer = await sendAction(cluster, app, action, patienceMs);
+  let { revision } = answer;
+  for (let repetitions = 0; ; repetitions++) {
+    const look = (): Promise<AppView | null> => appView(cluster, app, '');
+    const hasArrived = (view: AppView | null): boolean => view === null || view.revision >= revision;
+    const late = hasArrived(await poll(clockOf(cluster), arrivalMs, look, hasArrived))
+      ? await lateHosts(cluster)
+      : null;
+    const view = await look();
+    if (late !== null && hasArrived(view)) return { answer, view, late };
+    const again = repetitions < maxRepetitions ? await sendAction(cluster, app, action).catch(ignoreUnreachable) : null;
+    if (again === null) return { answer, view, late: cluster.targets().slice(0, 1) };
+    revision = again.revision;
+  }
+}
+
+function ignoreUnreachable(error: unknown): null {
+  if (error instanceof AgentUnreachable) return null;
+  throw error;
+}
+
+/** The schedule of a busy cluster keeps changing, so each host has to be up to date only once. */
+export function lateHosts(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<readonly string[]> {
+  const confirmed = new Set<string>();
+  const look = async (): Promise<readonly string[]> => {
+    const { nodes, schedule } = await fetched<OverviewSubset>(cluster, '/v1/overview');
+    for (const { hostname, renderedHash, failedRoles } of nodes)
+      if (renderedHash === schedule?.hash && !failedRoles.includes('router')) confirmed.add(hostname);
+    return nodes.flatMap(({ hostname, liveness }) => (liveness === 'dead' || confirmed.has(hostname) ? [] : hostname));
+  };
+  return poll(clockOf(cluster), applyMs, look, (hosts) => hosts.length === 0);
+}
+
+export function lateLines(late: readonly string[]): readonly string[] {
+  return late.length === 0 ? [] : [`Not applied yet on ${late.join(', ')}. See:  stellwerk status --all`];
+}
+
+/** For a capability of version 0.4.0. An older leader would only answer that it does not know the action. */
+export function requireOfHosts(
+  cluster: Pick<Cluster, 'targets'>,
+  { earlier }: Partial<AppsView>,
+  capability: Capability,
+): void {
+  const older = earlier ?? cluster.targets().slice(0, 1);
+  if (older.length > 0)
+    throw new Error(
+      `the version on ${older.join(', ')} lacks ${capabilities[capability].what}; upgrade all hosts to 0.4.0 first`,
+    );
+}

@@ -1,0 +1,60 @@
+// What commands say about data that instances have written outside their volumes.
+
+import type { Cluster } from '../../../client/cluster.ts';
+import type { WrittenData, WrittenView } from '../../storage/model/written.ts';
+import { writtenText } from '../../storage/model/written-text.ts';
+
+/** Empty if the agent is too old to know. */
+export async function writtenOf(
+  cluster: Pick<Cluster, 'get'>,
+  app: string,
+  query: '' | '?discarded' = '',
+): Promise<WrittenView> {
+  const { status, value } = await cluster.get(`/v1/apps/${encodeURIComponent(app)}/written${query}`);
+  return { instances: [], silent: {}, ...(status === 200 && (value as Partial<WrittenView>)) };
+}
+
+/** A new volume starts with the files of the image, so the written ones must be copied. One over code would hide later releases. */
+function keepingText(app: string, { name, folders }: WrittenData): string {
+  const [first, ...others] = folders;
+  const path = first && /^[\w./@+-]+$/.test(first.path) ? first.path : null;
+  const save = `stellwerk exec ${app}/${name} -- tar -cC ${path ?? 'FOLDER'} . > ${name}.tar`;
+  const isOneVolume = path !== null && first?.isForData && others.length === 0;
+  const place = isOneVolume ? 'give the folder a volume' : 'make the program use a volume';
+  return `To keep it, save ${others.length === 0 ? 'it with' : 'each folder as in'} "${save}", ${place}, and see "stellwerk volumes import --help".`;
+}
+
+export function writtenNotes(
+  app: string,
+  { instances, discarded = [], cannotKeep = [] }: WrittenView,
+): readonly string[] {
+  return [
+    ...cannotKeep.map(
+      (host) =>
+        `On ${host}, instances lose their written files at each start, although they should keep them. That needs ext4, XFS, btrfs or F2FS for /var/lib/stellwerk/written.`,
+    ),
+    ...instances.flatMap((each) => [
+      `${writtenText(each)}. It has no backup, and is lost when the instance ${each.isKept ? 'is replaced or moves' : 'starts again'}.`,
+      `  ${keepingText(app, each)}`,
+    ]),
+    ...discarded.flatMap((each) => [
+      `A former ${writtenText(each)}. No instance has it any more.`,
+      `  For up to a day, root on ${each.host} finds it in ${each.folder}`,
+    ]),
+  ];
+}
+
+/** `action` is the subject of a sentence, such as "This release". */
+export function lossWarnings(app: string, lost: readonly WrittenData[], action: string): readonly string[] {
+  return lost.map((each) => `${writtenText(each)}. ${action} discards it. ${keepingText(app, each)}`);
+}
+
+/** For a command that has no plan, and so does not know which processes it replaces. */
+export async function possibleLosses(
+  cluster: Pick<Cluster, 'get'>,
+  app: string,
+  action: string,
+): Promise<readonly string[]> {
+  const { instances } = await writtenOf(cluster, app);
+  return lossWarnings(app, instances, `If it changes that process, ${action}`);
+}

@@ -1,0 +1,98 @@
+import { groupBy } from '../../../base/group-by.ts';
+import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { localAgent } from '../../../client/target.ts';
+import { stateText } from '../../../sync/api.ts';
+import { openGate, resolveTargets, streamGate } from '../../../sync/push/gate.ts';
+import { Sender } from '../../../sync/push/sender.ts';
+import { sentIndexesFolder } from '../../../sync/push/sent-indexes.ts';
+import { findSigners, type Signers } from '../../../sync/push/signer.ts';
+import { type UploadEvent, type UploadOptions, upload } from '../../../sync/push/upload.ts';
+import { imagePath, releasePath } from '../../model/missing-images.ts';
+import type { PackedImage } from '../../project/image/pack.ts';
+import { hostIdentity } from '../../setup/keys.ts';
+import type { Session } from '../session.ts';
+
+type Upload = readonly [path: string, image: PackedImage];
+
+/** The limit is on the time without progress, because a large image on a slow link may take any time. */
+const stalledMs = 180_000;
+
+/** Chooses the key and asks for its passphrase now, so that neither has to wait for a long build. */
+export async function signerOf({ cluster, options }: Session): Promise<Signers> {
+  const ofHost = cluster.targets()[0] === localAgent ? hostIdentity(process.env) : undefined;
+  const signers = findSigners(options.identity ?? ofHost, process.env, cluster.targets());
+  const { tunnel, target } = await cluster.link();
+  if (tunnel === null) return signers;
+  const gate = streamGate(tunnel.open('upload'), new Sender(null).handlers);
+  // The upload reports a failure, and can use another host.
+  const greeting = await gate.cluster({}).catch(() => null);
+  gate.close();
+  if (greeting !== null) signers.at(target, greeting);
+  return signers;
+}
+
+/** Uploads a release and its images, until the cluster no longer needs this command to distribute them. */
+export async function send(
+  session: Session,
+  sign: Signers,
+  release: PackedImage,
+  images: readonly PackedImage[],
+): Promise<void> {
+  const { app, cluster, report, options } = session;
+  const byPath = new Map(images.map((image) => [imagePath(app, image.id), image]));
+  byPath.set(releasePath(app, release.id), release);
+  const total = [...byPath.values()].reduce((sum, { scan }) => sum + scan.bytes, 0);
+  const targets = await resolveTargets(cluster.targets());
+  const link = await cluster.link();
+  const stop = new AbortController();
+  const timer = setTimeout(() => stop.abort(), stalledMs);
+  const common = { mode: 'append', targets, sign, wait: 'safe', sentIndexes: sentIndexesFolder(process.env) } as const;
+  let sent = 0;
+  const uploadOne = async ([path, { scan }]: Upload): Promise<void> => {
+    const enough = new AbortController();
+    let { tunnel } = link;
+    let last = { sentBytes: 0, states: '' };
+    const onEvent = (event: UploadEvent): void => {
+      if (event.kind === 'lost') tunnel = null;
+      if (event.kind !== 'progress') return;
+      const { sentBytes, nodes, outcome } = event;
+      const states = nodes.map(({ state, percent }) => `${state} ${percent}`).join();
+      if (sentBytes !== last.sentBytes || states !== last.states) timer.refresh();
+      sent += sentBytes - last.sentBytes;
+      last = { sentBytes, states };
+      report.progress(
+        'send',
+        // The sent bytes include the indexes, and what is sent again after a lost connection.
+        [`${formatBytes(Math.min(sent, total))} of ${formatBytes(total)}`, ...outcome.others.slice(0, 2)].join('; '),
+      );
+      const unable = nodes.filter(({ state }) => state === 'waits: disk' || state === 'refused');
+      for (const node of unable) report.warn(`${node.host} does not take the release (${stateText(node)}).`);
+      // The scheduler leaves out hosts that lack the image.
+      if (outcome.ready > 0 && outcome.ready + unable.length === outcome.total) enough.abort();
+    };
+    const open: UploadOptions['openGate'] = (target, sender) =>
+      tunnel !== null && target === link.target ? streamGate(tunnel.open('upload'), sender) : openGate(target, sender);
+    const signal = AbortSignal.any([stop.signal, enough.signal]);
+    try {
+      await (options.upload ?? upload)({ ...common, path, scan, signal, onEvent, openGate: open });
+    } catch (error) {
+      if (enough.signal.aborted) return;
+      throw stop.signal.aborted
+        ? new Error(`no progress for ${formatDuration(stalledMs)}: ${(error as Error).message}`)
+        : error;
+    }
+  };
+  // A host copies files from the images that it has, but not from those that are still arriving.
+  const uploadRelated = async (related: readonly Upload[]): Promise<void> => {
+    for (const part of [related.slice(0, 1), related.slice(1)]) await Promise.all(part.map(uploadOne));
+  };
+  try {
+    await Promise.all([...groupBy([...byPath], ([path, { source }]) => source ?? path).values()].map(uploadRelated));
+  } finally {
+    clearTimeout(timer);
+    stop.abort();
+  }
+  const text =
+    sent < total ? `${formatBytes(total)}, of which ${formatBytes(sent)} were new to the cluster` : formatBytes(sent);
+  report.step('send', text);
+}

@@ -1,0 +1,55 @@
+import { timeText } from '../../../base/time-text.ts';
+import { exits } from '../../../client/exits.ts';
+import type { HistoryClaim } from '../../model/api.ts';
+import type { Release } from '../../model/release.ts';
+import type { StageWishes } from '../../model/stages.ts';
+import type { StandbyWish } from '../../model/standby.ts';
+import type { VolumesView } from '../../storage/model/view.ts';
+import { volumesPath } from '../../storage/model/view.ts';
+import { appView } from '../cluster/requests.ts';
+import type { Report } from '../report.ts';
+import type { Session } from '../session.ts';
+import { rollOut } from './follow.ts';
+
+/** Deploys a release that the cluster has, by its id or number. Returns the exit code. */
+export async function start(
+  { app, cluster, report, options, warningsFor, sites }: Session,
+  { processes, prepare, prepareWithinMs = 0 }: Release,
+  release: string | number,
+  more: HistoryClaim & Pick<StageWishes, 'data'> & StandbyWish = {},
+): Promise<number> {
+  const limits = Object.values(processes).map(
+    ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,
+  );
+  const { takeFrom, expires, allowVersionChange } = options;
+  const wishes = {
+    ...(takeFrom && { takeFrom }),
+    ...(expires && { expiresAfterMs: expires }),
+    ...(sites && { sites }),
+    ...more,
+  };
+  const action = { action: 'deploy', release, ...wishes, ...(allowVersionChange && { allowVersionChange }) } as const;
+  const code = await rollOut({
+    client: cluster,
+    app,
+    action,
+    report,
+    wait: options.wait,
+    warningsFor,
+    stepMs: Math.max(prepareWithinMs, ...limits),
+  });
+  if (code === exits.notFine && prepare !== undefined) await hintAtData(cluster, app, report);
+  return code;
+}
+
+/** Names the way back if a migration has run on the data of the serving release. A failed request here is no error. */
+export async function hintAtData(cluster: Session['cluster'], app: string, report: Report): Promise<void> {
+  const reply = await cluster.get(`${volumesPath}?${new URLSearchParams({ app })}`).catch(() => null);
+  const landmarks = reply?.status === 200 ? (reply.value as VolumesView).landmarks : [];
+  const serving = landmarks.length === 0 ? null : (await appView(cluster, app).catch(() => null))?.release;
+  const found = landmarks.find(({ release, isMigrated }) => isMigrated && release === serving);
+  if (found !== undefined)
+    report.note(
+      `To return the volumes to ${timeText(found.atMs)}, before the migration:  stellwerk rollback ${app} r${found.release} --with-data`,
+    );
+}

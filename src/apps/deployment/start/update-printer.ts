@@ -1,0 +1,171 @@
+import type { AgentClient } from '../../../client/agent.ts';
+import { accepted } from '../../../client/agent.ts';
+import { clockOf } from '../../../client/clock.ts';
+import { exits } from '../../../client/exits.ts';
+import { isAcmeOff } from '../../certificates/authority.ts';
+import type { AppView, UpdateStep, UpdateView } from '../../model/api.ts';
+import { hintsFor } from '../../model/hints.ts';
+import { type LogAnswer, type LogLine, maxLines } from '../../model/logs.ts';
+import { parseInstance } from '../../model/names.ts';
+import { checkAnswerLines, unplacedLines } from '../../model/process-notes.ts';
+import { programIn } from '../../model/programs.ts';
+import type { Release } from '../../model/release.ts';
+import { isRepeated } from '../../model/steps.ts';
+import { patiently } from '../cluster/requests.ts';
+import { type Report, seconds } from '../report.ts';
+
+/** What the project's files say against the app as it serves. */
+export type WarningsFor = (view: AppView) => readonly string[];
+
+interface Container {
+  readonly container: string;
+  readonly host?: string;
+}
+
+/** Enough for a stack trace. */
+const lastLines = 30;
+const logEveryMs = 1_000;
+/** For the final read of a log. A failed start often overloads its host, but a dead host must not hold up the result. */
+const logPatienceMs = 20_000;
+
+/** Prints what is new in the successive views of one update. */
+export class UpdatePrinter {
+  readonly #client: Pick<AgentClient, 'get' | 'clock'>;
+  readonly #app: string;
+  readonly #report: Report;
+  #printedSteps = 0;
+  #prepare: Container | undefined;
+  #prepareLog: { readonly lines: readonly LogLine[]; readonly readMs: number } = { lines: [], readMs: 0 };
+
+  constructor(client: Pick<AgentClient, 'get' | 'clock'>, app: string, report: Report) {
+    this.#client = client;
+    this.#app = app;
+    this.#report = report;
+  }
+
+  async steps(view: AppView, { steps, release }: UpdateView): Promise<void> {
+    this.#prepare =
+      view.runs.findLast((run) => run.release === release && processOf(run) === 'prepare') ?? this.#prepare;
+    // The leader's clock only tells how long before its newest event a step has ended.
+    const offsetMs = performance.now() - Math.max(...steps.map(({ from, to = from }) => to));
+    for (const step of steps.slice(this.#printedSteps)) {
+      if (step.name === 'prepare') await this.#printPrepare(step);
+      if (step.to === undefined) return this.#report.progress(step.name, step.text);
+      if (!isRepeated(step, this.#printedSteps, steps)) this.#report.step(step.name, step.text, step.to + offsetMs);
+      this.#printedSteps += 1;
+    }
+  }
+
+  async #printPrepare({ to }: UpdateStep): Promise<void> {
+    if (this.#prepare === undefined || (to === undefined && performance.now() - this.#prepareLog.readMs < logEveryMs))
+      return;
+    const fresh = (await this.#logOf(this.#prepare, maxLines, to === undefined ? 0 : logPatienceMs)).lines.slice(
+      this.#prepareLog.lines.length,
+    );
+    this.#report.log(fresh);
+    this.#prepareLog = { lines: [...this.#prepareLog.lines, ...fresh], readMs: performance.now() };
+  }
+
+  /** A missing log must not hide the result. */
+  async #logOf({ container, host }: Container, lines: number, patienceMs: number): Promise<LogAnswer> {
+    const query = new URLSearchParams({ lines: `${lines}`, ...(host === undefined ? {} : { host }) });
+    try {
+      const reply = await patiently(
+        clockOf(this.#client),
+        () => this.#client.get(`/v1/logs/${container}?${query}`),
+        patienceMs,
+      );
+      const answer = accepted(reply) as LogAnswer;
+      return { ...answer, lines: lastRun(answer.lines, container) };
+    } catch (error) {
+      return { lines: [], notes: [{ host: host ?? '', text: (error as Error).message }] };
+    }
+  }
+
+  /** Returns the exit code. */
+  async result(
+    view: AppView,
+    { release, outcome, failure, successor, isRollback }: UpdateView,
+    warningsFor?: WarningsFor,
+  ): Promise<number> {
+    const app = this.#app;
+    const end = (...lines: readonly string[]): void =>
+      this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
+    if (outcome === 'done') {
+      const missing = missingInstances(view);
+      for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
+      for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
+      for (const text of view.unprotected ?? []) this.#report.note(text);
+      const serves = isRollback ? `r${release} serves again` : 'Serves';
+      end(`${serves} after ${seconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
+      return missing.length === 0 ? exits.fine : exits.partly;
+    }
+    const verdict = `r${release} was not deployed`;
+    if (failure?.container !== undefined) {
+      const failed = { ...failure, container: failure.container };
+      const isLogPrinted = this.#prepareLog.lines.length > 0 && failed.container === this.#prepare?.container;
+      const lines = isLogPrinted ? this.#prepareLog.lines.slice(-lastLines) : await this.#printFailure(verdict, failed);
+      await this.#printHints(release, failed, lines);
+      if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
+      else end(`All of it:  stellwerk logs ${app} --release r${release}`);
+    } else if (successor !== null) end(`${verdict}: r${successor.release} by ${successor.by} has replaced it.`);
+    else end(`${verdict}: ${failure?.text ?? outcome}`);
+    return exits.notFine;
+  }
+
+  /** Returns the lines that it has printed. */
+  async #printFailure(verdict: string, failed: Container): Promise<readonly LogLine[]> {
+    const { lines, notes } = await this.#logOf(failed, lastLines, logPatienceMs);
+    const who = `${this.#app}/${processOf(failed)}${failed.host === undefined ? '' : ` on ${failed.host}`}`;
+    const silence = notes[0] === undefined ? 'wrote nothing.' : `has no readable log: ${notes[0].text}`;
+    this.#report.print({ kind: 'failure', ...failed }, [
+      `${verdict}. ${who} ${lines.length > 0 ? 'wrote last:' : silence}`,
+    ]);
+    this.#report.log(lines);
+    return lines;
+  }
+
+  async #printHints(
+    number: number,
+    failed: Container & { readonly text: string },
+    lines: readonly LogLine[],
+  ): Promise<void> {
+    // Without the release, the hints are only less specific.
+    const reply = await this.#client.get(`/v1/apps/${this.#app}/releases/${number}`).catch(() => null);
+    const release = reply?.status === 200 ? (reply.value as Release) : undefined;
+    const name = processOf(failed);
+    const hints = hintsFor({
+      app: this.#app,
+      name,
+      end: failed.text,
+      output: lines.map(({ text }) => text),
+      program: programIn(release, name),
+      processes: Object.keys(release?.processes ?? {}),
+    });
+    for (const text of hints) this.#report.print({ kind: 'hint', text }, [`hint: ${text}`]);
+  }
+}
+
+/** The lines of the last run that wrote any, without the marks that lithos puts around each run. */
+function lastRun(lines: readonly LogLine[], container: string): readonly LogLine[] {
+  const isMark = ({ text }: LogLine): boolean => text.startsWith('----- ') && text.includes(container);
+  const written = lines.slice(0, lines.findLastIndex((line) => !isMark(line)) + 1);
+  return written.slice(written.findLastIndex(isMark) + 1);
+}
+
+function processOf({ container }: Container): string {
+  return parseInstance(container.replace(/^.*\/|\.\d+$/g, ''))?.process ?? container;
+}
+
+function missingInstances({ name, processes }: AppView): readonly string[] {
+  return processes.flatMap((process) => unplacedLines(name, process, process.ready, null));
+}
+
+function remarkOn({ name, paused, certificates, releases }: AppView): string {
+  if (paused !== null) return ` The app is paused; visitors reach it after: stellwerk apps resume ${name}`;
+  const isFirst = (): boolean => !releases.some(({ state }) => state === 'served');
+  const missing = certificates.find(({ notAfter, problem }) => notAfter === null && (!isAcmeOff(problem) || isFirst()));
+  if (missing === undefined) return '';
+  if (missing.problem !== null) return ` ${missing.domain} has no certificate: ${missing.problem}`;
+  return ' A certificate is ordered; https and the redirect follow by themselves.';
+}
