@@ -1,7 +1,7 @@
 import type { SealProblem } from './wire/authenticate.ts';
 
 /** Why a packet was dropped. */
-export type Refusal =
+export type PacketRefusal =
   | SealProblem
   /** The packet is authentic but cannot be decoded. */
   | 'damaged'
@@ -19,7 +19,7 @@ export interface PacketCounts {
   readonly receivedBytes: number;
   readonly sent: number;
   readonly sentBytes: number;
-  readonly refused: Readonly<Record<Refusal, number>>;
+  readonly refused: Readonly<Record<PacketRefusal, number>>;
   /** By the name of the errno. */
   readonly sendErrors: Readonly<Record<string, number>>;
   readonly socketErrors: Readonly<Record<string, number>>;
@@ -30,7 +30,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 export interface PacketCounter {
   received(bytes: number): void;
   sent(bytes: number): void;
-  refused(reason: Refusal): void;
+  refused(reason: PacketRefusal): void;
   sendFailed(code: string): void;
   socketFailed(code: string): void;
   view(): PacketCounts;
@@ -43,7 +43,7 @@ export function packetCounter(): PacketCounter {
     sent: 0,
     sentBytes: 0,
   };
-  const refused: Record<Refusal, number> = {
+  const refused: Record<PacketRefusal, number> = {
     'too-short': 0,
     'too-long': 0,
     'not-ours': 0,

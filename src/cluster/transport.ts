@@ -8,7 +8,7 @@ import type { GossipState } from './gossip/state.ts';
 import type { NodeEvent } from './node.ts';
 import type { ClusterOptions } from './options.ts';
 import type { Packet } from './packet.ts';
-import { packetCounter, type Refusal } from './packet-counts.ts';
+import { type PacketRefusal, packetCounter } from './packet-counts.ts';
 import { createReplayGuard } from './replay.ts';
 import { createTwins } from './twins.ts';
 import { openUdp } from './udp.ts';
@@ -137,7 +137,7 @@ export async function openTransport(options: TransportOptions) {
     }
   }
 
-  function refuse(reason: Refusal, addr: string, detail: string | null): void {
+  function refuse(reason: PacketRefusal, addr: string, detail: string | null): void {
     counter.refused(reason);
     const why = refusalLine(reason);
     if (why !== null) say(reason, `packet from ${addr} dropped: ${why}${detail === null ? '' : ` (${detail})`}`);
@@ -167,7 +167,7 @@ export async function openTransport(options: TransportOptions) {
 }
 
 /** Returns null for invalid packets, which are only counted. */
-function refusalLine(reason: Refusal): string | null {
+function refusalLine(reason: PacketRefusal): string | null {
   switch (reason) {
     case 'mac':
       return 'signed with another key, or damaged';

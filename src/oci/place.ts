@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { resolveInView } from '../config/view.ts';
-import { Refusal } from './refusal.ts';
+import { ArchiveRefused } from './refusal.ts';
 
 /** Splits the name of an archive entry. Returns null if it could escape the root (zip slip). */
 export function partsOf(name: string): readonly string[] | null {
@@ -78,6 +78,8 @@ export class Places {
     const found = resolveInView({ root, mounts: new Map() }, inside);
     if (found.kind === 'found' && found.stats.isDirectory()) return found.path;
     if (!make) return null;
-    throw new Refusal(`${parts.join('/')}: ${found.kind === 'refused' ? found.reason : `${inside} is not a folder`}`);
+    throw new ArchiveRefused(
+      `${parts.join('/')}: ${found.kind === 'refused' ? found.reason : `${inside} is not a folder`}`,
+    );
   }
 }

@@ -1,2 +1,2 @@
 /** Rejects an image with a message for the user. Thrown inside streams and caught at the top of the import. */
-export class Refusal extends Error {}
+export class ArchiveRefused extends Error {}

@@ -109,7 +109,7 @@ export interface Submission {
   readonly as: string | null;
 }
 
-export interface Refusal {
+export interface SyncRefusal {
   readonly kind: 'refused';
   readonly error: string;
   /** The path belongs to an upload that no node has completed. The uploader may remove it and try again. */
@@ -121,7 +121,7 @@ export interface Accepted {
   readonly signer: string;
 }
 
-export type Admission = Refusal | (Accepted & { readonly port: number; readonly secret: string });
+export type Admission = SyncRefusal | (Accepted & { readonly port: number; readonly secret: string });
 
 export interface StoredImage extends Omit<ImageView, 'percent' | 'rate' | 'since'> {
   readonly state: Extract<ImageState, 'wanted' | 'ready' | 'refused' | 'conflict' | 'removed'>;
@@ -196,7 +196,7 @@ export type PlacerProtocol = {
     },
     Survey,
   ];
-  admit: [Submission & { readonly grants: readonly unknown[] }, Accepted | Refusal];
+  admit: [Submission & { readonly grants: readonly unknown[] }, Accepted | SyncRefusal];
   clean: [{ readonly plan: boolean }, { readonly lines: readonly CleanLine[] }];
   /** A damaged image becomes `wanted`. */
   verify: [Verification, Verified];

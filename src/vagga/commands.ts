@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import { version } from '../base/version.ts';
 import { suggestion } from '../config/suggest.ts';
 import { exitCodes } from './base/exit-codes.ts';
-import { Refusal } from './base/refusal.ts';
+import { VaggaRefusal } from './base/refusal.ts';
 import { containersOf } from './build/ready.ts';
 import type { Workplace } from './build/workplace.ts';
 import { findCommand } from './command-line/find-command.ts';
@@ -97,7 +97,7 @@ async function main(args: readonly string[], symlink: string | null): Promise<nu
   return refusable(() => runCommands(place, options, cwd, words));
 }
 
-/** Runs commands of vagga.yaml. With `--run-multi`, each word is a command. Throws a Refusal. */
+/** Runs commands of vagga.yaml. With `--run-multi`, each word is a command. Throws a VaggaRefusal. */
 async function runCommands(
   place: Workplace,
   options: GlobalOptions,
@@ -128,7 +128,7 @@ async function refusable(run: () => Promise<number>): Promise<number> {
   try {
     return await run();
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof VaggaRefusal)) throw error;
     complain(error.hasPlace ? `${error.message}\n` : `vagga: ${error.message}\n`);
     return exitCodes[error.code];
   }

@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isTold, logLevel } from '../../src/vagga/base/log-level.ts';
-import { Refusal } from '../../src/vagga/base/refusal.ts';
+import { VaggaRefusal } from '../../src/vagga/base/refusal.ts';
 import { timingLine, timings } from '../../src/vagga/build/timings.ts';
 import { everythingOf } from '../../src/vagga/built-ins/clean-global.ts';
 import { cacheFolder, lockable } from '../../src/vagga/store/cache-folder.ts';
@@ -80,7 +80,7 @@ describe('the storage folder', () => {
         try {
           name = subdirOf('X', { X: value });
         } catch (error) {
-          expect(error).toBeInstanceOf(Refusal);
+          expect(error).toBeInstanceOf(VaggaRefusal);
           expect(value).toBe('');
           return;
         }

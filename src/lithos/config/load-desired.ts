@@ -4,7 +4,7 @@ import { entriesOf } from '../../base/folder-entries.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import { type ConfigProblem, sortProblems } from '../../config/problem.ts';
 import { makeProblem } from '../../config/yaml-source.ts';
-import type { DesiredInstance, DesiredState, Refusal } from '../instance/desired.ts';
+import type { ConfigRefusal, DesiredInstance, DesiredState } from '../instance/desired.ts';
 import { sandboxNamePattern } from './common.ts';
 import { claimIdRange } from './id-range.ts';
 import { type ProcessContext, planProcess, type Starter, shortfalls } from './instances.ts';
@@ -42,7 +42,7 @@ export interface LoadedSandbox {
   readonly problems: readonly ConfigProblem[];
   /** Set if the process config does not exist (yet). The desired instances are then unknown. */
   readonly warnings: readonly ConfigProblem[];
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly ConfigRefusal[];
 }
 
 interface ReadSandbox {
@@ -52,7 +52,7 @@ interface ReadSandbox {
   /** Problems in the config files themselves. */
   readonly problems: readonly ConfigProblem[];
   readonly warnings: readonly ConfigProblem[];
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly ConfigRefusal[];
   readonly processes: readonly PlannedProcess[];
 }
 

@@ -174,7 +174,7 @@ export interface DesiredInstance {
 }
 
 /** Processes without a usable config. They keep their previous state. */
-export interface Refusal {
+export interface ConfigRefusal {
   readonly sandbox: string;
   /** Null: all processes of the sandbox. */
   readonly process: string | null;
@@ -186,5 +186,5 @@ export interface DesiredState {
   readonly problems: readonly ConfigProblem[];
   /** Sandboxes with any problem, for display. */
   readonly brokenSandboxes: readonly string[];
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly ConfigRefusal[];
 }

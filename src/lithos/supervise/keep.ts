@@ -1,9 +1,9 @@
-import type { DesiredInstance, DesiredState, Refusal } from '../instance/desired.ts';
+import type { ConfigRefusal, DesiredInstance, DesiredState } from '../instance/desired.ts';
 
 type Owner = Pick<DesiredInstance, 'sandbox' | 'process'>;
 
 /** Whether a process has no usable config. */
-export function isRefused(refusals: readonly Refusal[], { sandbox, process }: Owner): boolean {
+export function isRefused(refusals: readonly ConfigRefusal[], { sandbox, process }: Owner): boolean {
   return refusals.some((each) => each.sandbox === sandbox && (each.process === null || each.process === process));
 }
 

@@ -15,10 +15,10 @@ import {
   noCounts,
   type Peer,
   type PeerProtocol,
-  type Refusal,
   type Report,
   type SourceProtocol,
   type Summary,
+  type SyncRefusal,
   type UploadProtocol,
   type Verification,
   type Verified,
@@ -318,7 +318,7 @@ export class Mover {
   }
 
   /** A name may be taken over only if every node of the cluster confirms that it has placed nothing there. */
-  async #judgeTakeover({ kind, error }: Refusal, path: string, absent: readonly string[]): Promise<Refusal> {
+  async #judgeTakeover({ kind, error }: SyncRefusal, path: string, absent: readonly string[]): Promise<SyncRefusal> {
     const ticket = this.#inventory.ticketsOf(path).at(-1);
     if (ticket === undefined || !this.#isVacant(path)) return { kind, error };
     const reports = await this.#reportsOfPeers(ticket, query);

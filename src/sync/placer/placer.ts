@@ -7,10 +7,10 @@ import type {
   ImageRef,
   PlacerProtocol,
   PlacerSettings,
-  Refusal,
   StoredShare,
   Submission,
   Survey,
+  SyncRefusal,
   Verdict,
 } from '../protocols.ts';
 import { readTicket, type Ticket } from '../trust/ticket.ts';
@@ -148,7 +148,7 @@ export class Placer {
     return problemOf(ticket, keeper.authority, this.#nowMs()) ?? ticket;
   }
 
-  #admit(submission: Submission): Accepted | Refusal {
+  #admit(submission: Submission): Accepted | SyncRefusal {
     const ticket = this.#verify(submission.ticket, uploaderProblem);
     if (typeof ticket === 'string') return { kind: 'refused', error: ticket };
     const builder = this.#builder(ticket);

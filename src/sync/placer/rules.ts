@@ -7,7 +7,7 @@ import { fingerprintOf } from '../../ssh/public-key.ts';
 import { isAuthentic } from '../../ssh/signature.ts';
 import type { Layout } from '../image/layout.ts';
 import { namesOf } from '../image/path.ts';
-import type { Refusal } from '../protocols.ts';
+import type { SyncRefusal } from '../protocols.ts';
 import type { Grant } from '../trust/grant.ts';
 import { isNews, sameTicket, type Ticket } from '../trust/ticket.ts';
 import type { Share } from './config.ts';
@@ -97,8 +97,8 @@ export function uploadRefusal(
   known: readonly Ticket[],
   authority: Authority,
   nowMs: number,
-): Refusal | null {
-  const refuse = (error: string): Refusal => ({ kind: 'refused', error });
+): SyncRefusal | null {
+  const refuse = (error: string): SyncRefusal => ({ kind: 'refused', error });
   // An uploader that has lost its connection presents the same ticket again.
   if (known.some((each) => sameTicket(each, ticket))) return null;
   if (ticket.time < nowMs - maxUploadAgeMs) return refuse(clockText(ticket, nowMs));

@@ -13,7 +13,7 @@ import {
   maxLocalBytes,
   maxNetworkBytes,
   type Nothing,
-  type Refusal,
+  type SyncRefusal,
   type UploadProtocol,
 } from '../protocols.ts';
 import type { Greeting } from '../trust/greeting.ts';
@@ -22,7 +22,7 @@ import type { SenderProtocol } from './sender.ts';
 /** What an uploader asks of one node, directly or through `stellwerk receive`. */
 export type GateProtocol = UploadProtocol & {
   cluster: [Nothing, Greeting];
-  submit: [{ readonly ticket: Signed }, Accepted | Refusal];
+  submit: [{ readonly ticket: Signed }, Accepted | SyncRefusal];
 };
 
 export type Gate = {

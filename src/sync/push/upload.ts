@@ -3,7 +3,7 @@ import { UsageError } from '../../client/exits.ts';
 import { type Failure, unreachableText } from '../../client/unreachable.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import type { NodeView } from '../api.ts';
-import type { Accepted, Refusal } from '../protocols.ts';
+import type { Accepted, SyncRefusal } from '../protocols.ts';
 import { type Greeting, keyTypeProblem } from '../trust/greeting.ts';
 import { readTicket, type Ticket, type TicketFields, ticketText } from '../trust/ticket.ts';
 import { PushFailure } from './failure.ts';
@@ -45,7 +45,7 @@ export type UploadEvent =
 interface Presented {
   readonly sign: Signer;
   readonly ticket: Ticket;
-  readonly answer: Accepted | Refusal;
+  readonly answer: Accepted | SyncRefusal;
 }
 
 /** The refusals that another key could avoid. Nodes of version 0.2.0 mark them only by their text. */

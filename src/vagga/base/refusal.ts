@@ -1,7 +1,7 @@
 import type { exitCodes } from './exit-codes.ts';
 
 /** Aborts the command. vagga prints the message and exits with the code. */
-export class Refusal extends Error {
+export class VaggaRefusal extends Error {
   readonly code: keyof typeof exitCodes;
 
   /** The message starts with a file and line, so it gets no prefix. */
@@ -10,7 +10,7 @@ export class Refusal extends Error {
   constructor(code: keyof typeof exitCodes, message: string, hasPlace = false) {
     super(message);
     this.hasPlace = hasPlace;
-    this.name = 'Refusal';
+    this.name = 'VaggaRefusal';
     this.code = code;
   }
 }

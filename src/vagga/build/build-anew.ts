@@ -1,4 +1,4 @@
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { Container } from '../config/container.ts';
 import type { Lock } from '../lock/lock-file.ts';
 import { lastBuild } from '../store/commit.ts';
@@ -21,7 +21,7 @@ interface Builds extends Pick<Containers, 'mapsOf' | 'version'> {
   readonly lock: Lock;
 }
 
-/** Returns the build folder. `hash` is the version, or null if it is unknown before the build. Throws a Refusal. */
+/** Returns the build folder. `hash` is the version, or null if it is unknown before the build. Throws a VaggaRefusal. */
 export type BuildOne = (name: string, container: Container, hash: string | null) => Promise<string>;
 
 const maxChanges = 10;
@@ -45,7 +45,7 @@ export function buildAnew({ place, how, folders, mapsOf, version, lock }: Builds
       versionAfter: async () => {
         const after = await version(name, false);
         if (after.kind === 'known') return after.hash;
-        throw new Refusal('launcher', `container ${name} was built and has no version yet: ${after.reason}`);
+        throw new VaggaRefusal('launcher', `container ${name} was built and has no version yet: ${after.reason}`);
       },
       maps: mapsOf(name),
       built: folders,
@@ -68,7 +68,7 @@ export function buildAnew({ place, how, folders, mapsOf, version, lock }: Builds
       lock,
       tell: screen.tell,
     });
-    if (outcome.kind === 'failed') throw new Refusal('launcher', outcome.problem);
+    if (outcome.kind === 'failed') throw new VaggaRefusal('launcher', outcome.problem);
     const { kind, folder } = outcome;
     if (kind === 'built' && hash !== null) {
       const after = await version(name, false);

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import pLimit from 'p-limit';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { Container } from '../config/container.ts';
 import { namedContainer } from '../config/named-container.ts';
 import { containersOfVolumes } from '../config/references.ts';
@@ -40,7 +40,7 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
     if (known !== undefined) return known;
     const { uids, gids } = containerOf(name);
     const outcome = containerIdMaps(uids, gids);
-    if ('problem' in outcome) throw new Refusal('launcher', outcome.problem);
+    if ('problem' in outcome) throw new VaggaRefusal('launcher', outcome.problem);
     for (const warning of outcome.warnings) tell(`WARNING: ${warning}`);
     maps.set(name, outcome.value);
     return outcome.value;
@@ -76,7 +76,7 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
     const last = how.versionCheck && (settings.versionCheck || how.force) ? null : lastBuild(store, name);
     if (last !== null) touchLastUse(last);
     const folder = last ?? (how.versionCheck ? await current(name, container) : null);
-    if (folder === null) throw new Refusal('notReady', `container ${name} was never built`);
+    if (folder === null) throw new VaggaRefusal('notReady', `container ${name} was never built`);
     folders.set(name, folder);
     await allReady(containersOfVolumes(container.volumes.values()));
     return folder;
@@ -91,14 +91,14 @@ export function containersOf(place: Workplace, how: Readiness): Containers {
   const current = async (name: string, container: Container): Promise<string> => {
     await makeBasesReady(container.setup, { root: project.root, containers: project.containers, allReady, folders });
     const found = await version(name, false);
-    if (found.kind === 'failed') throw new Refusal('launcher', `container ${name}: ${found.reason}`);
+    if (found.kind === 'failed') throw new VaggaRefusal('launcher', `container ${name}: ${found.reason}`);
     const hash = found.kind === 'known' ? found.hash : null;
     const kept = hash === null ? null : keptBuild(store, name, hash, mapsOf(name));
     place.debug?.(() => `container ${name}: version ${hash ?? 'not known yet'}, ${kept?.kind ?? 'to be built'}`);
     if (hash !== null && kept?.kind === 'current' && !how.force) return useBuild(store, name, hash);
     if (!how.build) {
       const why = found.kind === 'known' ? `version ${found.short}` : found.reason;
-      throw new Refusal('notReady', `container ${name} must be built first (${why})`);
+      throw new VaggaRefusal('notReady', `container ${name} must be built first (${why})`);
     }
     // The build code is loaded on demand, because most commands need no build.
     build ??= import('./build-anew.ts').then(({ buildAnew }) =>

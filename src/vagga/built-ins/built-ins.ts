@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { suggestion } from '../../config/suggest.ts';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { optionsText } from '../command-line/command-options.ts';
 import { findCommand } from '../command-line/find-command.ts';
 import { list, listForZsh } from '../command-line/listing.ts';
@@ -111,7 +111,7 @@ function helpText(context: BuiltInContext, name: string): string {
   const found = findCommand(context.project, name);
   if (found === null) {
     const known = [...context.project.commands.keys(), ...builtInNames()];
-    throw new Refusal('launcher', `command ${name} not found and is not an alias${suggestion(name, known)}`);
+    throw new VaggaRefusal('launcher', `command ${name} not found and is not an alias${suggestion(name, known)}`);
   }
   const { value, tag } = found.command;
   const { description, options } = value;

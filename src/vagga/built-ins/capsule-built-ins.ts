@@ -1,6 +1,6 @@
 import { chmodSync, closeSync, openSync, readSync } from 'node:fs';
 import { Command } from 'commander';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { containersOf } from '../build/ready.ts';
 import { runInCapsule } from '../capsule/run.ts';
 import { allIds } from '../config/common.ts';
@@ -97,7 +97,7 @@ function script(context: BuiltInContext): Command {
 }
 
 function inNewCapsule({ place, options, cwd }: BuiltInContext, words: readonly string[]): Promise<number> {
-  if (ownCapsule() !== null) throw new Refusal('nothing', 'Recursive vagga: this is a capsule already');
+  if (ownCapsule() !== null) throw new VaggaRefusal('nothing', 'Recursive vagga: this is a capsule already');
   return runInCapsule(place, options, {
     words,
     cwd,
@@ -110,10 +110,10 @@ function inNewCapsule({ place, options, cwd }: BuiltInContext, words: readonly s
   });
 }
 
-/** Returns the file's path in the cache or the project. Throws a Refusal. */
+/** Returns the file's path in the cache or the project. Throws a VaggaRefusal. */
 async function fetched({ place }: BuiltInContext, url: string, { sha256, refresh }: Fetched): Promise<string> {
   if (sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256)) {
-    throw new Refusal('arguments', `--sha256 ${sha256}: expected 64 hexadecimal digits`);
+    throw new VaggaRefusal('arguments', `--sha256 ${sha256}: expected 64 hexadecimal digits`);
   }
   const { project, settings, store } = place;
   // Loaded only here: its HTTP client would slow down every start.
@@ -131,7 +131,7 @@ async function fetched({ place }: BuiltInContext, url: string, { sha256, refresh
       refresh ?? false,
     );
   } catch (error) {
-    throw new Refusal('launcher', (error as Error).message);
+    throw new VaggaRefusal('launcher', (error as Error).message);
   }
 }
 
@@ -153,7 +153,7 @@ async function runScript({ place, cwd }: BuiltInContext, file: string, args: rea
   );
   if ('kind' in end) return end.exitCode;
   place.tell(end.message);
-  throw new Refusal('container', `${file}: it cannot be run`);
+  throw new VaggaRefusal('container', `${file}: it cannot be run`);
 }
 
 /** The command that runs a file: its `#!` line, the file itself if it is a binary, otherwise the shell. */

@@ -4,7 +4,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { isAlive } from '../base/is-alive.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { containersOf } from '../build/ready.ts';
 import type { Workplace } from '../build/workplace.ts';
 import type { Command as VaggaCommand } from '../config/command.ts';
@@ -120,7 +120,7 @@ async function clean({ place, print, options }: BuiltInContext, flags: CleanFlag
     return notRemoved;
   }
   const maps = maximumIdMaps();
-  if ('problem' in maps) throw new Refusal('launcher', maps.problem);
+  if ('problem' in maps) throw new VaggaRefusal('launcher', maps.problem);
   let code = 0;
   for (const path of paths) {
     if (flags.dryRun === true) {

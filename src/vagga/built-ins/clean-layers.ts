@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { InvalidArgumentError } from 'commander';
 import { parseInteger } from '../../config/number-text.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { sizeText } from '../base/size-text.ts';
 import { type CollectPolicy, collectLayers, everyLayer } from '../build/layers/collect.ts';
 import { layerFiles, layerStore } from '../build/layers/store.ts';
@@ -31,7 +31,7 @@ export async function cleanLayers(
     return null;
   }
   const maps = maximumIdMaps();
-  if ('problem' in maps) throw new Refusal('launcher', maps.problem);
+  if ('problem' in maps) throw new VaggaRefusal('launcher', maps.problem);
   const problem = await removeAsNamespaceRoot(maps.value, trash);
   const bytes = layers.reduce((sum, layer) => sum + layer.bytes, 0);
   if (layers.length > 0) place.tell(`Removed ${layers.length} layers (${sizeText(bytes)})`);

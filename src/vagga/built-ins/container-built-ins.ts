@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { fieldsOfBuild } from '../build/kept-fields.ts';
 import { containersOf } from '../build/ready.ts';
 import type { Containers, Readiness } from '../build/workplace.ts';
@@ -25,8 +25,8 @@ async function knownVersion(
 ): Promise<Extract<Version, { kind: 'known' }>> {
   namedContainer(context.project, name);
   const version = await containersFor(context).version(name, details);
-  if (version.kind === 'not-ready') throw new Refusal('notReady', `container ${name}: ${version.reason}`);
-  if (version.kind === 'failed') throw new Refusal('launcher', `container ${name}: ${version.reason}`);
+  if (version.kind === 'not-ready') throw new VaggaRefusal('notReady', `container ${name}: ${version.reason}`);
+  if (version.kind === 'failed') throw new VaggaRefusal('launcher', `container ${name}: ${version.reason}`);
   return version;
 }
 

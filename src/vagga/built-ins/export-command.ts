@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { machinePlatform } from '../../oci/platform.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { containersOf } from '../build/ready.ts';
 import { namedContainer } from '../config/named-container.ts';
 import { imageBlobs, tagPattern } from '../export/image-json.ts';
@@ -35,13 +35,13 @@ const stopping = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 async function exportImage(context: BuiltInContext, name: string, flags: ExportFlags): Promise<void> {
   const { place, options, cwd, print, project } = context;
   if (!tagPattern.test(flags.tag)) {
-    throw new Refusal('arguments', `--tag ${flags.tag}: expected letters, digits, _ . and -, at most 128`);
+    throw new VaggaRefusal('arguments', `--tag ${flags.tag}: expected letters, digits, _ . and -, at most 128`);
   }
   const epoch = sourceDateEpoch(process.env.SOURCE_DATE_EPOCH);
   const output = resolve(cwd, flags.output ?? `${name}.oci.tar`);
   const isArchive = output.endsWith('.tar');
   const problem = isArchive ? null : folderProblem(output);
-  if (problem !== null) throw new Refusal('arguments', problem);
+  if (problem !== null) throw new VaggaRefusal('arguments', problem);
 
   const containers = containersOf(place, { ...options, force: false });
   const built = await containers.ready(name);
@@ -75,8 +75,8 @@ async function exportImage(context: BuiltInContext, name: string, flags: ExportF
     print(`${blobs.manifest.digest}\n`);
     place.tell(`${isArchive ? 'oci-archive' : 'oci'}:${output}:${flags.tag}`);
   } catch (error) {
-    if (error instanceof Refusal) throw error;
-    throw new Refusal('launcher', `container ${name} cannot be exported: ${(error as Error).message}`);
+    if (error instanceof VaggaRefusal) throw error;
+    throw new VaggaRefusal('launcher', `container ${name} cannot be exported: ${(error as Error).message}`);
   } finally {
     for (const signal of stopping) process.off(signal, stop);
     clean();
@@ -86,6 +86,7 @@ async function exportImage(context: BuiltInContext, name: string, flags: ExportF
 /** Seconds since 1970 (reproducible-builds.org, SOURCE_DATE_EPOCH); null: not set. */
 function sourceDateEpoch(text: string | undefined): number | null {
   if (text === undefined || text === '') return null;
-  if (!/^\d{1,11}$/.test(text)) throw new Refusal('config', `SOURCE_DATE_EPOCH=${text}: expected seconds since 1970`);
+  if (!/^\d{1,11}$/.test(text))
+    throw new VaggaRefusal('config', `SOURCE_DATE_EPOCH=${text}: expected seconds since 1970`);
   return Number(text);
 }

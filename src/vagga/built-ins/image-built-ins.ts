@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path';
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { ImageJob } from '../build/image/job.ts';
 import { runImageWorker } from '../build/image/run-worker.ts';
 import { containersOf } from '../build/ready.ts';
@@ -53,9 +53,9 @@ function readyContainers({ place, options }: BuiltInContext): Containers {
 
 async function packImage(context: BuiltInContext, name: string, flags: PackFlags): Promise<void> {
   const chosen = (['gzip', 'bzip2', 'xz'] as const).filter((each) => flags[each] === true);
-  if (chosen.length > 1) throw new Refusal('arguments', `--${chosen.join(' and --')}: expected one of them`);
+  if (chosen.length > 1) throw new VaggaRefusal('arguments', `--${chosen.join(' and --')}: expected one of them`);
   if (flags.file === undefined && isatty(standardOutput)) {
-    throw new Refusal('arguments', 'cannot write an archive to a terminal: use --file, or redirect stdout');
+    throw new VaggaRefusal('arguments', 'cannot write an archive to a terminal: use --file, or redirect stdout');
   }
   const containers = readyContainers(context);
   const built = await containers.ready(name);
@@ -90,19 +90,19 @@ function openPart(path: string): number {
   try {
     return openSync(path, 'w', 0o666);
   } catch (error) {
-    throw new Refusal('launcher', (error as Error).message);
+    throw new VaggaRefusal('launcher', (error as Error).message);
   }
 }
 
 function refuse(name: string, problem: string | null): void {
-  if (problem !== null) throw new Refusal('launcher', `container ${name} cannot be packed: ${problem}`);
+  if (problem !== null) throw new VaggaRefusal('launcher', `container ${name} cannot be packed: ${problem}`);
 }
 
 async function pushImage(context: BuiltInContext, name: string): Promise<void> {
   const { place } = context;
   const script = place.settings.pushImageScript;
   if (script === null) {
-    throw new Refusal(
+    throw new VaggaRefusal(
       'launcher',
       'there is no setting push-image-script\nhint: in ~/.config/vagga/settings.yaml, push-image-script: ' +
         '"curl -fsST $image_path https://…/$container_name.$short_hash.tar.xz"',
@@ -112,13 +112,13 @@ async function pushImage(context: BuiltInContext, name: string): Promise<void> {
   const built = await containers.ready(name);
   const lock = await lockFile(join(rootsFolder(place.store), `.tmp.push.${basename(built)}.lock`), true, place.tell);
   if (lock.kind !== 'locked')
-    throw new Refusal('launcher', lock.kind === 'failed' ? lock.problem : 'it is being pushed');
+    throw new VaggaRefusal('launcher', lock.kind === 'failed' ? lock.problem : 'it is being pushed');
   const file = join(built, 'image.tar.xz');
   try {
     await pack(containers, name, join(built, 'root'), 'xz', file);
     const shortHash = basename(built).slice(-8);
     const code = await runScript(script, { image_path: file, container_name: name, short_hash: shortHash });
-    if (code !== exitCodes.ok) throw new Refusal('launcher', `push-image-script ended with exit code ${code}`);
+    if (code !== exitCodes.ok) throw new VaggaRefusal('launcher', `push-image-script ended with exit code ${code}`);
   } finally {
     rmSync(file, { force: true });
     lock.release();

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { sizeText } from '../base/size-text.ts';
 import { containersOf } from '../build/ready.ts';
 import { namedContainer } from '../config/named-container.ts';
@@ -39,15 +39,15 @@ async function verify(context: BuiltInContext, name: string): Promise<number> {
   const { place, print, project } = context;
   namedContainer(project, name);
   const folder = lastBuild(place.store, name);
-  if (folder === null) throw new Refusal('launcher', `container ${name} was never built`);
+  if (folder === null) throw new VaggaRefusal('launcher', `container ${name} was never built`);
   if (!hasIndex(folder)) {
-    throw new Refusal(
+    throw new VaggaRefusal(
       'launcher',
       `container ${name} has no index to compare with: it gets one when it is built with the setting index-all-images: true, or by _hardlink`,
     );
   }
   const verified = await verifyBuild(mapsOf(context)(name), folder);
-  if ('problem' in verified) throw new Refusal('launcher', verified.problem);
+  if ('problem' in verified) throw new VaggaRefusal('launcher', verified.problem);
   const { missing, extra, corrupted } = verified.value;
   if (missing.length + extra.length + corrupted.length === 0) {
     print('Ok\n');
@@ -86,7 +86,7 @@ async function hardLink(context: BuiltInContext, global: boolean): Promise<numbe
   let [files, bytes] = [0, 0];
   for (const maps of kinds.values()) {
     const linked = await linkBuilds(maps, buildsToLink(roots, maps));
-    if ('problem' in linked) throw new Refusal('launcher', linked.problem);
+    if ('problem' in linked) throw new VaggaRefusal('launcher', linked.problem);
     files += linked.value.files;
     bytes += linked.value.bytes;
   }

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { SourcePlaces } from '../build/download.ts';
 import { namedContainer } from '../config/named-container.ts';
 import { loadLock, lockName, saveLock } from '../lock/lock-file.ts';
@@ -27,10 +27,10 @@ export const lockBuiltIn: BuiltIn = {
       .option('--offline', 'with --check: do not query the sources')
       .action(async (names: readonly string[], flags: LockFlags) => {
         if (flags.check === true && flags.update === true) {
-          throw new Refusal('arguments', '--check and --update; expected one of the two');
+          throw new VaggaRefusal('arguments', '--check and --update; expected one of the two');
         }
         if (flags.offline === true && flags.check !== true)
-          throw new Refusal('arguments', '--offline requires --check');
+          throw new VaggaRefusal('arguments', '--offline requires --check');
         const { project } = context;
         for (const name of names) namedContainer(project, name);
         if (flags.check === true) context.end(await check(context, names, flags.offline === true));
@@ -98,7 +98,7 @@ async function answersOf(
     try {
       answers.set(key, await ask(lockable));
     } catch (error) {
-      throw new Refusal('launcher', (error as Error).message);
+      throw new VaggaRefusal('launcher', (error as Error).message);
     }
   }
   return answers;

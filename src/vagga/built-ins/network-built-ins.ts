@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { Command } from 'commander';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { containersOf } from '../build/ready.ts';
 import { maximumIdMaps } from '../run/own-id-maps.ts';
 import { closeNetwork, type SharedNetwork } from '../run/shared-network.ts';
@@ -31,14 +31,14 @@ function setUpCommand(name: string): Command {
     .option('--no-iptables', 'for compatibility: vagga never creates firewall rules on the host');
 }
 
-/** Prints and runs each command. Throws a Refusal if one fails. */
+/** Prints and runs each command. Throws a VaggaRefusal if one fails. */
 function runAll({ print, end }: BuiltInContext, commands: readonly Words[], dryRun: boolean): void {
   for (const words of commands) {
     print(`${words.join(' ')}\n`);
     if (dryRun) continue;
     const [program, ...args] = words;
     const done = spawnSync(program, args, { stdio: ['inherit', 2, 2] });
-    if (done.error !== undefined) throw new Refusal('launcher', `${program}: ${done.error.message}`);
+    if (done.error !== undefined) throw new VaggaRefusal('launcher', `${program}: ${done.error.message}`);
     if (done.status !== 0) {
       end(exitCodes.failed);
       return;
@@ -50,18 +50,21 @@ function isRoot(): boolean {
   return process.geteuid?.() === 0;
 }
 
-/** The network of process `pid`, or else the bridge of the running test network. Throws a Refusal. */
+/** The network of process `pid`, or else the bridge of the running test network. Throws a VaggaRefusal. */
 function networkToEnter({ place }: BuiltInContext, pid: number | undefined): SharedNetwork {
   const keepers = pid === undefined ? runningKeepers(place.store.storage) : [pid];
   const [at] = keepers;
-  if (at === undefined) throw new Refusal('launcher', 'no test network of this project runs now');
+  if (at === undefined) throw new VaggaRefusal('launcher', 'no test network of this project runs now');
   if (keepers.length > 1) {
-    throw new Refusal('launcher', `${keepers.length} test networks of this project run now; select one with --pid`);
+    throw new VaggaRefusal(
+      'launcher',
+      `${keepers.length} test networks of this project run now; select one with --pid`,
+    );
   }
   const maps = maximumIdMaps();
-  if ('problem' in maps) throw new Refusal('launcher', maps.problem);
+  if ('problem' in maps) throw new VaggaRefusal('launcher', maps.problem);
   const join = containerAddon().openNamespaces(at);
-  if (isFailure(join)) throw new Refusal('container', `the network of process ${at}: ${join.message}`);
+  if (isFailure(join)) throw new VaggaRefusal('container', `the network of process ${at}: ${join.message}`);
   return { maps: maps.value, join };
 }
 
@@ -97,7 +100,7 @@ export const networkBuiltIns: Readonly<Record<string, BuiltIn>> = {
         .passThroughOptions()
         .action(async (name: string, program: string, args: readonly string[], { pid }: { pid?: number }) => {
           if (pid !== undefined && !(Number.isInteger(pid) && pid > 0)) {
-            throw new Refusal('arguments', '--pid: expected the number of a process');
+            throw new VaggaRefusal('arguments', '--pid: expected the number of a process');
           }
           const network = networkToEnter(context, pid);
           try {

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { removeAsNamespaceRoot, runAsNamespaceRoot } from '../run/namespace-root.ts';
 import { maximumIdMaps } from '../run/own-id-maps.ts';
 import { rootsFolder } from '../store/layout.ts';
@@ -22,7 +22,7 @@ export const storageBuiltIns: Readonly<Record<string, BuiltIn>> = {
         .action((name: string, flags: { allowMultiple?: true }) => {
           const { project, place } = context;
           const problem = initStorage(project.root, place.settings, name, flags.allowMultiple ?? false);
-          if (problem !== null) throw new Refusal('failed', problem);
+          if (problem !== null) throw new VaggaRefusal('failed', problem);
         }),
   },
   _update_symlinks: {
@@ -43,7 +43,7 @@ export const storageBuiltIns: Readonly<Record<string, BuiltIn>> = {
 /** Tries an overlay on folders in the store, because write support depends on the underlying file system. */
 async function checkOverlay({ place, print }: BuiltInContext): Promise<number> {
   const maps = maximumIdMaps();
-  if ('problem' in maps) throw new Refusal('launcher', maps.problem);
+  if ('problem' in maps) throw new VaggaRefusal('launcher', maps.problem);
   let folder: string;
   try {
     mkdirSync(rootsFolder(place.store), { recursive: true });

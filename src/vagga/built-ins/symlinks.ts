@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { replaceLink } from '../../base/replace-file.ts';
 import { packageRoot } from '../../native/load.ts';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { Project } from '../config/project.ts';
 import type { BuiltInContext } from './built-in.ts';
 
@@ -27,9 +27,10 @@ export function updateSymlinks(
   home: string | undefined = process.env.HOME,
   program: string = join(packageRoot(), 'bin/stellwerk'),
 ): number {
-  if (localOnly && userOnly) throw new Refusal('arguments', '--local-only and --user-only; expected one of the two');
+  if (localOnly && userOnly)
+    throw new VaggaRefusal('arguments', '--local-only and --user-only; expected one of the two');
   if (!localOnly && home === undefined) {
-    throw new Refusal('config', 'HOME is not set: there is no ~/.vagga/cmd (use --local-only)');
+    throw new VaggaRefusal('config', 'HOME is not set: there is no ~/.vagga/cmd (use --local-only)');
   }
   const names = symlinkNames(project);
   const local = join(project.root, '.vagga', '.cmd');

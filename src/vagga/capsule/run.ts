@@ -4,7 +4,7 @@ import { replaceFile } from '../../base/replace-file.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { packageRoot } from '../../native/load.ts';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { Workplace } from '../build/workplace.ts';
 import type { GlobalOptions } from '../command-line/global-options.ts';
 import type { Command } from '../config/command.ts';
@@ -26,14 +26,14 @@ export interface CapsuleRun
   readonly cwd: string;
 }
 
-/** Runs a command in a capsule and returns its exit code. Throws a Refusal. */
+/** Runs a command in a capsule and returns its exit code. Throws a VaggaRefusal. */
 export async function runInCapsule(
   { project, settings, store, tell }: Workplace,
   options: GlobalOptions,
   { words, workDir, cwd, environ, uids, gids, isolateNetwork, passTcpSocket }: CapsuleRun,
 ): Promise<number> {
   const maps = containerIdMaps(uids, gids);
-  if ('problem' in maps) throw new Refusal('launcher', maps.problem);
+  if ('problem' in maps) throw new VaggaRefusal('launcher', maps.problem);
   for (const warning of maps.warnings) tell(`WARNING: ${warning}`);
   for (const folder of [store.links, store.storage, store.cache]) mkdirSync(folder, { recursive: true });
   const plan = planCapsule(
@@ -62,7 +62,7 @@ export async function runInCapsule(
     set: options.environ,
   });
   const socket = passTcpSocket === null ? null : listen(passTcpSocket);
-  if (isFailure(socket)) throw new Refusal('launcher', socket.message);
+  if (isFailure(socket)) throw new VaggaRefusal('launcher', socket.message);
   const [program = ''] = words;
   try {
     const end = await runAtTerminal(

@@ -1,5 +1,5 @@
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { optionsText, parseOptions } from './command-options.ts';
 
 /** The parsed arguments of a command. */
@@ -19,7 +19,7 @@ interface Described {
 
 const noVariables: ReadonlyMap<string, string> = new Map();
 
-/** A numeric result is an exit code; all output is already printed. Throws a Refusal. */
+/** A numeric result is an exit code; all output is already printed. Throws a VaggaRefusal. */
 export function readCommandLine(
   name: string,
   { options, description, run, acceptsArguments }: Described,
@@ -36,7 +36,7 @@ export function readCommandLine(
   return exitCodes.ok;
 }
 
-/** Parses with a docopt text. A numeric result is an exit code; all output is already printed. Throws a Refusal. */
+/** Parses with a docopt text. A numeric result is an exit code; all output is already printed. Throws a VaggaRefusal. */
 export function optionVariables(
   name: string,
   text: string,
@@ -49,7 +49,7 @@ export function optionVariables(
       print(parsed.text);
       return exitCodes.ok;
     case 'refused':
-      throw new Refusal('launcher', parsed.message);
+      throw new VaggaRefusal('launcher', parsed.message);
     case 'options':
       return parsed.environ;
     default:

@@ -1,6 +1,6 @@
 import { Command, type CommanderError } from 'commander';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { optionVariables } from './command-line.ts';
 import { optionsText } from './command-options.ts';
 
@@ -25,7 +25,7 @@ interface Described {
   readonly children: ReadonlyMap<string, { readonly value: { readonly tags: readonly string[] } }>;
 }
 
-/** A numeric result is an exit code; all output is already printed. Throws a Refusal. */
+/** A numeric result is an exit code; all output is already printed. Throws a VaggaRefusal. */
 export function readSuperviseLine(
   name: string,
   described: Described,
@@ -68,7 +68,7 @@ function plainLine(
   } catch (error) {
     const { exitCode, message } = error as CommanderError;
     if (exitCode === 0) return exitCodes.ok;
-    throw new Refusal('arguments', `${name}: ${message.replace(/^error: /, '')}`);
+    throw new VaggaRefusal('arguments', `${name}: ${message.replace(/^error: /, '')}`);
   }
   const {
     only = [],

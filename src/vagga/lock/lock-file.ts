@@ -6,7 +6,7 @@ import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
 import { list, optional, record, required } from '../../config/record.ts';
 import { integer, matching, type Schema, text } from '../../config/schema.ts';
 import { noteInput } from '../base/noted-inputs.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { byBytes } from '../config/project-file.ts';
 
 /** Stored next to vagga.yaml. */
@@ -99,14 +99,14 @@ function asLock(loaded: ReturnType<typeof readConfig<typeof schema extends Schem
   };
 }
 
-/** Returns an empty lock if the project has no lock file. Throws a Refusal that lists all errors. */
+/** Returns an empty lock if the project has no lock file. Throws a VaggaRefusal that lists all errors. */
 export function loadLock(project: string): Lock {
   const file = join(project, lockName);
   noteInput('file', file);
   if (!existsSync(file)) return noLock;
   const read = asLock(loadConfig(file, schema));
   if (read.kind === 'read') return read.lock;
-  throw new Refusal('config', read.problems.map(formatProblem).join('\n'));
+  throw new VaggaRefusal('config', read.problems.map(formatProblem).join('\n'));
 }
 
 const head = '# What builds fetch, at its exact digest: written by `vagga _lock`. Keep it with the project.\n';

@@ -1,5 +1,5 @@
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { runInCapsule } from '../capsule/run.ts';
 import { readCommandLine } from '../command-line/command-line.ts';
 import type { Command } from '../config/command.ts';
@@ -13,7 +13,7 @@ type CapsuleCommand = Extract<Command, { tag: 'CapsuleCommand' }>['value'];
 
 export const capsuleShell = ['/bin/sh', '-c', '$cmdline', '--'];
 
-/** Runs a !CapsuleCommand after its prerequisites and returns the exit code. Throws a Refusal. */
+/** Runs a !CapsuleCommand after its prerequisites and returns the exit code. Throws a VaggaRefusal. */
 export async function performCapsule(
   performance: Performance,
   perform: Perform,
@@ -27,7 +27,7 @@ export async function performCapsule(
   const before = await performBefore(performance, perform, command.prerequisites);
   if (before !== exitCodes.ok || options.containersOnly) return before;
   const words = commandWords({ ...command, defaultShell: capsuleShell }, line.args);
-  if ('problem' in words) throw new Refusal('arguments', words.problem);
+  if ('problem' in words) throw new VaggaRefusal('arguments', words.problem);
   expectInotifyLimit(command.expectInotifyLimit, place);
   const withdrawBanner = showBanner(command, place.tell);
   try {

@@ -1,5 +1,5 @@
 import type { ContainerSpec } from '../../native/container.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { Child } from '../config/command.ts';
 import type { Start } from '../run/command.ts';
 import { closeNetwork, inNetwork, makeIsolatedNetwork } from '../run/shared-network.ts';
@@ -22,18 +22,18 @@ export interface ChildrenNetwork {
   close(): Promise<void>;
 }
 
-/** Throws a Refusal. */
+/** Throws a VaggaRefusal. */
 export function planNetwork(name: string, children: ReadonlyMap<string, Child>, isolated: boolean): NetworkPlan {
   if (!wantsTestNetwork(children.values())) return { kind: isolated ? 'isolated' : 'host' };
   if (isolated) {
-    throw new Refusal('config', `${name}: isolate-network cannot be combined with children that have a network`);
+    throw new VaggaRefusal('config', `${name}: isolate-network cannot be combined with children that have a network`);
   }
   const planned = planGuests(children);
-  if ('problem' in planned) throw new Refusal('config', `${name}: ${planned.problem}`);
+  if ('problem' in planned) throw new VaggaRefusal('config', `${name}: ${planned.problem}`);
   return { kind: 'test', guests: planned.guests };
 }
 
-/** Throws a Refusal. */
+/** Throws a VaggaRefusal. */
 export async function openNetwork(
   plan: NetworkPlan,
   storage: string,
@@ -44,7 +44,7 @@ export async function openNetwork(
       return { start: (_, start) => start, place: (_, __, spec) => spec, async close() {} };
     case 'isolated': {
       const network = makeIsolatedNetwork();
-      if ('problem' in network) throw new Refusal('container', network.problem);
+      if ('problem' in network) throw new VaggaRefusal('container', network.problem);
       return {
         start: (_, start) => start,
         place: (_, __, spec) => inNetwork(spec, network),

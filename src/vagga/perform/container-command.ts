@@ -1,4 +1,4 @@
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { ContainerCommand } from '../config/command.ts';
 import { containersOfVolumes } from '../config/references.ts';
 import type { Start } from '../run/command.ts';
@@ -10,7 +10,7 @@ import { type BuiltContainer, builtContainer, fileVariables, startOf } from './s
 /** What a !Command and a child of a !Supervise have in common. */
 export type RunsInContainer = Omit<ContainerCommand, 'network'>;
 
-/** Builds the command's container and those of its volumes if necessary. Throws a Refusal. */
+/** Builds the command's container and those of its volumes if necessary. Throws a VaggaRefusal. */
 export async function builtFor(performance: Performance, command: RunsInContainer): Promise<BuiltContainer> {
   const built = await builtContainer(performance, command.container);
   await performance.containers.allReady(containersOfVolumes(command.volumes.values()));
@@ -24,7 +24,7 @@ export interface ReadyCommand {
 
 /**
  * Prepares a command for its start. `name` is the top-level command in vagga.yaml. `variables` override the command's
- * own. A numeric result is the exit code of a failed init-command. Throws a Refusal.
+ * own. A numeric result is the exit code of a failed init-command. Throws a VaggaRefusal.
  */
 export async function readyCommand(
   performance: Performance,
@@ -38,7 +38,7 @@ export async function readyCommand(
 ): Promise<ReadyCommand | number> {
   const { container } = built;
   const words = commandWords({ ...command, defaultShell: container.defaultShell }, args);
-  if ('problem' in words) throw new Refusal('arguments', words.problem);
+  if ('problem' in words) throw new VaggaRefusal('arguments', words.problem);
   const fromFile = fileVariables(performance.place.project.root, built);
   const volumes = new Map([...container.volumes, ...command.volumes]);
   const filling = await fillVolumes(performance, perform, name, command.container, volumes, filledBefore);

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { findCommand } from '../command-line/find-command.ts';
 import type { Volume } from '../config/volumes.ts';
 import { removeAsNamespaceRoot } from '../run/namespace-root.ts';
@@ -50,7 +50,7 @@ export async function fillVolumes(
     const lock = await lockFile(`${unfinished}.lock`, true, place.tell);
     if (lock.kind !== 'locked') {
       release();
-      throw new Refusal('container', lock.kind === 'busy' ? `volume ${name} is being filled` : lock.problem);
+      throw new VaggaRefusal('container', lock.kind === 'busy' ? `volume ${name} is being filled` : lock.problem);
     }
     locks.push(lock.release);
     // The previous holder of the lock may have filled it.
@@ -58,7 +58,7 @@ export async function fillVolumes(
     const left = existsSync(unfinished) ? await removeAsNamespaceRoot(maps, [unfinished]) : null;
     if (left !== null) {
       release();
-      throw new Refusal('container', left);
+      throw new VaggaRefusal('container', left);
     }
     own.push(name);
   }

@@ -1,5 +1,5 @@
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { readCommandLine } from '../command-line/command-line.ts';
 import { findCommand } from '../command-line/find-command.ts';
 import type { ContainerCommand } from '../config/command.ts';
@@ -12,13 +12,13 @@ import type { Performance } from './performance.ts';
 import { plannedStart } from './planned-start.ts';
 import { performBefore } from './prerequisites.ts';
 
-/** Runs a command of vagga.yaml after its prerequisites and returns the exit code. Throws a Refusal. */
+/** Runs a command of vagga.yaml after its prerequisites and returns the exit code. Throws a VaggaRefusal. */
 export async function perform(performance: Performance, word: string, args: readonly string[]): Promise<number> {
   const { place, done, print } = performance;
   const { mistakes } = place.project;
   refuseMistakes(mistakes.get(`commands.${word}`));
   const found = findCommand(place.project, word);
-  if (found === null) throw new Refusal('launcher', `command ${word} not found and is not an alias`);
+  if (found === null) throw new VaggaRefusal('launcher', `command ${word} not found and is not an alias`);
   const { name, command } = found;
   refuseMistakes(mistakes.get(`commands.${name}`));
   done.add(name);

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { imageVariables } from '../build/oci/image-environment.ts';
 import type { Containers, Workplace } from '../build/workplace.ts';
 import type { GlobalOptions } from '../command-line/global-options.ts';
@@ -35,13 +35,13 @@ export interface Launch extends Pick<Start, 'words' | 'path'> {
   readonly initialising: ReadonlySet<string>;
 }
 
-/** Returns the container to run in, and builds it if necessary. Throws a Refusal. */
+/** Returns the container to run in, and builds it if necessary. Throws a VaggaRefusal. */
 export async function builtContainer({ place, containers }: StartPlace, name: string): Promise<BuiltContainer> {
   const built = await containers.ready(name);
   return { name, built, container: namedContainer(place.project, name) };
 }
 
-/** The variables of the base image, overridden by those of `environ-file`. Throws a Refusal. */
+/** The variables of the base image, overridden by those of `environ-file`. Throws a VaggaRefusal. */
 export function fileVariables(
   project: string,
   { built, container }: Pick<BuiltContainer, 'built' | 'container'>,
@@ -49,7 +49,7 @@ export function fileVariables(
   const ofImage = imageVariables(built);
   if (container.environFile === null) return ofImage;
   const read = readEnvironFile(built, project, container.environFile);
-  if ('problem' in read) throw new Refusal('config', read.problem);
+  if ('problem' in read) throw new VaggaRefusal('config', read.problem);
   return new Map([...ofImage, ...read.value]);
 }
 

@@ -1,7 +1,7 @@
 import { suggestion } from '../../config/suggest.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { exitCodes } from '../base/exit-codes.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { containersOf } from '../build/ready.ts';
 import {
   namesOf,
@@ -30,7 +30,7 @@ interface ReadiedChild extends ReadyCommand {
   readonly child: Child;
 }
 
-/** Runs the command after its own and its children's prerequisites, and returns the exit code. Throws a Refusal. */
+/** Runs the command after its own and its children's prerequisites, and returns the exit code. Throws a VaggaRefusal. */
 export async function performSupervise(
   given: Performance,
   perform: Perform,
@@ -44,7 +44,7 @@ export async function performSupervise(
   const { place, options } = performance;
   for (const warning of unknownNames(command, line.selection)) place.tell(`WARNING: ${name}: ${warning}`);
   const children = selectChildren(command.children, line.selection);
-  if (children.size === 0) throw new Refusal('nothing', `${name}: no children to supervise match`);
+  if (children.size === 0) throw new VaggaRefusal('nothing', `${name}: no children to supervise match`);
   const network = planNetwork(name, children, command.isolateNetwork || options.isolateNetwork);
 
   const prerequisites = [...children.values()].flatMap(({ value }) => value.prerequisites);
@@ -92,7 +92,7 @@ async function run(
   const limit = Math.max(...limits);
   expectInotifyLimit(limit === 0 ? null : limit, place);
   const socket = command.passTcpSocket === null ? null : listen(command.passTcpSocket);
-  if (isFailure(socket)) throw new Refusal('launcher', socket.message);
+  if (isFailure(socket)) throw new VaggaRefusal('launcher', socket.message);
   const releases: (() => Promise<void>)[] = [];
   const withdrawals: (() => void)[] = [];
   try {
@@ -124,7 +124,7 @@ async function run(
   }
 }
 
-/** A failure to prepare a child counts as a failure to start it. Throws a Refusal. */
+/** A failure to prepare a child counts as a failure to start it. Throws a VaggaRefusal. */
 async function prepareChild(
   { name, child, start }: ReadiedChild,
   network: ChildrenNetwork,
@@ -133,13 +133,13 @@ async function prepareChild(
   const spec = network.place(name, child, prepared.spec);
   if (!('problem' in spec)) return { ...prepared, spec };
   await prepared.release();
-  throw new Refusal('nothing', `child ${name} cannot be started: ${spec.problem}`);
+  throw new VaggaRefusal('nothing', `child ${name} cannot be started: ${spec.problem}`);
 }
 
 async function preparedOrRefused(name: string, start: Start) {
   const prepared = await prepareCommand(start);
   if (!('exitCode' in prepared)) return prepared;
-  throw new Refusal('nothing', `child ${name} cannot be started: ${prepared.problem}`);
+  throw new VaggaRefusal('nothing', `child ${name} cannot be started: ${prepared.problem}`);
 }
 
 /** `--no-build` and similar flags may also follow the command's name. */

@@ -1,6 +1,6 @@
 import { closeSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 
 // Required metadata files next to the root of a build.
 
@@ -20,12 +20,12 @@ export function writeBuildFile(path: string, text: string): void {
   }
 }
 
-/** Returns null if the file is missing. Throws a Refusal with its name if it is damaged. */
+/** Returns null if the file is missing. Throws a VaggaRefusal with its name if it is damaged. */
 export function readBuildFile(path: string): object | null {
   const value = read(path);
   if (value !== undefined) return value;
   const name = basename(dirname(path)).replace(/\.[0-9a-f]+$/, '');
-  throw new Refusal('launcher', `${path} is damaged\nhint: vagga _build --force ${name}`);
+  throw new VaggaRefusal('launcher', `${path} is damaged\nhint: vagga _build --force ${name}`);
 }
 
 /** The path of a damaged metadata file, or null. */

@@ -11,7 +11,7 @@ import {
   symlinkSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import type { Settings } from '../config/settings.ts';
 import { hideFromGit } from './git-ignore.ts';
 import { projectStore, type Store } from './layout.ts';
@@ -26,7 +26,7 @@ const maxOfOneName = 100;
 
 type StorageSettings = Pick<Settings, 'storageDir' | 'cacheDir' | 'storageSubdirFromEnvVar' | 'versionedBuildDir'>;
 
-/** Returns the project's store. Creates its folder in storage-dir on first use. Throws a Refusal. */
+/** Returns the project's store. Creates its folder in storage-dir on first use. Throws a VaggaRefusal. */
 export function storeOf(project: string, settings: StorageSettings, env: NodeJS.ProcessEnv): Store {
   const own = { ...projectStore(project), versionedBuildDir: settings.versionedBuildDir };
   const cache = settings.cacheDir === null ? null : existingFolder('cache-dir', settings.cacheDir);
@@ -39,10 +39,13 @@ export function storeOf(project: string, settings: StorageSettings, env: NodeJS.
 
 function existingFolder(setting: string, path: string): string {
   if (!path.startsWith('/')) {
-    throw new Refusal('config', `setting ${setting}: ${path}: expected an absolute path, or one that begins with ~/`);
+    throw new VaggaRefusal(
+      'config',
+      `setting ${setting}: ${path}: expected an absolute path, or one that begins with ~/`,
+    );
   }
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) {
-    throw new Refusal('config', `setting ${setting}: ${path} is not a folder\nhint: mkdir -p ${path}`);
+    throw new VaggaRefusal('config', `setting ${setting}: ${path} is not a folder\nhint: mkdir -p ${path}`);
   }
   return realpathSync(path);
 }
@@ -52,33 +55,33 @@ export function subdirOf(variable: string | null, env: NodeJS.ProcessEnv): strin
   if (variable === null) return null;
   const name = (env[variable] ?? '').replace(/[^A-Za-z0-9_-]+/g, '-');
   if (name !== '') return name;
-  throw new Refusal(
+  throw new VaggaRefusal(
     'config',
     `setting storage-subdir-from-env-var: the variable ${variable} is ${env[variable] === undefined ? 'not set' : 'empty'}` +
       `\nhint: ${variable}=NAME vagga …`,
   );
 }
 
-/** The target of `.vagga/.lnk`; null if the link does not exist. Throws a Refusal if the target is invalid. */
+/** The target of `.vagga/.lnk`; null if the link does not exist. Throws a VaggaRefusal if the target is invalid. */
 function linkedStorage(links: string, storageDir: string): string | null {
   const link = join(links, lnk);
   const stat = lstatSync(link, { throwIfNoEntry: false });
   if (stat === undefined) return null;
-  if (!stat.isSymbolicLink()) throw new Refusal('config', `${link}: expected a symbolic link; move it away`);
+  if (!stat.isSymbolicLink()) throw new VaggaRefusal('config', `${link}: expected a symbolic link; move it away`);
   const target = readlinkSync(link);
   const again = `to begin anew there: rm ${link}`;
   let storage: string;
   try {
     storage = realpathSync(link);
   } catch {
-    throw new Refusal(
+    throw new VaggaRefusal(
       'config',
       `${link} leads to ${target}, which is not there` +
         `\nhint: bring the folder back, or ${again}  (containers are then built anew)`,
     );
   }
   if (dirname(storage) === storageDir) return storage;
-  throw new Refusal(
+  throw new VaggaRefusal(
     'config',
     `${link} leads to ${target}, outside of the setting storage-dir, ${storageDir}` +
       `\nhint: to keep what was built: mv ${target} ${storageDir}/ && ln -sfn ${storageDir}/${basename(storage)} ${link}` +
@@ -104,7 +107,7 @@ function ownFolder(project: string, storageDir: string): string {
     }
     if (leadsBackTo(storage, project)) return storage;
   }
-  throw new Refusal(
+  throw new VaggaRefusal(
     'config',
     `${storageDir} has ${name} and ${name}-1 to ${name}-${maxOfOneName} already` +
       '\nhint: remove those whose .lnk leads to no project any more',
@@ -126,7 +129,7 @@ function makeFolder(path: string): boolean {
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    throw new Refusal('config', `storage-dir: ${(error as Error).message}`);
+    throw new VaggaRefusal('config', `storage-dir: ${(error as Error).message}`);
   }
 }
 

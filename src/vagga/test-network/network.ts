@@ -15,7 +15,7 @@ import { serialize } from 'node:v8';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { packageRoot } from '../../native/load.ts';
 import { isAlive } from '../base/is-alive.ts';
-import { Refusal } from '../base/refusal.ts';
+import { VaggaRefusal } from '../base/refusal.ts';
 import { maximumIdMaps } from '../run/own-id-maps.ts';
 import { plainSpec } from '../run/process.ts';
 import { type Guest, hostsText } from './guests.ts';
@@ -50,7 +50,7 @@ const hostResolver = '/etc/resolv.conf';
 const backlog = 128;
 const none = { user: false, mount: false, pid: false, ipc: false, uts: false, cgroup: false, net: false };
 
-/** Uses only user namespaces of this process, so it needs no setup and leaves nothing behind. Throws a Refusal. */
+/** Uses only user namespaces of this process, so it needs no setup and leaves nothing behind. Throws a VaggaRefusal. */
 export async function openTestNetwork({ storage, guests, tell }: TestNetworkPlace): Promise<TestNetwork> {
   const open: number[] = [];
   const stops: (() => Promise<void>)[] = [];
@@ -119,10 +119,10 @@ export function runningKeepers(storage: string): readonly number[] {
 function makeSpaces(guests: readonly Guest[], open: number[]): TestSpaces {
   const addon = containerAddon();
   const maps = maximumIdMaps();
-  if ('problem' in maps) throw new Refusal('launcher', maps.problem);
+  if ('problem' in maps) throw new VaggaRefusal('launcher', maps.problem);
   const made = (spec: Parameters<typeof addon.makeNamespaces>[0]): { user: number; net: number; uts: number } => {
     const fds = addon.makeNamespaces(spec);
-    if (isFailure(fds)) throw new Refusal('container', `the test network cannot be made: ${fds.message}`);
+    if (isFailure(fds)) throw new VaggaRefusal('container', `the test network cannot be made: ${fds.message}`);
     open.push(...Object.values(fds));
     return { user: fds.user ?? -1, net: fds.net ?? -1, uts: fds.uts ?? -1 };
   };
@@ -149,7 +149,8 @@ function listenForGuests(guests: readonly Guest[], open: number[]): readonly Hos
     for (const [external, internal] of wanted) {
       for (const host of hasOriginalAddress() ? [loopback, originalAddress] : [loopback]) {
         const fd = addon.listen({ host, port: external, backlog, reuseAddr: true, reusePort: false, nonBlock: true });
-        if (isFailure(fd)) throw new Refusal('launcher', `child ${name}: port ${external} of ${host}: ${fd.message}`);
+        if (isFailure(fd))
+          throw new VaggaRefusal('launcher', `child ${name}: port ${external} of ${host}: ${fd.message}`);
         open.push(fd);
         ports.push({ fd, ip, port: internal });
       }
@@ -158,7 +159,7 @@ function listenForGuests(guests: readonly Guest[], open: number[]): readonly Hos
   return ports;
 }
 
-/** Starts the keeper and waits until the network is ready. The result can stop the keeper. Throws a Refusal. */
+/** Starts the keeper and waits until the network is ready. The result can stop the keeper. Throws a VaggaRefusal. */
 async function startKeeper(
   folder: string,
   spaces: TestSpaces,
@@ -169,7 +170,7 @@ async function startKeeper(
 ): Promise<{ readonly pid: number; readonly stop: () => Promise<void> }> {
   const addon = containerAddon();
   const pipe = addon.makePipe();
-  if (isFailure(pipe)) throw new Refusal('container', pipe.message);
+  if (isFailure(pipe)) throw new VaggaRefusal('container', pipe.message);
   const nets = guests.map(({ name }) => spaces.guests.get(name)?.net ?? -1);
   const passed = [...nets, ...relays.map(({ fd }) => fd)].map((from, index) => ({ from, to: firstFd + index }));
   const job: KeeperJob = {
@@ -195,14 +196,14 @@ async function startKeeper(
   addon.closeFd(pipe.write);
   if (isFailure(started)) {
     addon.closeFd(pipe.read);
-    throw new Refusal('container', `the test network cannot be made: ${started.message}`);
+    throw new VaggaRefusal('container', `the test network cannot be made: ${started.message}`);
   }
   const { pid, pidfd } = started;
   const ended = addon.waitPidfd(pidfd).then(() => addon.closeFd(pidfd));
   const said = await readAll(pipe.read);
   if (said !== 'ready') {
     await ended;
-    throw new Refusal('container', `the test network cannot be made: ${said || 'its keeper ended'}`);
+    throw new VaggaRefusal('container', `the test network cannot be made: ${said || 'its keeper ended'}`);
   }
   let stopping = false;
   void ended.then(() => {

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { fromBytes } from '../../../base/byte-text.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { hasAddon } from '../../../native/load.ts';
-import { Refusal } from '../../../vagga/base/refusal.ts';
+import { VaggaRefusal } from '../../../vagga/base/refusal.ts';
 import { projectWritesOf } from '../../../vagga/build/project-writes.ts';
 import { containersOf } from '../../../vagga/build/ready.ts';
 import type { Containers, Workplace } from '../../../vagga/build/workplace.ts';
@@ -62,7 +62,7 @@ export function openContainers(context: BuildContext): OpenContainers {
 
 export function withManifestErrors<T>(work: Promise<T>): Promise<T> {
   return work.catch((error: Error) => {
-    throw error instanceof Refusal && error.code === 'config' ? new ManifestError(error.message) : error;
+    throw error instanceof VaggaRefusal && error.code === 'config' ? new ManifestError(error.message) : error;
   });
 }
 
