@@ -1,3 +1,5 @@
+import pLimit from 'p-limit';
+
 /**
  * Shares one answer among all clients that request the same data of a scan. Answers are created one after another, so
  * that readers use only a part of the thread pool.
@@ -13,14 +15,13 @@ const maxKept = 4;
 
 export function scanAnswers<Answer>(): ScanAnswers<Answer> {
   const known = new Map<string, Promise<Answer>>();
-  let last: Promise<unknown> = Promise.resolve();
+  const inTurn = pLimit(1);
 
   return {
     get(question, make) {
       const before = known.get(question);
       if (before !== undefined) return before;
-      const answer = last.then(make);
-      last = answer.catch(() => {});
+      const answer = inTurn(make);
       known.set(question, answer);
       // A failed answer is removed, because the next attempt may succeed.
       answer.catch(() => {

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { splitAddr } from '../base/address.ts';
 import { writeDurably } from '../base/replace-file.ts';
 import { readStoredFile } from '../base/stored-file.ts';
@@ -48,7 +49,7 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
   await write(lifeFile, `${life}\n`, log);
   let wanted = '';
   let written = '';
-  let writing = Promise.resolve();
+  const inTurn = pLimit(1);
 
   const catchUp = async (): Promise<void> => {
     const text = wanted;
@@ -61,8 +62,7 @@ export async function openMemory(folder: string | null, wallMs: number, log: (li
     remember(peers, others, ids) {
       const stored = { ip_addresses: peers.slice(0, maxPeers), nodes: others, ids: ids?.slice(0, maxPeers) };
       wanted = `${JSON.stringify(stored)}\n`;
-      writing = writing.then(catchUp);
-      return writing;
+      return inTurn(catchUp);
     },
   };
 }

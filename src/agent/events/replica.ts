@@ -1,4 +1,5 @@
 // Each host keeps all events. It sends its new ones to others at once, and regularly compares the digests of its days.
+import pLimit from 'p-limit';
 import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
@@ -89,10 +90,10 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
     }
   }
 
-  let fetching: Promise<void> = Promise.resolve();
+  const inTurn = pLimit(1);
   function catchUp(): Promise<void> {
     meet();
-    fetching = fetching.then(async () => {
+    return inTurn(async () => {
       for (const next of due) {
         due.delete(next);
         const [peer, before] = [living().find((each) => each.id === next), recorder()];
@@ -102,7 +103,6 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
         if (after !== undefined && after.id !== before?.id) due.add(after.id);
       }
     });
-    return fetching;
   }
 
   /** The recorder, and the hosts whose ids follow that of this one. */

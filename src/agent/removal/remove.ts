@@ -1,3 +1,4 @@
+import pLimit from 'p-limit';
 import type { Absence } from '../../apps/host/silence/decide.ts';
 import { mayRun, type Silence } from '../../apps/model/sighting.ts';
 import { isObject } from '../../base/json.ts';
@@ -57,7 +58,7 @@ interface Target {
 /** Removes a node from the cluster, or readmits it. */
 export function removalRoutes(options: RemovalOptions): readonly Route[] {
   // Serialise removals: each must reach a majority before the next starts.
-  let last: Promise<unknown> = Promise.resolve();
+  const inTurn = pLimit(1);
   return [
     {
       method: 'GET',
@@ -76,11 +77,7 @@ export function removalRoutes(options: RemovalOptions): readonly Route[] {
         const { node, undo, accept } = isObject(body) ? body : {};
         if (typeof node !== 'string') return problem(400, 'node: the hostname or the machine id is missing');
         const accepted = Array.isArray(accept) ? accept : [];
-        const next = last.then(() =>
-          undo === true ? takeBack(options, node, accepted) : remove(options, node, accepted),
-        );
-        last = next.catch(() => {});
-        return next;
+        return inTurn(() => (undo === true ? takeBack(options, node, accepted) : remove(options, node, accepted)));
       }),
     },
   ];

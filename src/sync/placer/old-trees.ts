@@ -1,13 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { mountedNames, removeTree } from './folders.ts';
 
 /** The folder for trees that wait for their deletion. Each name starts with the earliest time for it. */
 export class OldTrees {
   problem: string | null = null;
   readonly #folder: string;
-  #sweeping: Promise<void> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(folder: string) {
     this.#folder = folder;
@@ -31,15 +32,12 @@ export class OldTrees {
     const note = (error: Error): void => {
       this.problem = `${this.#folder}: cannot delete an old tree: ${error.message}`;
     };
-    this.#sweeping = this.#sweeping
-      .then(async () => {
-        this.problem = null;
-        const due = readdirSync(this.#folder).filter((name) => Number.parseInt(name, 10) <= nowMs);
-        const mounted = await mountedNames(due);
-        for (const name of due)
-          if (!mounted.has(name)) await removeTree(Buffer.from(join(this.#folder, name))).catch(note);
-      })
-      .catch(note);
-    return this.#sweeping;
+    return this.#inTurn(async () => {
+      this.problem = null;
+      const due = readdirSync(this.#folder).filter((name) => Number.parseInt(name, 10) <= nowMs);
+      const mounted = await mountedNames(due);
+      for (const name of due)
+        if (!mounted.has(name)) await removeTree(Buffer.from(join(this.#folder, name))).catch(note);
+    }).catch(note);
   }
 }

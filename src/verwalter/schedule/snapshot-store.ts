@@ -2,6 +2,7 @@ import { link, mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
+import pLimit from 'p-limit';
 import { parseJson } from '../../base/json.ts';
 import { type OpenFile, openBelow } from '../../http/files/open-file.ts';
 import { maxScheduleBytes, readSchedule, type Schedule } from './schedule.ts';
@@ -30,7 +31,7 @@ const fileMode = 0o600;
 export function snapshotStore({ storageDir, nowMs, onProblem }: SnapshotOptions): SnapshotStore {
   const dir = join(storageDir, 'schedule');
   const temporary = join(dir, '.tmp.snapshot');
-  let last: Promise<void> = Promise.resolve();
+  const inTurn = pLimit(1);
 
   const present = async (): Promise<readonly string[]> => {
     const names = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
@@ -63,12 +64,8 @@ export function snapshotStore({ storageDir, nowMs, onProblem }: SnapshotOptions)
   };
 
   return {
-    take(schedule) {
-      last = last
-        .then(() => write(schedule))
-        .catch((error: Error) => onProblem(`snapshot of the schedule: ${error.message}`));
-      return last;
-    },
+    take: (schedule) =>
+      inTurn(write, schedule).catch((error: Error) => onProblem(`snapshot of the schedule: ${error.message}`)),
     names: async () => [...(await present())].sort().reverse(),
     open: (name) => (snapshotPattern.test(name) ? openBelow(dir, name) : Promise.resolve(null)),
     async read(name) {

@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import pLimit from 'p-limit';
 import { failingProgram, threadProgram } from '../../native/thread-program.ts';
 import { defaultLimits, runIfSmall, type SchedulerLimits, type SchedulerRequest, type SchedulerRun } from './engine.ts';
 import type { Library } from './library.ts';
@@ -60,7 +61,7 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
   const idleMs = options.idleMs ?? defaultIdleMs;
   let worker: Worker | undefined;
   let idle: NodeJS.Timeout | undefined;
-  let last: Promise<unknown> = Promise.resolve();
+  const inTurn = pLimit(1);
   let lastInput: unknown;
   let nextId = 1;
 
@@ -132,11 +133,7 @@ export function startRunner(options: RunnerOptions = {}): SchedulerRunner {
   };
 
   return {
-    run(request) {
-      const result = last.then(() => anywhere(request));
-      last = result;
-      return result;
-    },
+    run: (request) => inTurn(anywhere, request),
     stop: drop,
   };
 }

@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs';
+import pLimit from 'p-limit';
 import { errorText } from '../../../base/error-text.ts';
 import { dirname, relative, resolve } from '../../../base/local-path.ts';
 import { formatDuration } from '../../../base/quantities.ts';
@@ -30,14 +31,8 @@ interface LastUse {
   readonly atMs: number;
 }
 
-let previous: Promise<unknown> = Promise.resolve();
-
 /** Images often share layers. Unpacked at the same time, they would poll each other's locks and mix their progress. */
-function inTurn<T>(work: () => Promise<T>): Promise<T> {
-  const result = previous.then(work);
-  previous = result.catch(() => {});
-  return result;
-}
+const inTurn = pLimit(1);
 
 /**
  * `mountPoints`: those of the process's volumes in the strict mode. Null: the image mode, which needs no guesses.

@@ -1,6 +1,8 @@
 // What the operations of a keeper share.
+
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { KeyedQueue } from '../../../base/keyed-queue.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { KeeperError, type SuspendRequest } from './api.ts';
 import { growIfNeeded, spaceOf } from './pool.ts';
@@ -31,46 +33,25 @@ export function appOf(volume: string): string {
   return volume.slice(0, volume.indexOf('/'));
 }
 
-export class Context {
+/** In the queue, the key of a volume guards its folder and its snapshots. */
+export class Context extends KeyedQueue {
   readonly host: KeeperHost;
   readonly store: Store;
   /** Names this process in the lineage of snapshots. A host that boots from an earlier disk cannot repeat it. */
   readonly branch = randomBytes(4).toString('hex');
   /** By volume. A signal aborts when its suspension ends. */
   readonly suspensions = new Map<string, AbortSignal>();
-  readonly #queues = new Map<string, Promise<unknown>>();
   /** `VOLUME/ID` of the snapshots that streams are using, once for each stream. */
   readonly #pins: string[] = [];
 
   constructor(host: KeeperHost) {
+    super();
     this.host = host;
     this.store = new Store(host.root);
   }
 
   live(volume: string): string {
     return join(this.host.root, volume);
-  }
-
-  /** Runs the work for one key one after the other. The key of a volume guards its folder and its snapshots. */
-  inTurn<T>(key: string, work: () => Promise<T> | T): Promise<T> {
-    const result = (this.#queues.get(key) ?? Promise.resolve()).then(work);
-    const end = result
-      .catch(() => {})
-      .then(() => {
-        if (this.#queues.get(key) === end) this.#queues.delete(key);
-      });
-    this.#queues.set(key, end);
-    return result;
-  }
-
-  /** Waits for the turns of all keys. Their order is fixed, so that two callers cannot wait for each other. */
-  inTurns<T>(keys: readonly string[], work: () => Promise<T>): Promise<T> {
-    return [...new Set(keys)].sort().reduceRight((inner, key) => () => this.inTurn(key, inner), work)();
-  }
-
-  /** Without `key`: whether any work is running or waiting. */
-  isAtWork(key?: string): boolean {
-    return key === undefined ? this.#queues.size > 0 : this.#queues.has(key);
   }
 
   /** The snapshots stay until the returned function is called. */

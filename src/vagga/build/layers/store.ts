@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { KeyedQueue } from '../../../base/keyed-queue.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
 import { cacheFolder } from '../../store/cache-folder.ts';
@@ -82,17 +83,11 @@ function newName(): string {
 }
 const namePattern = /^[0-9a-f]{32}$/;
 
-/** By the folder of a store: the last call of this process. */
-const lastTurns = new Map<string, Promise<unknown>>();
+const stores = new KeyedQueue();
 
 /** Calls `run` with the store's lock held. Calls of one process take turns, because a held lock is only polled. */
 export function withStore<T>({ folder }: LayerStore, run: () => T): Promise<T> {
-  const result = (lastTurns.get(folder) ?? Promise.resolve()).then(() => withLock(folder, run));
-  lastTurns.set(
-    folder,
-    result.catch(() => {}),
-  );
-  return result;
+  return stores.inTurn(folder, () => withLock(folder, run));
 }
 
 async function withLock<T>(folder: string, run: () => T): Promise<T> {
