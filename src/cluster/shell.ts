@@ -1,5 +1,5 @@
 import { splitAddr } from '../base/address.ts';
-import { type Clock, systemClock } from '../base/clock.ts';
+import { type StepClock, systemClock } from '../base/clock.ts';
 import type { Env } from '../base/env.ts';
 import { version } from '../base/version.ts';
 import { election } from './election/config.ts';
@@ -262,7 +262,7 @@ function checkStamp(schedule: ScheduleStamp | null): void {
 }
 
 /** Returns the wall time at which the monotonic clock was 0. It changes only when the wall clock jumps. */
-function steadyEpoch(clock: Clock): () => number {
+function steadyEpoch(clock: StepClock): () => number {
   let epochMs = clock.wallMs() - clock.nowMs();
   return () => {
     const current = clock.wallMs() - clock.nowMs();
@@ -271,7 +271,7 @@ function steadyEpoch(clock: Clock): () => number {
   };
 }
 
-function sayRarely(clock: Clock, log: (line: string) => void): (key: string, line: string) => void {
+function sayRarely(clock: StepClock, log: (line: string) => void): (key: string, line: string) => void {
   const saidMs = new Map<string, number>();
   return (key, line) => {
     const nowMs = clock.nowMs();

@@ -1,4 +1,4 @@
-import { type Clock, systemClock } from '../../base/clock.ts';
+import { type StepClock, systemClock } from '../../base/clock.ts';
 import type { Env } from '../../base/env.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket, type PeerSocket } from '../../http/peers/peer-socket.ts';
@@ -19,7 +19,7 @@ export interface StreamsOptions {
   readonly announce: (on: boolean) => void;
   /** Called with a message if a peer sends invalid data. */
   readonly log: (line: string) => void;
-  readonly clock?: Clock;
+  readonly clock?: StepClock;
   readonly connect?: typeof openPeerSocket;
   /** Opens the connections to the peers; default: without TLS. */
   readonly connector?: PeerConnector | undefined;

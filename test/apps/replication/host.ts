@@ -2,7 +2,7 @@
 import { type AppsState, identityOf } from '../../../src/apps/model/state.ts';
 import type { VolumeState } from '../../../src/apps/storage/model/state.ts';
 import type { Keeper } from '../../../src/apps/storage/pool/api.ts';
-import type { Clock } from '../../../src/apps/storage/replication/clock.ts';
+import type { ReplicationClock } from '../../../src/apps/storage/replication/clock.ts';
 import { leaseStopMs } from '../../../src/apps/storage/replication/lease.ts';
 import {
   type ReplicationPorts,
@@ -232,7 +232,7 @@ function whileAlive<T extends object>(calls: T, isAlive: () => boolean): T {
 }
 
 /** `repeater` on a virtual clock. Returns its `wake`. */
-function repeated(clock: Clock, pass: () => Promise<number | null>): () => void {
+function repeated(clock: ReplicationClock, pass: () => Promise<number | null>): () => void {
   let [isRunning, isWanted] = [false, false];
   let cancel = (): void => {};
   const run = async (): Promise<void> => {

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 import type { Keeper } from '../../../src/apps/storage/pool/api.ts';
-import { systemClock } from '../../../src/apps/storage/replication/clock.ts';
+import { hostClock } from '../../../src/apps/storage/replication/clock.ts';
 import { Inbox } from '../../../src/apps/storage/replication/inbox/shell.ts';
 import { abandonedOf, stepInbox } from '../../../src/apps/storage/replication/inbox/step.ts';
 import { type Channel, damagedStatus } from '../../../src/apps/storage/replication/wire.ts';
@@ -20,7 +20,7 @@ it('a stopped inbox answers the offers that wait, and leaves no timer that would
   };
   const inbox = new Inbox({
     step: stepInbox,
-    clock: { ...systemClock, after },
+    clock: { ...hostClock, after },
     keeper: {} as Keeper,
     // The holder never answers.
     channel: { postJson: () => new Promise(() => {}) } as unknown as Channel,
@@ -54,7 +54,7 @@ it('a copy that the disk has damaged twice is not fetched again for the same mov
   };
   const inbox = new Inbox({
     step: stepInbox,
-    clock: { ...systemClock, after: () => () => {} },
+    clock: { ...hostClock, after: () => () => {} },
     keeper: keeper as unknown as Keeper,
     channel: { postJson: async () => ({ atMs: 1, parts, check: { token, isHurried: false } }) } as unknown as Channel,
     hostId: 'web2',

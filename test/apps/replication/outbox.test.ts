@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { systemClock } from '../../../src/apps/storage/replication/clock.ts';
+import { hostClock } from '../../../src/apps/storage/replication/clock.ts';
 import { Outbox } from '../../../src/apps/storage/replication/outbox/shell.ts';
 import { type Channel, type Part, paths } from '../../../src/apps/storage/replication/wire.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
@@ -24,7 +24,7 @@ async function repeatedAnswer(kind: 'snapshot' | 'tar') {
     return { state: 'done' };
   };
   const outbox: Outbox = new Outbox({
-    clock: { ...systemClock, nowMs: time.nowMs, after: time.after },
+    clock: { ...hostClock, nowMs: time.nowMs, after: time.after },
     keeper: { send: async (_, { offset }) => Readable.from([data.subarray(offset)]) },
     channel: { postOnce } as unknown as Channel,
     rate: () => 10_000,

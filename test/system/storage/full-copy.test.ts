@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
-import { systemClock } from '../../../src/apps/storage/replication/clock.ts';
+import { hostClock } from '../../../src/apps/storage/replication/clock.ts';
 import { Inbox } from '../../../src/apps/storage/replication/inbox/shell.ts';
 import { stepInbox } from '../../../src/apps/storage/replication/inbox/step.ts';
 import { holds } from '../../../src/apps/storage/replication/plan.ts';
@@ -49,7 +49,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, () => {
         Buffer.concat([Buffer.of(1), stream.subarray(offset)]),
     } as unknown as Channel;
     const inbox = new Inbox({
-      ...{ step: stepInbox, clock: { ...systemClock, after: () => () => {} }, keeper: target.keeper, channel },
+      ...{ step: stepInbox, clock: { ...hostClock, after: () => () => {} }, keeper: target.keeper, channel },
       ...{ hostId: 'web2', state: () => state, addrOf: (id: string) => id, onReceived() {} },
     });
     let tickets = 0;

@@ -1,11 +1,12 @@
 import { finished, type Readable } from 'node:stream';
-import { type Clock, systemClock, within } from './clock.ts';
+import { within } from '../../../base/clock.ts';
+import { hostClock, type ReplicationClock } from './clock.ts';
 import { answerMs, chunkBytes } from './wire.ts';
 
 /** Cuts a stream into chunks. It reads one chunk ahead, so that the source works while the last one travels. */
 export class ChunkReader {
   readonly #stream: Readable;
-  readonly #clock: Clock;
+  readonly #clock: ReplicationClock;
   #pieces: Buffer[] = [];
   #bytes = 0;
   #end: { readonly error: Error | null } | null = null;
@@ -13,7 +14,7 @@ export class ChunkReader {
   /** Of the next chunk. */
   offset: number;
 
-  constructor(stream: Readable, offset: number, clock = systemClock) {
+  constructor(stream: Readable, offset: number, clock = hostClock) {
     this.#clock = clock;
     this.#stream = stream;
     this.offset = offset;

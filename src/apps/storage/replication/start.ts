@@ -9,7 +9,7 @@ import type { AppFacts } from '../../host/facts.ts';
 import type { AppsState } from '../../model/state.ts';
 import type { StorageContext } from '../context.ts';
 import { groundsOfStorage } from '../grounds.ts';
-import { systemClock } from './clock.ts';
+import { hostClock } from './clock.ts';
 import { replicationParts } from './parts.ts';
 import { withSites } from './site-channel.ts';
 import { encryptedChannel } from './wire.ts';
@@ -35,7 +35,7 @@ export function startReplication(context: StorageContext) {
   const { storage, office, routes, stop } = replicationParts({
     ...{ peers, http, channel, keeper, state, wake, onChange },
     isConfirmed: mayWork,
-    clock: systemClock,
+    clock: hostClock,
     tree: tree.client,
     folders: () => context.folders(),
     isBooting: context.isBooting,

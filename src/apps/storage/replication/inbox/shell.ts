@@ -1,5 +1,6 @@
 // The receiver's end of transfers.
 import { Readable } from 'node:stream';
+import { within } from '../../../../base/clock.ts';
 import { errorText } from '../../../../base/error-text.ts';
 import { isObject } from '../../../../base/json.ts';
 import { PeerError } from '../../../../http/peers/peer-http.ts';
@@ -7,7 +8,7 @@ import { type HttpReply, json, problem, type Route } from '../../../../http/rout
 import type { AppsState } from '../../../model/state.ts';
 import { filesText } from '../../model/damage-view.ts';
 import { type DamagedFile, type Keeper, KeeperError } from '../../pool/api.ts';
-import { type Clock, within } from '../clock.ts';
+import type { ReplicationClock } from '../clock.ts';
 import { isAheadOf, leftCopies } from '../left-copies.ts';
 import { awaitedIdentity, checkOf, holds } from '../plan.ts';
 import {
@@ -40,7 +41,7 @@ import {
 
 export interface InboxOptions {
   readonly step: typeof stepInbox;
-  readonly clock: Clock;
+  readonly clock: ReplicationClock;
   readonly keeper: Keeper;
   readonly channel: Channel;
   readonly hostId: string;

@@ -6,7 +6,7 @@ import { json, problem, type Route } from '../../../../http/route.ts';
 import type { TreeClient } from '../../../../lithos/tree/client.ts';
 import type { Peers } from '../../../../verwalter/ports.ts';
 import type { AppsState } from '../../../model/state.ts';
-import type { Clock } from '../clock.ts';
+import type { ReplicationClock } from '../clock.ts';
 import { granted, type Leases, leasesOf, votersOf } from '../lease.ts';
 import {
   type HolderEffect,
@@ -22,7 +22,7 @@ import {
 
 export interface LeaseOptions {
   readonly steps: { readonly holder: typeof stepHolder; readonly voter: typeof stepVoter };
-  readonly clock: Clock;
+  readonly clock: ReplicationClock;
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
   readonly http: Pick<PeerClient, 'postJson'>;
   readonly state: () => AppsState | null;

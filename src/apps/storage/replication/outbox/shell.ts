@@ -5,7 +5,7 @@ import { isObject } from '../../../../base/json.ts';
 import { type HttpReply, json, problem, type Route } from '../../../../http/route.ts';
 import { type Keeper, KeeperError } from '../../pool/api.ts';
 import { ChunkReader } from '../chunks.ts';
-import type { Clock } from '../clock.ts';
+import type { ReplicationClock } from '../clock.ts';
 import {
   type Channel,
   type ChunkRequest,
@@ -20,7 +20,7 @@ import {
 import { sourceOf, turnOf } from './decide.ts';
 
 export interface OutboxOptions {
-  readonly clock: Clock;
+  readonly clock: ReplicationClock;
   readonly keeper: Pick<Keeper, 'send'>;
   readonly channel: Channel;
   /** In bytes per second. Null: no limit. */

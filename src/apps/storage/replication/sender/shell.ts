@@ -4,7 +4,7 @@ import { errorText } from '../../../../base/error-text.ts';
 import { PeerError } from '../../../../http/peers/peer-http.ts';
 import type { SentFacts } from '../../../host/facts.ts';
 import type { Keeper, KeeperList, Snapshot } from '../../pool/api.ts';
-import type { Clock } from '../clock.ts';
+import type { ReplicationClock } from '../clock.ts';
 import type { Order } from '../orders.ts';
 import type { Outbox } from '../outbox/shell.ts';
 import { holds } from '../plan.ts';
@@ -24,7 +24,7 @@ import type { stepSender } from './step.ts';
 
 export interface SenderOptions {
   readonly step: typeof stepSender;
-  readonly clock: Clock;
+  readonly clock: ReplicationClock;
   readonly keeper: Keeper;
   readonly outbox: Pick<Outbox, 'deliver'>;
   /** Undefined: the host is lost. */
