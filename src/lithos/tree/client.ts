@@ -1,8 +1,9 @@
-import { request } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
+import { text as textOf } from 'node:stream/consumers';
 import { parseJson } from '../../base/json.ts';
-import { keptConnections, metClosedConnection } from '../../base/kept-connections.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
+import { type UnixRequest, unixRequest } from '../../http/unix-request.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import type { FloatingStatus, FloatingTable, VrrpCount, VrrpProbe } from '../floating/api.ts';
 import type { LocalBlockage } from '../paths/api.ts';
@@ -75,41 +76,35 @@ const routine: ReadonlySet<string> = new Set(['/v1/status', '/v1/copies', '/v1/c
 
 /** A client for `tree.sock`. Calls reject with a readable message that names the socket. */
 export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): TreeClient {
-  const ask = (method: string, path: string, body?: unknown): Promise<unknown> =>
-    new Promise((resolve, reject) => {
-      const agent = routine.has(path) && keptConnections();
-      const asked = request({ socketPath, method, path, timeout: timeoutMs, agent }, (reply) => {
-        const chunks: Buffer[] = [];
-        reply.on('data', (chunk: Buffer) => chunks.push(chunk));
-        reply.on('error', reject);
-        reply.on('end', () => {
-          const text = Buffer.concat(chunks).toString('utf8');
-          if (reply.statusCode !== 200) return reject(new Error(`tree at ${socketPath}: ${errorIn(text)}`));
-          try {
-            resolve(parseJson(text));
-          } catch {
-            reject(new Error(`tree at ${socketPath}: its answer is not JSON`));
-          }
-        });
-      });
-      asked.on('timeout', () => asked.destroy(new TreeBusy(`tree at ${socketPath}: no answer for ${timeoutMs} ms`)));
-      asked.on('error', (error: NodeJS.ErrnoException) =>
-        metClosedConnection(asked, error) ? resolve(ask(method, path, body)) : reject(explain(socketPath, error)),
-      );
-      asked.end(JSON.stringify(body));
-    });
+  const explained = (error: NodeJS.ErrnoException): never => {
+    throw explain(socketPath, error);
+  };
+  const open = (options: Omit<UnixRequest, 'socketPath'>, body?: unknown): Promise<IncomingMessage> =>
+    unixRequest({ socketPath, timeout: timeoutMs, ...options }, (asked) =>
+      asked
+        .on('timeout', () => asked.destroy(new TreeBusy(`tree at ${socketPath}: no answer for ${timeoutMs} ms`)))
+        .end(JSON.stringify(body)),
+    ).catch(explained);
+  async function ask(method: string, path: string, body?: unknown): Promise<unknown> {
+    const reply = await open({ method, path, isRoutine: routine.has(path) }, body);
+    const text = await textOf(reply).catch(explained);
+    if (reply.statusCode !== 200) throw new Error(`tree at ${socketPath}: ${errorIn(text)}`);
+    try {
+      return parseJson(text);
+    } catch {
+      throw new Error(`tree at ${socketPath}: its answer is not JSON`);
+    }
+  }
   return {
     status: async () => (await ask('GET', '/v1/status')) as TreeStatus,
-    watch: (changed, signal) =>
-      new Promise((resolve) => {
-        const asked = request({ socketPath, path: '/v1/changes', agent: false, signal }, (reply) => {
-          if (reply.statusCode === 200) reply.on('data', changed);
-          reply.on('error', () => {}).resume();
-        });
+    async watch(changed, signal) {
+      try {
+        const reply = await open({ path: '/v1/changes', timeout: undefined, signal });
+        for await (const _ of reply) if (reply.statusCode === 200) changed();
+      } catch {
         // The next request for the status reports the reason.
-        asked.on('error', () => {}).on('close', resolve);
-        asked.end();
-      }),
+      }
+    },
     wanted: async () => {
       const { instances } = (await ask('GET', '/v1/config')) as { instances: { name: string; instanceJson: string }[] };
       return instances;
@@ -118,30 +113,12 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
       (await ask('POST', only === undefined ? '/v1/reload' : `/v1/reload/${only}`)) as ReloadAnswer,
     restart: async (name, by) =>
       (await ask('POST', `/v1/restart/${name}?${new URLSearchParams({ by })}`)) as RestartAnswer,
-    exec: (name, by) =>
-      new Promise((resolve, reject) => {
-        const asked = request({
-          socketPath,
-          path: `/v1/exec/${name}?${new URLSearchParams({ by })}`,
-          headers: { connection: 'upgrade', upgrade: 'stellwerk-exec' },
-          timeout: timeoutMs,
-          agent: false,
-        });
-        asked.on('upgrade', (_reply, socket: Socket, head: Buffer) => {
-          socket.setTimeout(0);
-          if (head.length > 0) socket.unshift(head);
-          resolve(socket);
-        });
-        asked.on('response', (reply) => {
-          const chunks: Buffer[] = [];
-          reply.on('data', (chunk: Buffer) => chunks.push(chunk));
-          reply.on('error', reject);
-          reply.on('end', () => reject(new Error(errorIn(Buffer.concat(chunks).toString('utf8')))));
-        });
-        asked.on('timeout', () => asked.destroy(new Error(`tree at ${socketPath}: no answer for ${timeoutMs} ms`)));
-        asked.on('error', (error: NodeJS.ErrnoException) => reject(explain(socketPath, error)));
-        asked.end();
-      }),
+    async exec(name, by) {
+      const headers = { connection: 'upgrade', upgrade: 'stellwerk-exec' };
+      const reply = await open({ path: `/v1/exec/${name}?${new URLSearchParams({ by })}`, headers });
+      if (reply.statusCode !== 101) throw new Error(errorIn(await textOf(reply)));
+      return reply.socket;
+    },
     putDoors: async (table) => void (await ask('PUT', '/v1/doors', table)),
     putChecks: async (verdicts) => void (await ask('PUT', '/v1/checks', verdicts)),
     putReadiness: async (verdicts) => void (await ask('PUT', '/v1/readiness', verdicts)),

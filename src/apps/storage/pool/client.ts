@@ -1,8 +1,8 @@
 // Each call is `POST /v1/METHOD?arguments=JSON` on the keeper's socket. The body of the request or reply is its stream.
-import { type IncomingMessage, request } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { keptConnections, metClosedConnection } from '../../../base/kept-connections.ts';
+import { unixRequest } from '../../../http/unix-request.ts';
 import { type Keeper, KeeperError, type KeeperErrorCode } from './api.ts';
 
 /** Has the JSON of `Exported.meta`, encoded as in a URL. */
@@ -28,46 +28,45 @@ function streamOf(reply: IncomingMessage): Readable {
   return reply.pipe(stream, { end: false });
 }
 
-function post(
+function upload(asked: ClientRequest, body: Readable): void {
+  // The keeper may answer without reading the stream, so the stream is sent only when it asks for it.
+  asked.setHeader('expect', '100-continue');
+  // Otherwise it closes the connection after an early refusal, and the next write fails before that is read.
+  asked.setHeader('connection', 'keep-alive');
+  asked.flushHeaders();
+  asked.on('continue', () => body.pipe(asked));
+  asked.on('close', () => body.readableEnded || body.destroy());
+  const abort = (error?: Error): void => void asked.destroy(error ?? new Error('the stream was interrupted'));
+  body.on('error', abort).on('close', () => body.readableEnded || asked.destroyed || abort());
+  if (body.destroyed) abort();
+}
+
+async function post(
   socketPath: string,
   method: string,
   values: readonly unknown[],
   body?: Readable,
 ): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const path = `/v1/${method}?${new URLSearchParams({ arguments: JSON.stringify(values) })}`;
-    const agent = method === 'list' && keptConnections();
-    const asked = request({ socketPath, method: 'POST', path, headers: { te: 'trailers' }, agent }, (reply) => {
-      if (reply.statusCode === 200) return resolve(reply);
-      text(reply)
-        .then(failureOf)
-        .catch(explained)
-        .then(reject)
-        .finally(() => asked.destroy());
-    });
-    const explained = ({ code, message }: NodeJS.ErrnoException): KeeperError =>
-      // A keeper that refuses a stream may reset the connection too.
-      code === 'ENOENT' || code === 'ECONNREFUSED' || (code === 'ECONNRESET' && body === undefined)
-        ? new KeeperError(
-            'absent',
-            `the volume service does not run at ${socketPath}; see "systemctl status stellwerk-keeper"`,
-          )
-        : new KeeperError('failed', `the volume service at ${socketPath}: ${message}`);
-    asked.on('error', (error) =>
-      metClosedConnection(asked, error) ? resolve(post(socketPath, method, values)) : reject(explained(error)),
-    );
-    if (body === undefined) return void asked.end();
-    // The keeper may answer without reading the stream, so the stream is sent only when it asks for it.
-    asked.setHeader('expect', '100-continue');
-    // Otherwise it closes the connection after an early refusal, and the next write fails before that is read.
-    asked.setHeader('connection', 'keep-alive');
-    asked.flushHeaders();
-    asked.on('continue', () => body.pipe(asked));
-    asked.on('close', () => body.readableEnded || body.destroy());
-    const abort = (error?: Error): void => void asked.destroy(error ?? new Error('the stream was interrupted'));
-    body.on('error', abort).on('close', () => body.readableEnded || asked.destroyed || abort());
-    if (body.destroyed) abort();
-  });
+  const explained = ({ code, message }: NodeJS.ErrnoException): KeeperError =>
+    // A keeper that refuses a stream may reset the connection too.
+    code === 'ENOENT' || code === 'ECONNREFUSED' || (code === 'ECONNRESET' && body === undefined)
+      ? new KeeperError(
+          'absent',
+          `the volume service does not run at ${socketPath}; see "systemctl status stellwerk-keeper"`,
+        )
+      : new KeeperError('failed', `the volume service at ${socketPath}: ${message}`);
+  const path = `/v1/${method}?${new URLSearchParams({ arguments: JSON.stringify(values) })}`;
+  const isRoutine = method === 'list';
+  const reply = await unixRequest(
+    { socketPath, method: 'POST', path, headers: { te: 'trailers' }, isRoutine },
+    (asked) => (body === undefined ? asked.end() : upload(asked, body)),
+  ).catch((error) => Promise.reject(explained(error)));
+  if (reply.statusCode === 200) return reply;
+  const { socket } = reply;
+  const failure = await text(reply).then(failureOf).catch(explained);
+  // A refused upload would keep its connection open.
+  if (!isRoutine) socket.destroy();
+  throw failure;
 }
 
 /** A client for `keeper.sock`. Calls have no time limit, because their time depends on the amount of data. */
