@@ -5,7 +5,7 @@ import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { errorText } from '../../base/error-text.ts';
 import { formatDuration } from '../../base/quantities.ts';
 import type { Answer } from '../../http/download/client.ts';
-import { reasonOf } from '../../http/download/fetch.ts';
+import { reasonOf } from '../../http/download/connections.ts';
 import { retryAfterMs as parseRetryAfter } from '../../http/retry-after.ts';
 
 /** The server is overloaded or broken, or a download has ended early. */

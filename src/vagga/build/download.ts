@@ -3,9 +3,8 @@ import { createReadStream, createWriteStream, existsSync, renameSync, rmSync } f
 import { basename, join } from 'node:path';
 import { Readable, Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { fetch } from 'undici';
-import { proxyAgent, reasonOf } from '../../http/download/fetch.ts';
-import { asStored, readingAhead, storedHeaders } from '../../http/download/read-ahead.ts';
+import { httpClient } from '../../http/download/client.ts';
+import { reasonOf } from '../../http/download/connections.ts';
 import { updateHint } from '../lock/pinned.ts';
 import { hostPath } from '../run/mounts.ts';
 import { cacheFolder } from '../store/cache-folder.ts';
@@ -100,11 +99,11 @@ export async function readUrl(
   environment: ReadonlyMap<string, string>,
   use: (body: Readable) => Promise<void>,
 ): Promise<void> {
-  const dispatcher = proxyAgent(environment);
+  const client = httpClient(environment);
   try {
     tell(`Downloading ${url}`);
-    const answer = await fetch(url, { dispatcher: asStored(readingAhead(dispatcher)), headers: storedHeaders });
-    if (!answer.ok || answer.body === null) throw new Error(`${url}: status ${answer.status} ${answer.statusText}`);
+    const answer = await client.open(url);
+    if (answer.body === null) throw new Error('the answer has no content');
     const total = Number(answer.headers.get('content-length') ?? 0) || null;
     const counter = counted(url, total);
     const used = use(counter);
@@ -114,7 +113,7 @@ export async function readUrl(
   } catch (error) {
     throw new Error(`Error downloading ${url}: ${reasonOf(error)}`);
   } finally {
-    await dispatcher.close();
+    await client.close();
   }
 }
 

@@ -22,7 +22,7 @@ import { chooseSource } from '../../../src/cli/install/sources/choose.ts';
 import { keptBuildNotes, readPackages } from '../../../src/cli/install/sources/source.ts';
 import { planUpgrade } from '../../../src/cli/install/upgrade-plan.ts';
 import { UsageError } from '../../../src/client/exits.ts';
-import { openFetcher } from '../../../src/http/download/fetch.ts';
+import { httpClient } from '../../../src/http/download/client.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { fingerprintOf, keyText } from '../../../src/ssh/public-key.ts';
 import { signText } from '../../../src/ssh/signature.ts';
@@ -137,7 +137,7 @@ describe('a released Stellwerk', () => {
 
   it('gives up on a server that stops sending, and reports each new attempt', async () => {
     answers[path] = (response) => response.writeHead(200, { 'content-length': 9 }).write('deb');
-    const fetcher = openFetcher(new Map(), { idleMs: 1, onRetry: (reason) => said.push(reason) });
+    const fetcher = httpClient(new Map(), { idleMs: 1, onRetry: (reason) => said.push(reason) });
     const reason = /the server (has stopped sending|does not answer)/;
     await expect(fetcher.bytes(`${url}${path}`).finally(fetcher.close)).rejects.toThrow(reason);
     expect(said).toEqual([expect.stringMatching(reason), expect.stringMatching(reason)]);

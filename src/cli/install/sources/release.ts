@@ -84,7 +84,7 @@ async function downloadPackage({ path: url }: PackageFile, checksums: Checksums,
 }
 
 async function download(url: string, limit: number, say: Say): Promise<Buffer> {
-  const fetcher = (await import('../../../http/download/fetch.ts')).openFetcher(new Map(), {
+  const fetcher = (await import('../../../http/download/client.ts')).httpClient(new Map(), {
     idleMs,
     onRetry: (reason) => say(`${url}: ${reason}; trying again`),
   });

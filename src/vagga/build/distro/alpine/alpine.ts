@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { partName } from '../../../../base/part-name.ts';
 import { replaceFile } from '../../../../base/replace-file.ts';
-import { type Fetcher, openFetcher } from '../../../../http/download/fetch.ts';
+import { type HttpClient, httpClient } from '../../../../http/download/client.ts';
 import { packageRoot } from '../../../../native/load.ts';
 import type { StepOf } from '../../../config/steps.ts';
 import { lockFile } from '../../../store/lock.ts';
@@ -37,7 +37,7 @@ export async function startAlpine(job: BuildJob, before: BuildState, version: st
   const state = withApkCache(job, before, distro);
   const mirror = mirrorOf(job);
   const architecture = alpineArchitecture();
-  const fetcher = openFetcher(job.environment);
+  const fetcher = httpClient(job.environment);
   try {
     tell(`Reading the packages of Alpine ${version} at ${mirror}`);
     const keys = knownKeys(job.root);
@@ -147,7 +147,7 @@ function knownKeys(root: string): Keys {
   return new Map([...read(packageRoot(), 'keys/alpine'), ...read(root, '/etc/apk/keys')]);
 }
 
-async function readIndex(fetcher: Fetcher, repository: string, keys: Keys): Promise<readonly ApkPackage[] | null> {
+async function readIndex(fetcher: HttpClient, repository: string, keys: Keys): Promise<readonly ApkPackage[] | null> {
   const url = `${repository}/APKINDEX.tar.gz`;
   const bytes = await fetcher.bytes(url);
   if (bytes === null) return null;
@@ -156,7 +156,7 @@ async function readIndex(fetcher: Fetcher, repository: string, keys: Keys): Prom
 }
 
 /** Verifies a package and returns its files as a compressed tar. Caches the package in the same way as apk. */
-async function packageData(fetcher: Fetcher, each: ApkPackage, folder: string): Promise<Buffer> {
+async function packageData(fetcher: HttpClient, each: ApkPackage, folder: string): Promise<Buffer> {
   const short = Buffer.from(each.checksum.slice(2), 'base64').subarray(0, 4).toString('hex');
   const file = join(folder, `${each.name}-${each.version}.${short}.apk`);
   if (existsSync(file)) {

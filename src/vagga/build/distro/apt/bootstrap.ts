@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { partName } from '../../../../base/part-name.ts';
-import { type Fetcher, openFetcher } from '../../../../http/download/fetch.ts';
+import { type HttpClient, httpClient } from '../../../../http/download/client.ts';
 import type { BuildJob, BuildState } from '../../job.ts';
 import { runInRoot, runSilently } from '../../program.ts';
 import { report } from '../../report.ts';
@@ -45,7 +45,7 @@ export async function bootstrap(
     updated: false,
   };
   const state = withApt(job, before, distro);
-  const fetcher = openFetcher(job.environment);
+  const fetcher = httpClient(job.environment);
   let suites: readonly Suite[];
   let base: BasePackages;
   try {
@@ -75,7 +75,7 @@ interface BasePackages {
 
 async function choosePackages(
   job: BuildJob,
-  fetcher: Fetcher,
+  fetcher: HttpClient,
   { kind, codename, architecture, suites, components, variant }: BaseRequest,
 ): Promise<{ readonly base: BasePackages; readonly suites: readonly Suite[] }> {
   const [main] = suites;
@@ -126,7 +126,7 @@ export function fileName({ name, version, architecture }: DebPackage): string {
 
 const parallelDownloads = 8;
 
-async function downloadAll(fetcher: Fetcher, packages: readonly DebPackage[], folder: string): Promise<void> {
+async function downloadAll(fetcher: HttpClient, packages: readonly DebPackage[], folder: string): Promise<void> {
   const absent = packages.filter((each) => !isSound(join(folder, fileName(each)), each.sha256));
   if (absent.length === 0) return;
   const megabytes = absent.reduce((sum, { size }) => sum + size, 0) / 1e6;

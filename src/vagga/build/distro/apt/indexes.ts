@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { partName } from '../../../../base/part-name.ts';
 import { replaceFile } from '../../../../base/replace-file.ts';
-import type { Fetcher } from '../../../../http/download/fetch.ts';
+import type { HttpClient } from '../../../../http/download/client.ts';
 import { decompressed } from '../../tar.ts';
 import { type DebPackage, parsePackages } from './package-index.ts';
 import { parseRelease, type Release, signedText } from './release.ts';
@@ -14,7 +14,7 @@ import type { Suite } from './suites.ts';
  * Fetches the Release of a suite; null if the mirror lacks it. Throws if it has no trusted signature or has expired.
  */
 export async function readRelease(
-  fetcher: Fetcher,
+  fetcher: HttpClient,
   { mirror, suite }: Suite,
   keyrings: readonly string[],
   now: Date,
@@ -33,7 +33,7 @@ const compressions = ['.xz', '.gz', ''] as const;
 
 /** Reads the package index of a component and verifies it against the signed Release. Caches the index in `folder`. */
 export async function readPackages(
-  fetcher: Fetcher,
+  fetcher: HttpClient,
   { mirror, suite }: Suite,
   release: Release,
   component: string,
@@ -74,7 +74,7 @@ interface IndexPlace {
 }
 
 /** Downloads the first valid index and returns its path. A mirror may lack some of them during an update. */
-async function downloadIndex(fetcher: Fetcher, places: readonly IndexPlace[], folder: string): Promise<string> {
+async function downloadIndex(fetcher: HttpClient, places: readonly IndexPlace[], folder: string): Promise<string> {
   for (const { urls, sha256, kept } of places) {
     for (const url of urls) {
       const bytes = await fetcher.bytes(url);

@@ -1,4 +1,4 @@
-import type { Fetcher } from '../../../../http/download/fetch.ts';
+import type { HttpClient } from '../../../../http/download/client.ts';
 import { dearmored, fingerprints } from './openpgp-key.ts';
 
 export const ubuntuKeyServer = 'hkps://keyserver.ubuntu.com:443';
@@ -15,7 +15,7 @@ export function keyServerAddress(server: string): string {
 }
 
 /** Fetches a key by fingerprint or long id and returns it as a keyring. Rejects a response with a different key. */
-export async function fetchKey(fetcher: Fetcher, server: string, asked: string): Promise<Buffer> {
+export async function fetchKey(fetcher: HttpClient, server: string, asked: string): Promise<Buffer> {
   const id = asked.replace(/^0x/i, '').replaceAll(' ', '').toUpperCase();
   if (!/^([0-9A-F]{16}|[0-9A-F]{40})$/.test(id)) {
     throw new Error(

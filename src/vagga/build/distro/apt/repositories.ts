@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { openFetcher } from '../../../../http/download/fetch.ts';
+import { httpClient } from '../../../../http/download/client.ts';
 import type { StepOf } from '../../../config/steps.ts';
 import type { BuildJob, BuildState } from '../../job.ts';
 import { ensureFolder, pathInRoot } from '../../root-path.ts';
@@ -133,7 +133,7 @@ export async function addPpa(
     throw new Error(`${name}: a PPA has packages for Ubuntu, but this container uses Debian`);
   const [, owner, archive] = /^(?:ppa:)?([a-z0-9][a-z0-9.+-]*)\/([a-z0-9][a-z0-9.+-]*)$/.exec(name) ?? [];
   if (owner === undefined || archive === undefined) throw new Error(`"${name}": expected OWNER/NAME of a PPA`);
-  const fetcher = openFetcher(job.environment);
+  const fetcher = httpClient(job.environment);
   try {
     const url = `${launchpad.api}/~${owner}/+archive/ubuntu/${archive}`;
     const answer = await fetcher.bytes(url);
@@ -168,7 +168,7 @@ export async function trustKeys(
   distro: AptDistribution,
   { server, keys }: StepOf<'AptTrust'>,
 ): Promise<BuildState> {
-  const fetcher = openFetcher(job.environment);
+  const fetcher = httpClient(job.environment);
   try {
     for (const key of keys) {
       const keyring = await fetchKey(fetcher, server ?? ubuntuKeyServer, key);

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openFetcher } from '../../../../http/download/fetch.ts';
+import { httpClient } from '../../../../http/download/client.ts';
 import type { StepOf } from '../../../config/steps.ts';
 import { sourceFile } from '../../download.ts';
 import { hostFiles } from '../../host-files.ts';
@@ -85,7 +85,7 @@ async function fromArchive(job: BuildJob, before: BuildState, url: string): Prom
 async function resolvedMirror(job: BuildJob, setting: string): Promise<string> {
   if (!setting.startsWith('mirror://')) return setting.replace(/\/+$/, '');
   const url = setting.replace(/^mirror:/, 'http:');
-  const fetcher = openFetcher(job.environment);
+  const fetcher = httpClient(job.environment);
   try {
     const list = (await fetcher.bytes(url))?.toString('utf8') ?? '';
     const first = /^https?:\/\/\S+/m.exec(list)?.[0];
