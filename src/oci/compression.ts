@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { pipeline, Readable, type Transform } from 'node:stream';
 import * as zlib from 'node:zlib';
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 
 const gzipMagic = Buffer.from([0x1f, 0x8b]);
 const zstdMagic = Buffer.from([0x28, 0xb5, 0x2f, 0xfd]);
@@ -43,7 +43,7 @@ async function unpackedByZstd(plain: Readable): Promise<Readable> {
   try {
     await once(child, 'spawn');
   } catch {
-    throw new ArchiveRefused(
+    throw new ImageRefused(
       `compressed by zstd, which needs the program zstd, or Node 22.15 (this is ${process.version})`,
     );
   }

@@ -24,7 +24,7 @@ import { hasAddon } from '../native/load.ts';
 import { FileQueue, maxQueuedBytes } from './file-queue.ts';
 import type { Folders } from './folders.ts';
 import { Places, partsOf } from './place.ts';
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 import { wholeTar } from './whole-tar.ts';
 
 /** Counts of items that could not be preserved. */
@@ -81,7 +81,7 @@ async function applyEntries(tar: Readable, context: Unpacking): Promise<void> {
   for await (const entry of unpack) {
     const { header } = entry;
     const parts = partsOf(header.name);
-    if (parts === null) throw new ArchiveRefused(`${JSON.stringify(header.name)} leads out of the image`);
+    if (parts === null) throw new ImageRefused(`${JSON.stringify(header.name)} leads out of the image`);
     const name = parts.at(-1);
     if (name === undefined) {
       entry.resume();
@@ -97,7 +97,7 @@ async function applyEntries(tar: Readable, context: Unpacking): Promise<void> {
       continue;
     }
     const path = known ?? places.of(parts, true);
-    if (path === null) throw new ArchiveRefused(`${header.name}: no place for it`);
+    if (path === null) throw new ImageRefused(`${header.name}: no place for it`);
     refuseDamaged(header);
     if (!isFileType(header)) {
       putOther(context, header, path, isNew);
@@ -137,7 +137,7 @@ function hide(context: Unpacking, parts: readonly string[], name: string, isWrit
   }
   const hidden = name.slice(whiteout.length);
   if (hidden === '' || hidden === '.' || hidden === '..')
-    throw new ArchiveRefused(`${parts.join('/')}: invalid whiteout name`);
+    throw new ImageRefused(`${parts.join('/')}: invalid whiteout name`);
   const path = join(folder, hidden);
   if (!isWritten(path)) remove(context, path);
 }
@@ -164,7 +164,7 @@ export function refuseDamaged({ name, uid = 0, gid = 0, mode = 0, mtime }: Heade
         : Number.isNaN(mtime?.getTime())
           ? 'time'
           : null;
-  if (damaged !== null) throw new ArchiveRefused(`${name}: the field of its ${damaged} is damaged`);
+  if (damaged !== null) throw new ImageRefused(`${name}: the field of its ${damaged} is damaged`);
 }
 
 export function isFileType({ type }: Header): boolean {
@@ -280,11 +280,11 @@ function putOther(context: Unpacking, header: Header, path: string, isNew: boole
 
 function linkTarget({ root, places }: Unpacking, { name, linkname }: Header): string {
   const parts = partsOf(linkname ?? '');
-  if (parts === null || parts.length === 0) throw new ArchiveRefused(`${name}: its hard link leads out of the image`);
+  if (parts === null || parts.length === 0) throw new ImageRefused(`${name}: its hard link leads out of the image`);
   const target = places.of(parts, false);
   const stats = target === null ? undefined : lstatSync(target, { throwIfNoEntry: false });
   if (target === null || stats === undefined || stats.isDirectory() || relative(root, target).startsWith('..')) {
-    throw new ArchiveRefused(`${name}: its hard link to ${linkname} finds no file`);
+    throw new ImageRefused(`${name}: its hard link to ${linkname} finds no file`);
   }
   return target;
 }

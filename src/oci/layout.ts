@@ -1,6 +1,6 @@
 import { parseJson } from '../base/json.ts';
 import { type ImageSelector, isFor, OtherPlatform, type Platform, platformName } from './platform.ts';
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 import { type Source, sha256 } from './source.ts';
 
 /** One layer. Layers are listed lowest first. */
@@ -56,7 +56,7 @@ const manifestTypes = [
 const deepest = 4;
 
 /**
- * Finds the wanted image and platform in an OCI layout (image-layout.md) or a docker-save archive. Throws a ArchiveRefused.
+ * Finds the wanted image and platform in an OCI layout (image-layout.md) or a docker-save archive. Throws a ImageRefused.
  */
 export async function findImage(source: Source, wanted: ImageSelector): Promise<Image> {
   if (source.has('index.json')) {
@@ -65,10 +65,10 @@ export async function findImage(source: Source, wanted: ImageSelector): Promise<
     return fromManifest(source, digest, await manifestOf(source, chosen, wanted.platform, deepest));
   }
   if (source.has('manifest.json')) return fromDockerSave(source, wanted);
-  throw new ArchiveRefused('neither index.json (an OCI layout) nor manifest.json (docker save) is in it');
+  throw new ImageRefused('neither index.json (an OCI layout) nor manifest.json (docker save) is in it');
 }
 
-/** Returns the sha256 of the wanted index or manifest in an OCI layout, for pinning in a lock. Throws a ArchiveRefused. */
+/** Returns the sha256 of the wanted index or manifest in an OCI layout, for pinning in a lock. Throws a ImageRefused. */
 export async function findDigest(source: Source, wanted: ImageSelector): Promise<string> {
   return source.has('index.json')
     ? digestOf((await choose(source, wanted)).digest)
@@ -82,7 +82,7 @@ async function choose(source: Source, { platform, tag, digest }: ImageSelector):
   const named = tag === null ? all : all.filter((each) => hasTag(each, tag));
   if (tag !== null && named.length === 0) {
     const tags = all.flatMap((each) => tagOf(each) ?? []);
-    throw new ArchiveRefused(`no tag ${tag} in it${tags.length === 0 ? '' : `; there is ${tags.join(', ')}`}`);
+    throw new ImageRefused(`no tag ${tag} in it${tags.length === 0 ? '' : `; there is ${tags.join(', ')}`}`);
   }
   return fitting(named, platform);
 }
@@ -105,7 +105,7 @@ function fitting(all: readonly Fields[], platform: Platform): Fields {
   }
   const tags = new Set(fits.flatMap((each) => tagOf(each) ?? []));
   if (tags.size > 1) {
-    throw new ArchiveRefused(
+    throw new ImageRefused(
       `${fits.length} images for ${name} in it; expected one: name one of the tags ${[...tags].join(', ')}`,
     );
   }
@@ -118,13 +118,13 @@ async function manifestOf(source: Source, chosen: Fields, platform: Platform, de
   const nested =
     indexTypes.includes(String(chosen.mediaType ?? manifest.mediaType)) || manifest.manifests !== undefined;
   if (!nested) return manifest;
-  if (depth === 0) throw new ArchiveRefused('its indexes are nested too deeply');
+  if (depth === 0) throw new ImageRefused('its indexes are nested too deeply');
   return manifestOf(source, fitting(manifestsOf(manifest), platform), platform, depth - 1);
 }
 
 function manifestsOf(index: Fields): readonly Fields[] {
   const all = list(index.manifests, 'manifests').filter((each) => isImage(each) && !isAttestation(each));
-  if (all.length === 0) throw new ArchiveRefused('its index names no manifest');
+  if (all.length === 0) throw new ImageRefused('its index names no manifest');
   return all;
 }
 
@@ -160,14 +160,14 @@ async function fromManifest(source: Source, named: string, manifest: Fields): Pr
 
 async function fromDockerSave(source: Source, { digest }: ImageSelector): Promise<Image> {
   const all = parse(await source.read('manifest.json'), 'manifest.json');
-  if (!Array.isArray(all) || all.length === 0) throw new ArchiveRefused('manifest.json: expected a list of images');
-  if (all.length > 1) throw new ArchiveRefused(`${all.length} images in it; expected one: docker save IMAGE`);
+  if (!Array.isArray(all) || all.length === 0) throw new ImageRefused('manifest.json: expected a list of images');
+  if (all.length > 1) throw new ImageRefused(`${all.length} images in it; expected one: docker save IMAGE`);
   const { Config, Layers } = record(all[0], 'manifest.json');
   if (typeof Config !== 'string' || !Array.isArray(Layers))
-    throw new ArchiveRefused('manifest.json: no Config or Layers');
+    throw new ImageRefused('manifest.json: no Config or Layers');
   const id = sha256(await source.read(Config));
   if (digest !== null && digest !== id)
-    throw new ArchiveRefused(`image sha256:${id} is in it; expected sha256:${digest}`);
+    throw new ImageRefused(`image sha256:${id} is in it; expected sha256:${digest}`);
   const layers = Layers.map((name) => ({ name: String(name), digest: null, size: null }));
   return imageOf(id, id, await json(source, Config), layers);
 }
@@ -175,7 +175,7 @@ async function fromDockerSave(source: Source, { digest }: ImageSelector): Promis
 function imageOf(id: string, digest: string, config: Fields, layers: readonly Omit<Layer, 'diffId'>[]): Image {
   const { diff_ids: diffIds } = record(config.rootfs, 'rootfs');
   if (!Array.isArray(diffIds) || diffIds.length !== layers.length) {
-    throw new ArchiveRefused(
+    throw new ImageRefused(
       `${layers.length} layers, but the config names ${Array.isArray(diffIds) ? diffIds.length : 0}`,
     );
   }
@@ -197,26 +197,26 @@ function imageConfig(fields: Fields): ImageConfig {
   for (const key of ['Entrypoint', 'Cmd', 'Env']) {
     const value = fields[key] ?? [];
     if (!Array.isArray(value) || value.some((word) => typeof word !== 'string' || word.includes('\0'))) {
-      throw new ArchiveRefused(`config.${key}: expected a list of texts`);
+      throw new ImageRefused(`config.${key}: expected a list of texts`);
     }
   }
   for (const key of ['WorkingDir', 'User']) {
     if (fields[key] !== undefined && typeof fields[key] !== 'string')
-      throw new ArchiveRefused(`config.${key}: expected a text`);
+      throw new ImageRefused(`config.${key}: expected a text`);
   }
   return fields as ImageConfig;
 }
 
 function sizeIn({ size }: Fields): number {
   if (typeof size !== 'number' || !Number.isSafeInteger(size) || size < 0) {
-    throw new ArchiveRefused(`size ${JSON.stringify(size)}; expected bytes`);
+    throw new ImageRefused(`size ${JSON.stringify(size)}; expected bytes`);
   }
   return size;
 }
 
 export function digestOf(value: unknown): string {
   const hex = /^sha256:([0-9a-f]{64})$/.exec(String(value))?.[1];
-  if (hex === undefined) throw new ArchiveRefused(`digest ${JSON.stringify(value)}; expected sha256 and 64 hex digits`);
+  if (hex === undefined) throw new ImageRefused(`digest ${JSON.stringify(value)}; expected sha256 and 64 hex digits`);
   return hex;
 }
 
@@ -226,7 +226,7 @@ export function blobName(digest: unknown): string {
 
 async function json(source: Source, name: string, digest: string | null = null): Promise<Fields> {
   const bytes = await source.read(name);
-  if (digest !== null && sha256(bytes) !== digest) throw new ArchiveRefused(`${name}: its content has another digest`);
+  if (digest !== null && sha256(bytes) !== digest) throw new ImageRefused(`${name}: its content has another digest`);
   return record(parse(bytes, name), name);
 }
 
@@ -234,17 +234,17 @@ function parse(bytes: Buffer, name: string): unknown {
   try {
     return parseJson(bytes.toString('utf8'));
   } catch {
-    throw new ArchiveRefused(`${name}: no JSON`);
+    throw new ImageRefused(`${name}: no JSON`);
   }
 }
 
 function record(value: unknown, what: string): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw new ArchiveRefused(`${what}: expected an object`);
+    throw new ImageRefused(`${what}: expected an object`);
   return value as Fields;
 }
 
 function list(value: unknown, what: string): readonly Fields[] {
-  if (!Array.isArray(value)) throw new ArchiveRefused(`${what}: expected a list`);
+  if (!Array.isArray(value)) throw new ImageRefused(`${what}: expected a list`);
   return value.map((each) => record(each, what));
 }

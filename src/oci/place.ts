@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { resolveInView } from '../config/view.ts';
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 
 /** Splits the name of an archive entry. Returns null if it could escape the root (zip slip). */
 export function partsOf(name: string): readonly string[] | null {
@@ -78,7 +78,7 @@ export class Places {
     const found = resolveInView({ root, mounts: new Map() }, inside);
     if (found.kind === 'found' && found.stats.isDirectory()) return found.path;
     if (!make) return null;
-    throw new ArchiveRefused(
+    throw new ImageRefused(
       `${parts.join('/')}: ${found.kind === 'refused' ? found.reason : `${inside} is not a folder`}`,
     );
   }

@@ -1,4 +1,4 @@
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 
 /** The platform of an image (OCI image-spec, image-index.md). The operating system is always linux. */
 export interface Platform {
@@ -54,4 +54,4 @@ export function isFor(of: Readonly<Record<string, unknown>>, { architecture, var
 }
 
 /** An image has no variant for the wanted platform. */
-export class OtherPlatform extends ArchiveRefused {}
+export class OtherPlatform extends ImageRefused {}

@@ -1,2 +1,2 @@
 /** Rejects an image with a message for the user. Thrown inside streams and caught at the top of the import. */
-export class ArchiveRefused extends Error {}
+export class ImageRefused extends Error {}

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { extract } from 'tar-stream';
 import { decompressed } from './compression.ts';
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 
 /** The files of a layout or an archive, by their names in it. */
 export interface Source {
@@ -21,7 +21,7 @@ const maxJsonBytes = 16 * 1024 ** 2;
 /** Reads a folder in place. For an archive, unpacks only its files into `scratch`, under names that cannot escape. */
 export async function openSource(path: string, scratch: string): Promise<Source> {
   const stats = statSync(path, { throwIfNoEntry: false });
-  if (stats === undefined) throw new ArchiveRefused(`${path} is not there`);
+  if (stats === undefined) throw new ImageRefused(`${path} is not there`);
   if (stats.isDirectory()) return folderSource(path, new Map());
   const links = new Map<string, string>();
   mkdirSync(scratch, { recursive: true });
@@ -45,8 +45,8 @@ export async function openSource(path: string, scratch: string): Promise<Source>
     }
     await feeding;
   } catch (error) {
-    if (error instanceof ArchiveRefused) throw error;
-    throw new ArchiveRefused(`no archive: ${(error as Error).message}`);
+    if (error instanceof ImageRefused) throw error;
+    throw new ImageRefused(`no archive: ${(error as Error).message}`);
   }
   return folderSource(scratch, links);
 }
@@ -62,8 +62,8 @@ function folderSource(dir: string, links: ReadonlyMap<string, string>): Source {
     open: (name) => createReadStream(place(name)),
     read(name) {
       const size = statSync(place(name), { throwIfNoEntry: false })?.size;
-      if (size === undefined) throw new ArchiveRefused(`${name} is not in the image`);
-      if (size > maxJsonBytes) throw new ArchiveRefused(`${name}: ${size} bytes; expected at most ${maxJsonBytes}`);
+      if (size === undefined) throw new ImageRefused(`${name} is not in the image`);
+      if (size > maxJsonBytes) throw new ImageRefused(`${name}: ${size} bytes; expected at most ${maxJsonBytes}`);
       return readFileSync(place(name));
     },
   };

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { decompressed } from './compression.ts';
 import { applyLayer, type LayerContext } from './layer.ts';
 import type { Layer } from './layout.ts';
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 import type { Source } from './source.ts';
 
 /** Unpacks a layer over the existing files. `part` runs from 0 to 1. */
@@ -35,13 +35,13 @@ export async function readLayer(
     await apply(Readable.from(tar, { objectMode: false }));
   } catch (error) {
     // File system errors have a path. All other errors concern the input.
-    if (error instanceof ArchiveRefused || (error as NodeJS.ErrnoException).path !== undefined) throw error;
-    throw new ArchiveRefused(`${name}: damaged: ${(error as Error).message}`);
+    if (error instanceof ImageRefused || (error as NodeJS.ErrnoException).path !== undefined) throw error;
+    throw new ImageRefused(`${name}: damaged: ${(error as Error).message}`);
   }
   if (digest !== null && packed.digest('hex') !== digest)
-    throw new ArchiveRefused(`${name}: its content has another digest`);
+    throw new ImageRefused(`${name}: its content has another digest`);
   if (plain.digest('hex') !== diffId)
-    throw new ArchiveRefused(`${name}: its files have another digest than sha256:${diffId}`);
+    throw new ImageRefused(`${name}: its files have another digest than sha256:${diffId}`);
 }
 
 const tarBlock = 512;

@@ -1,4 +1,4 @@
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 
 /**
  * Resolves `USER[:GROUP]` of an image's config with the image's own passwd(5) and group(5). Null: no user is named.
@@ -17,9 +17,9 @@ export function userIds(
   if (name === '') return null;
   const row = rowOf('/etc/passwd', name);
   const uid = /^\d+$/.test(name) ? name : row?.[2];
-  if (uid === undefined) throw new ArchiveRefused(`its user ${name} is not in its /etc/passwd`);
+  if (uid === undefined) throw new ImageRefused(`its user ${name} is not in its /etc/passwd`);
   const gid = group === undefined ? row?.[3] : /^\d+$/.test(group) ? group : rowOf('/etc/group', group)?.[2];
-  if (group !== undefined && gid === undefined) throw new ArchiveRefused(`its group ${group} is not in its /etc/group`);
+  if (group !== undefined && gid === undefined) throw new ImageRefused(`its group ${group} is not in its /etc/group`);
   return { uid: Number(uid), gid: gid === undefined ? null : Number(gid) };
 }
 

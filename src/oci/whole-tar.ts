@@ -1,4 +1,4 @@
-import { ArchiveRefused } from './refusal.ts';
+import { ImageRefused } from './refusal.ts';
 
 // A filter in front of the tar library. The library accepts empty and unterminated archives, and does not support GNU
 // sparse files. This filter detects such archives and converts sparse files to regular ones (GNU tar manual, "Storing
@@ -27,7 +27,7 @@ interface Extended {
   readonly sparse: PaxSparse | null;
 }
 
-/** With `needsEnd`, an archive without an end marker is refused. Throws a ArchiveRefused. */
+/** With `needsEnd`, an archive without an end marker is refused. Throws a ImageRefused. */
 export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boolean): AsyncGenerator<Buffer> {
   const input = byteReader(chunks);
   let hasEnd = false;
@@ -43,7 +43,7 @@ export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boo
     const header = await input.take(block);
     if (header.length < block) {
       if (needsEnd && !hasEnd)
-        throw new ArchiveRefused(input.total() === 0 ? 'empty' : 'it ends too early: no end of the archive');
+        throw new ImageRefused(input.total() === 0 ? 'empty' : 'it ends too early: no end of the archive');
       if (header.length > 0) yield header;
       return;
     }
@@ -126,7 +126,7 @@ async function* expandOld(input: ByteReader, header: Buffer, stored: number): As
     const next = await input.whole(block);
     collect(next, 0, 21);
     more = next[504] !== 0;
-    if (pieces.length * 24 > maxHeaderBytes) throw new ArchiveRefused('the map of a sparse file is too large');
+    if (pieces.length * 24 > maxHeaderBytes) throw new ImageRefused('the map of a sparse file is too large');
   }
   const realSize = numberAt(header, 483, 12);
   yield plainHeader(header, '0', realSize);
@@ -149,7 +149,7 @@ async function* expandPax(
       text += (await input.whole(block)).toString('latin1');
       left -= block;
       numbers = text.split('\n').slice(0, -1);
-      if (text.length > maxHeaderBytes) throw new ArchiveRefused('the map of a sparse file is too large');
+      if (text.length > maxHeaderBytes) throw new ImageRefused('the map of a sparse file is too large');
     } while (numbers.length === 0 || numbers.length < 1 + 2 * Number(numbers[0]));
     pieces = piecesOf(numbers.slice(1, 1 + 2 * Number(numbers[0])));
   }
@@ -167,13 +167,13 @@ async function* expanded(
   let read = 0;
   for (const { offset, length } of pieces) {
     if (!(offset >= at && length >= 0 && offset + length <= size))
-      throw new ArchiveRefused('a sparse file has a damaged map');
+      throw new ImageRefused('a sparse file has a damaged map');
     yield* zeros(offset - at);
     yield* input.pass(length);
     at = offset + length;
     read += length;
   }
-  if (read !== stored) throw new ArchiveRefused('a sparse file has a damaged map');
+  if (read !== stored) throw new ImageRefused('a sparse file has a damaged map');
   yield* zeros(padded(size) - at);
   await input.whole(padded(stored) - stored);
 }
@@ -279,7 +279,7 @@ function paxRecord(key: string, value: Buffer): Buffer {
 interface ByteReader {
   /** Returns fewer bytes only at the end of the input. */
   take(count: number): Promise<Buffer>;
-  /** Throws a ArchiveRefused if fewer bytes remain. */
+  /** Throws a ImageRefused if fewer bytes remain. */
   whole(count: number): Promise<Buffer>;
   pass(count: number): AsyncGenerator<Buffer>;
   /** The next bytes, as far as they have been read. */
@@ -301,7 +301,7 @@ function byteReader(chunks: AsyncIterable<Uint8Array>): ByteReader {
   };
   async function* pass(count: number): AsyncGenerator<Buffer> {
     for (let left = count; left > 0; ) {
-      if (rest.length === 0 && !(await fill())) throw new ArchiveRefused('it ends within a file');
+      if (rest.length === 0 && !(await fill())) throw new ImageRefused('it ends within a file');
       const part = rest.subarray(0, left);
       rest = rest.subarray(part.length);
       left -= part.length;
@@ -322,9 +322,9 @@ function byteReader(chunks: AsyncIterable<Uint8Array>): ByteReader {
   return {
     take,
     async whole(count) {
-      if (count > maxHeaderBytes) throw new ArchiveRefused('a header is too large');
+      if (count > maxHeaderBytes) throw new ImageRefused('a header is too large');
       const bytes = await take(count);
-      if (bytes.length < count) throw new ArchiveRefused('it ends within a header');
+      if (bytes.length < count) throw new ImageRefused('it ends within a header');
       return bytes;
     },
     pass,

@@ -1,3 +1,4 @@
+import { askMembers } from '../../verwalter/ask-hosts.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import { type Alert, shortId } from './alert.ts';
 import {
@@ -100,22 +101,17 @@ export function notifier(options: NotifierOptions): Notifier {
     return answer;
   };
   const gather: Notifier['gather'] = async () => {
-    const asked = await Promise.all(
-      options.members().map(async (member) => ({
-        member,
-        answer: member.liveness === 'dead' ? null : await ask(member.addr),
-      })),
-    );
+    const asked = await askMembers(options.members(), { other: ({ addr }) => ask(addr) });
     const silent = silentAgents(
       answers,
-      asked.map(({ member, answer }) => ({ ...member, hasAnswered: answer !== null })),
+      asked.map(({ host, value = null }) => ({ ...host, hasAnswered: value !== null })),
       nowMs(),
     );
     answers = silent.next;
     const own = state();
     return {
       own: { ...own, firing: [...own.firing, ...silent.firing], active: [...own.active, ...silent.active] },
-      others: asked.map(({ answer }) => answer).filter(isReadable),
+      others: asked.map(({ value }) => value ?? null).filter(isReadable),
       members: options.members().map((member) => member.id),
     };
   };

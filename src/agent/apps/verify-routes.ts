@@ -1,4 +1,5 @@
 // Lets `deploy` and `rollback` find out whether the stored copies of an image are sound, before they rely on them.
+
 import type { ImageGuard } from '../../apps/host/image-guard.ts';
 import { type ImageDamage, type ImageDamages, imagePath, type PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
@@ -6,6 +7,7 @@ import { isObject } from '../../base/json.ts';
 import { ownEntry } from '../../base/own-entry.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
+import { askHost, askMembers } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { forDeployers } from './for-deployers.ts';
 
@@ -38,12 +40,12 @@ export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutes
       .filter(
         ({ hostname, liveness }) => liveness === 'alive' && paths.some((path) => before[hostname]?.includes(path)),
       );
-    const ask = async ({ addr }: { readonly addr: string }): Promise<readonly ImageDamage[]> => {
-      // A host of version 0.4.0 lacks the route.
-      const answer = await http.postOnce(addr, peerPath, { paths }, timeoutMs, maxBytes).catch(() => null);
-      return Array.isArray(answer) ? answer : [];
-    };
-    const damaged = (await Promise.all([ownDamages(paths), ...holders.map(ask)])).flat();
+    const [own, replies] = await Promise.all([
+      ownDamages(paths),
+      askMembers(holders, { other: ({ addr }) => http.postOnce(addr, peerPath, { paths }, timeoutMs, maxBytes) }),
+    ]);
+    // A host of version 0.4.0 lacks the route.
+    const damaged: ImageDamage[] = [...own, ...replies.flatMap(({ value }) => (Array.isArray(value) ? value : []))];
     const hasSoundCopy = (path: string): boolean =>
       Object.entries(before).some(
         ([host, own]) => own.includes(path) && !damaged.some((each) => each.host === host && each.path === path),
@@ -60,10 +62,11 @@ export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutes
   async function afterRepairs({ damaged, lost }: ImageDamages): Promise<ImageDamages> {
     const repairable = async (host: string): Promise<readonly string[]> => {
       const paths = lost.filter((path) => damaged.some((each) => each.host === host && each.path === path));
-      const addr = peers.members().find(({ hostname }) => hostname === host)?.addr;
-      const ask = async (): Promise<unknown> =>
-        addr && http.postOnce(addr, peerPath, { paths, repair: true }, repairTimeoutMs, maxBytes).catch(() => null);
-      const stuck = paths.length === 0 || host === peers.self.hostname ? await ownStuck(paths) : await ask();
+      if (paths.length === 0) return [];
+      const { value: stuck } = await askHost(peers, host, {
+        own: () => ownStuck(paths),
+        other: ({ addr }) => http.postOnce(addr, peerPath, { paths, repair: true }, repairTimeoutMs, maxBytes),
+      });
       return Array.isArray(stuck) ? paths.filter((path) => !stuck.includes(path)) : [];
     };
     const saved = (await Promise.all([...new Set(damaged.map(({ host }) => host))].map(repairable))).flat();

@@ -1,8 +1,7 @@
 import { type LogAnswer, type LogLine, type LogNote, maxLines } from '../../apps/model/logs.ts';
 import { appOfSandbox } from '../../apps/model/names.ts';
-import { errorText } from '../../base/error-text.ts';
-import { peerFailure } from '../../base/host-capabilities.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
+import { askHost, type Question } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { urgentParameter } from '../http-threads/desk.ts';
 import { holdBack } from './hold-back.ts';
@@ -54,55 +53,34 @@ const timeoutMs = 3_000;
 const singleHostTimeoutMs = 8_000;
 const maxAnswerBytes = 64 * 1024 * 1024;
 
-interface Host {
-  readonly id: string;
-  readonly hostname: string;
-  readonly addr: string;
-  ask(question: OwnQuestion): Promise<OwnAnswer>;
-}
+type Host = Pick<Peers['self'], 'id' | 'hostname'>;
 
 export interface HostAnswer<Answer = Pick<OwnAnswer, 'lines' | 'others'>> {
-  readonly host: Pick<Host, 'id' | 'hostname'>;
+  readonly host: Host;
   /** Null: it did not answer, and the reason is in `notes`. */
   readonly answer: Answer | null;
   readonly notes: readonly LogNote[];
 }
 
 export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLogs {
-  const hosts = (only: string | null): readonly Host[] =>
-    only === null ? allHosts(timeoutMs) : allHosts(singleHostTimeoutMs).filter(({ hostname }) => hostname === only);
-  const allHosts = (limitMs: number): readonly Host[] => [
-    { ...peers.self, ask: own },
-    ...peers.members().map(
-      ({ id, hostname, addr, liveness }): Host => ({
-        id,
-        hostname,
-        addr,
-        async ask(question) {
-          if (liveness === 'dead') throw new Error('the host is not reachable');
-          // A single request has already waited in the queue of this agent. Followers ask several times per second.
-          const path = question.follow ? peerLogsPath : `${peerLogsPath}?${urgentParameter}`;
-          const answer = await http.postJson(addr, path, question, limitMs, maxAnswerBytes);
-          if (!isOwnAnswer(answer)) throw new Error('its answer is not understood');
-          return answer;
-        },
-      }),
-    ),
-  ];
-
-  const ask = async (host: Host, question: OwnQuestion): Promise<HostAnswer<OwnAnswer>> => {
-    try {
-      const answer = await host.ask(question);
-      return { host, answer, notes: answer.notes.map((text) => ({ host: host.hostname, text })) };
-    } catch (error) {
-      return { host, answer: null, notes: [{ host: host.hostname, text: reasonOf(error, peers, host.addr) }] };
-    }
-  };
+  const hosts = (only: string | null): readonly Host[] => logHosts(peers, only);
+  const ask = (host: Host, only: string | null, question: OwnQuestion): Promise<HostAnswer<OwnAnswer>> =>
+    askForLogs(peers, host, {
+      own: () => own(question),
+      async other({ addr }) {
+        // A single request has already waited in the queue of this agent. Followers ask several times per second.
+        const path = question.follow ? peerLogsPath : `${peerLogsPath}?${urgentParameter}`;
+        const limitMs = only === null ? timeoutMs : singleHostTimeoutMs;
+        const answer = await http.postJson(addr, path, question, limitMs, maxAnswerBytes);
+        if (!isOwnAnswer(answer)) throw new Error('its answer is not understood');
+        return answer;
+      },
+    });
 
   const first = async (question: LogQuestion, follow: boolean) => {
     const { name, lines, since } = question;
     const answers = await Promise.all(
-      hosts(question.host).map((host) => ask(host, { name, lines, since, after: null, follow })),
+      hosts(question.host).map((host) => ask(host, question.host, { name, lines, since, after: null, follow })),
     );
     const isKnown = answers.some(({ answer }) => answer !== null && answer.others === null);
     return { answers, noLog: isKnown ? null : whyNoLog(question, answers) };
@@ -160,12 +138,16 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
           const places = known?.places ?? null;
           followed.set(host.id, { isMissing: known?.isMissing ?? false, places, isAsked: true, dueMs: 0 });
           // From a host that has not answered yet, request everything since the reader connected.
-          void ask(host, { name: question.name, lines: maxLines, since: startMs, after: places, follow: true }).then(
-            (answered) => {
-              readMs.set(host.id, now);
-              if (!over) note(answered);
-            },
-          );
+          void ask(host, question.host, {
+            name: question.name,
+            lines: maxLines,
+            since: startMs,
+            after: places,
+            follow: true,
+          }).then((answered) => {
+            readMs.set(host.id, now);
+            if (!over) note(answered);
+          });
         }
       };
 
@@ -226,8 +208,18 @@ export function whyNoLog({ text, host }: LogQuestion, answers: readonly HostAnsw
   return { error: parts.join('; '), isUnanswered: false };
 }
 
-export function reasonOf(error: unknown, peers: Pick<Peers, 'members'>, addr: string): string {
-  return `no logs: ${peerFailure(peers.members(), addr, 'logs', errorText(error))}`;
+export function logHosts(peers: Pick<Peers, 'self' | 'members'>, only: string | null): readonly Host[] {
+  return [peers.self, ...peers.members()].filter(({ hostname }) => hostname === (only ?? hostname));
+}
+
+export async function askForLogs<T extends Pick<OwnAnswer, 'notes'>>(
+  peers: Pick<Peers, 'self' | 'members'>,
+  host: Host,
+  question: Question<T>,
+): Promise<HostAnswer<T>> {
+  const reply = await askHost(peers, host, { ...question, needs: 'logs', lostText: 'the host is not reachable' });
+  const notes = reply.silence === null ? reply.value.notes : [`no logs: ${reply.reason}`];
+  return { host, answer: reply.value ?? null, notes: notes.map((text) => ({ host: host.hostname, text })) };
 }
 
 export function isOwnAnswer(value: unknown): value is OwnAnswer {

@@ -1,6 +1,6 @@
-import { errorText } from '../../base/error-text.ts';
 import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
-import type { Member, Peers } from '../../verwalter/ports.ts';
+import { askMembers, valueOrReason } from '../../verwalter/ask-hosts.ts';
+import type { Peers } from '../../verwalter/ports.ts';
 import type { LeaderHttp } from './leader.ts';
 
 export interface RenderEverywhereOptions {
@@ -18,16 +18,14 @@ const maxBytes = 4096;
  * Responds with {"nodes": {HOST: "ok" or a reason}}, plus `error` if any node failed.
  */
 export async function renderEverywhere({ peers, http }: RenderEverywhereOptions): Promise<HttpReply> {
-  async function ask({ addr, hostname, liveness }: Member): Promise<readonly [string, string]> {
-    if (liveness === 'dead') return [hostname, 'dead'];
-    try {
-      await http.postOnce(addr, peerPath, {}, timeoutMs, maxBytes);
-      return [hostname, 'ok'];
-    } catch (error) {
-      return [hostname, errorText(error)];
-    }
-  }
-  const nodes = [[peers.self.hostname, 'ok'] as const, ...(await Promise.all(peers.members().map(ask)))];
+  const replies = await askMembers(peers.members(), {
+    other: ({ addr }) => http.postOnce(addr, peerPath, {}, timeoutMs, maxBytes).then(() => 'ok'),
+    lostText: 'dead',
+  });
+  const nodes = [
+    [peers.self.hostname, 'ok'] as const,
+    ...replies.map((reply) => [reply.host.hostname, valueOrReason(reply)] as const),
+  ];
   const failed = nodes.filter(([, words]) => words !== 'ok').map(([hostname, words]) => `${hostname}: ${words}`);
   const answer = { nodes: Object.fromEntries(nodes.sort(([a], [b]) => (a < b ? -1 : 1))) };
   return json(failed.length === 0 ? answer : { ...answer, error: `not on all hosts: ${failed.join('; ')}` });

@@ -6,6 +6,7 @@ import { quorum } from '../../cluster/election/quorum.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { Member } from '../../cluster/views.ts';
 import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { askMembers } from '../../verwalter/ask-hosts.ts';
 import { unconfirmedFailure } from '../records/majority.ts';
 import type { RecordStore } from '../records/store.ts';
 import { removedKind } from './follow.ts';
@@ -216,16 +217,11 @@ function find(
 
 /** Tries twice, because a busy node may answer late. Returns the host names of the nodes that failed. */
 async function exchange(records: Pick<RecordStore, 'exchange'>, nodes: readonly Member[]): Promise<readonly string[]> {
-  const attempt = async (node: Member): Promise<readonly Member[]> => {
-    try {
-      await records.exchange(node.addr);
-      return [];
-    } catch {
-      return [node];
-    }
+  const failing = async (asked: readonly Member[]): Promise<readonly Member[]> => {
+    const replies = await askMembers(asked, { other: ({ addr }) => records.exchange(addr) });
+    return replies.flatMap(({ host, silence }) => (silence === null ? [] : host));
   };
-  const failed = (await Promise.all(nodes.map(attempt))).flat();
-  return (await Promise.all(failed.map(attempt))).flat().map(({ hostname }) => hostname);
+  return (await failing(await failing(nodes))).map(({ hostname }) => hostname);
 }
 
 function refused(danger: Danger, error: string, more: object): HttpReply {

@@ -1,4 +1,5 @@
 // Files with private keys, named by their digests. Agents hand them out only over TLS.
+
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { isObject } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
+import { askMembers } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { routerPath } from '../router/layout.ts';
@@ -86,7 +88,7 @@ export function keyFiles({ settings, peers, http }: KeyFileOptions): KeyFiles {
       write(text);
       // The others fetch it: only the server of a request knows whether the connection is encrypted.
       const news = { digest: digestOf(text), from: peers.self.id };
-      await Promise.allSettled(others().map(({ addr }) => http.postJson(addr, peerPath, news, timeoutMs, maxBytes)));
+      await askMembers(others(), { other: ({ addr }) => http.postJson(addr, peerPath, news, timeoutMs, maxBytes) });
       return news.digest;
     },
     keepOnly(digests) {

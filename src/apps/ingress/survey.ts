@@ -2,6 +2,7 @@
 
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { VrrpCount, VrrpProbe } from '../../lithos/floating/api.ts';
+import { askHost } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { Readiness } from '../router/readiness.ts';
 import type { DnsStatus } from './api.ts';
@@ -31,15 +32,16 @@ export interface SurveyOptions {
 const reportMs = probeMs + 500;
 const maxBytes = 256 * 1024;
 
-function addrOf({ peers }: SurveyOptions, id: string): string | undefined {
-  return peers.members().find((member) => member.id === id && member.liveness !== 'dead')?.addr;
-}
-
 async function reportOf(options: SurveyOptions, id: string): Promise<RouterReport | null> {
-  if (id === options.peers.self.id) return options.ownReport();
-  const addr = addrOf(options, id);
-  if (addr === undefined) return null;
-  return options.http.getJson(addr, reportPath, reportMs, maxBytes).catch(() => null) as Promise<RouterReport | null>;
+  const { value } = await askHost(
+    options.peers,
+    { id },
+    {
+      own: options.ownReport,
+      other: ({ addr }) => options.http.getJson(addr, reportPath, reportMs, maxBytes) as Promise<RouterReport>,
+    },
+  );
+  return value ?? null;
 }
 
 /** A router serves without its agent. The agent comes first, because a firewall may admit only a CDN to the router. */
@@ -61,19 +63,20 @@ export async function dnsStatusOf(options: SurveyOptions, observed: readonly Obs
 }
 
 /** Null: the host has not answered. */
-export async function trialOn(options: SurveyOptions, { id }: RouterHost, ip: string): Promise<AddressTrial | null> {
-  if (id === options.peers.self.id) return tryAddress(ip);
-  const addr = addrOf(options, id);
-  if (addr === undefined) return null;
-  const answer = await options.http.postOnce(addr, trialPath, { ip }, trialMs + reportMs, maxBytes).catch(() => null);
-  return (answer as { readonly trial: AddressTrial } | null)?.trial ?? null;
+export async function trialOn(options: SurveyOptions, host: RouterHost, ip: string): Promise<AddressTrial | null> {
+  const { value } = await askHost(options.peers, host, {
+    own: async () => ({ trial: await tryAddress(ip) }),
+    other: ({ addr }) => options.http.postOnce(addr, trialPath, { ip }, trialMs + reportMs, maxBytes),
+  });
+  return (value as { readonly trial: AddressTrial } | undefined)?.trial ?? null;
 }
 
 export function probeAsker(options: SurveyOptions): AskProbe {
-  async function ask(id: string, probe: VrrpProbe): Promise<unknown> {
-    if (id === options.peers.self.id) return options.ownProbe(probe);
-    const addr = addrOf(options, id);
-    return addr === undefined ? null : options.http.postOnce(addr, vrrpPath, { ...probe }, trialMs, maxBytes);
-  }
-  return async ({ id }, probe) => ((await ask(id, probe).catch(() => null)) as VrrpCount | null)?.received ?? null;
+  return async (host, probe) => {
+    const { value } = await askHost(options.peers, host, {
+      own: () => options.ownProbe(probe),
+      other: ({ addr }) => options.http.postOnce(addr, vrrpPath, { ...probe }, trialMs, maxBytes) as Promise<VrrpCount>,
+    });
+    return value?.received ?? null;
+  };
 }

@@ -1,19 +1,19 @@
 // Measures the disk of this host on request, and collects the answers of all hosts.
+
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskOf } from '../../base/disk-budget.ts';
 import { errorText } from '../../base/error-text.ts';
-import { peerFailure } from '../../base/host-capabilities.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { plainFolderOf } from '../../lithos/volumes/pool.ts';
 import { writtenRootOf } from '../../lithos/written/places.ts';
+import { askHosts, valueOrReason } from '../../verwalter/ask-hosts.ts';
 import type { StorageContext } from './context.ts';
 import { type DiskPart, type DisksView, diskPath, type HostDisk } from './model/disk.ts';
 import { volumesRootOf } from './pool/installed.ts';
 import { poolFileOf } from './pool/pool.ts';
 import { run } from './pool/programs.ts';
-import { hostNamed } from './routes.ts';
 
 const peerPath = '/v1/peer/disk';
 const measureMs = 120_000;
@@ -80,21 +80,17 @@ export function diskRoutes(context: StorageContext): readonly Route[] {
     return running;
   }
 
-  async function ask(host: string): Promise<HostDisk | string> {
-    const node = hostNamed(peers, host);
-    if (node === undefined) return 'it is lost';
-    if (node.id === peers.self.id) return own();
-    return http.getJson(node.addr, peerPath, measureMs, maxBytes).then(
-      (answer) => (answer as { readonly disk: HostDisk | string }).disk,
-      (error) => peerFailure(peers.members(), node.addr, 'disk', errorText(error)),
-    );
-  }
-
   async function all({ query }: HttpRequest): Promise<HttpReply> {
     const known = [...new Set([...Object.keys(state()?.hosts ?? {}), peers.self.hostname])].sort();
     const only = query.get('host');
     if (only !== null && !known.includes(only)) return problem(404, `there is no host ${only}`);
-    const answers = await Promise.all((only === null ? known : [only]).map(async (host) => [host, await ask(host)]));
+    const replies = await askHosts(peers, only === null ? known : [only], {
+      own,
+      other: async ({ addr }) =>
+        ((await http.getJson(addr, peerPath, measureMs, maxBytes)) as { readonly disk: HostDisk | string }).disk,
+      needs: 'disk',
+    });
+    const answers = replies.map((reply) => [reply.host, valueOrReason(reply)]);
     const view: DisksView = {
       hosts: Object.fromEntries(answers.filter(([, answer]) => typeof answer !== 'string')),
       silent: Object.fromEntries(answers.filter(([, answer]) => typeof answer === 'string')),

@@ -6,6 +6,7 @@ import { isObject } from '../../base/json.ts';
 import { refusalFor } from '../../http/access/rights.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { askHosts, livingHost, valueOrReason } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { appNamePattern } from '../model/names.ts';
 import { type AppsState, volumesOf } from '../model/state.ts';
@@ -39,12 +40,6 @@ const peerPath = '/v1/peer/volumes';
 const listMs = 5_000;
 const maxBytes = 64 * 1024 * 1024;
 const noKeeper = 'the volume service does not run there; see stellwerk doctor on that host';
-
-export function hostNamed(peers: VolumeRoutesOptions['peers'], name: unknown): Peers['self'] | undefined {
-  return [peers.self, ...peers.members().filter(({ liveness }) => liveness !== 'dead')].find(
-    ({ hostname }) => hostname === name,
-  );
-}
 
 function reasonOf(error: unknown): string {
   return error instanceof KeeperError && error.code === 'absent' ? noKeeper : errorText(error);
@@ -86,33 +81,23 @@ async function ownList({ keeper, kept }: VolumeRoutesOptions, query: URLSearchPa
   return { ...list, volumes: Object.fromEntries(volumes) };
 }
 
-async function listOf(
-  options: VolumeRoutesOptions,
-  host: string,
-  query: URLSearchParams,
-): Promise<KeeperList | string> {
-  const { peers, http } = options;
-  const node = hostNamed(peers, host);
-  if (node === undefined) return 'it is lost';
-  if (node.id === peers.self.id) return ownList(options, query);
-  // The receiver drops the ? of an empty query, so the signature would not match.
-  const path = query.size === 0 ? peerPath : `${peerPath}?${query}`;
-  return http.getJson(node.addr, path, listMs, maxBytes).then(
-    (answer) => (answer as { readonly list: KeeperList | string }).list,
-    (error) => failureOf(options, node.addr, error),
-  );
-}
-
 /** Asks all living hosts. `query` is that of GET /v1/volumes. */
 export async function listVolumes(options: VolumeRoutesOptions, query = new URLSearchParams()): Promise<VolumesView> {
   const app = query.get('app');
   const asked = new URLSearchParams({ ...(app !== null && { app }), ...(query.has('fresh') && { fresh: '' }) });
   // A restore chooses the first host that has its snapshot, and a drained one would refuse the volume.
   const all = Object.keys(options.state()?.hosts ?? {});
-  const drained = new Set(all.filter((host) => options.isDrained(hostNamed(options.peers, host)?.id ?? '')));
+  const drained = new Set(all.filter((host) => options.isDrained(livingHost(options.peers, host)?.id ?? '')));
   const hosts = [...all.filter((host) => !drained.has(host)), ...drained];
-  const answers = await Promise.all(hosts.map(async (host) => [host, await listOf(options, host, asked)] as const));
-  return volumesView(options.state(), new Map(answers), app);
+  // The receiver drops the ? of an empty query, so the signature would not match.
+  const path = asked.size === 0 ? peerPath : `${peerPath}?${asked}`;
+  const replies = await askHosts(options.peers, hosts, {
+    own: () => ownList(options, asked),
+    other: async ({ addr }) =>
+      ((await options.http.getJson(addr, path, listMs, maxBytes)) as { readonly list: KeeperList | string }).list,
+    needs: 'snapshots',
+  });
+  return volumesView(options.state(), new Map(replies.map((reply) => [reply.host, valueOrReason(reply)])), app);
 }
 
 export function volumeRoutes(options: VolumeRoutesOptions): readonly Route[] {
@@ -152,7 +137,7 @@ export function volumeRoutes(options: VolumeRoutesOptions): readonly Route[] {
     const needed = name === 'rename' ? to : name === 'discard' ? snapshot : '';
     if (!appNamePattern.test(app) || typeof host !== 'string' || typeof needed !== 'string')
       return problem(400, 'the body is {"host": NAME}, and also has "to" for rename and "snapshot" for discard');
-    const node = hostNamed(peers, host);
+    const node = livingHost(peers, String(host));
     if (node === undefined) return problem(404, `${host} is unknown or lost`);
     const operation: Operation = {
       ...{ name, app, volume },

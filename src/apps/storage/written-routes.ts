@@ -3,18 +3,16 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Readable } from 'node:stream';
-import { errorText } from '../../base/error-text.ts';
-import { peerFailure } from '../../base/host-capabilities.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import { canHoldOverlay } from '../../lithos/written/disk.ts';
 import { keptFoldersOf, leafOf, upperOf } from '../../lithos/written/places.ts';
+import { askHosts, valueOrReason } from '../../verwalter/ask-hosts.ts';
 import { parseInstance, sandboxOf } from '../model/names.ts';
 import { type AppState, appsOf, containerName, specOf } from '../model/state.ts';
 import type { StorageContext } from './context.ts';
 import { writtenRootIn } from './disk-routes.ts';
 import { dataFolders, type WrittenData, type WrittenFile, type WrittenView } from './model/written.ts';
 import { start } from './pool/programs.ts';
-import { hostNamed } from './routes.ts';
 
 const peerPath = '/v1/peer/written';
 /** Commands wait for the answer, so a large folder is read only in part. */
@@ -103,17 +101,6 @@ export function writtenRoutes({ cluster: peers, http, state, tree, sync }: Stora
     return { instances, discarded, ...(isInMemory && { cannotKeep: [peers.self.hostname] }) };
   }
 
-  async function ask(host: string, app: AppState, withDiscarded: boolean): Promise<HostAnswer | string> {
-    const node = hostNamed(peers, host);
-    if (node === undefined) return 'its agent does not answer';
-    if (node.id === peers.self.id) return own(app, withDiscarded).catch(errorText);
-    const path = `${peerPath}?app=${app.name}${withDiscarded ? '&discarded' : ''}`;
-    return http.getJson(node.addr, path, 2 * listMs, mostListedBytes).then(
-      (answer) => answer as HostAnswer,
-      (error) => peerFailure(peers.members(), node.addr, 'kept-files', errorText(error)),
-    );
-  }
-
   async function all({ params, query }: HttpRequest): Promise<HttpReply> {
     const app = appNamed(params.app);
     if (app === undefined) return problem(404, `there is no app ${params.app}`);
@@ -123,9 +110,14 @@ export function writtenRoutes({ cluster: peers, http, state, tree, sync }: Stora
     // Former instances may have run on any host.
     const withDiscarded = query.has('discarded') && writers.some(({ files }) => files);
     const hosts = withDiscarded ? Object.keys(state()?.hosts ?? {}) : [...new Set(writers.map(({ host }) => host))];
-    const answers = await Promise.all(
-      hosts.sort().map(async (host) => [host, await ask(host, app, withDiscarded)] as const),
-    );
+    const path = `${peerPath}?app=${app.name}${withDiscarded ? '&discarded' : ''}`;
+    const replies = await askHosts(peers, hosts.sort(), {
+      own: () => own(app, withDiscarded),
+      other: ({ addr }) => http.getJson(addr, path, 2 * listMs, mostListedBytes) as Promise<HostAnswer | string>,
+      needs: 'kept-files',
+      lostText: 'its agent does not answer',
+    });
+    const answers = replies.map((reply) => [reply.host, valueOrReason(reply)] as const);
     const found = answers.flatMap(([, answer]) => (typeof answer === 'string' ? [] : answer));
     const cannotKeep = found.flatMap((answer) => answer.cannotKeep ?? []);
     const view: WrittenView = {

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { parseInteger } from '../../config/number-text.ts';
 import { formatProblem } from '../../config/problem.ts';
-import { ArchiveRefused } from '../../oci/refusal.ts';
+import { ImageRefused } from '../../oci/refusal.ts';
 import { progressLine } from '../../terminal/progress-line.ts';
 import { loadMaster } from '../config/master.ts';
 import { loadSandbox } from '../config/sandbox.ts';
@@ -60,7 +60,7 @@ export async function importImage(options: ImageOptions): Promise<number> {
     return 0;
   } catch (error) {
     say.end();
-    if (error instanceof ArchiveRefused) return fail([`${options.source}: ${error.message}`]);
+    if (error instanceof ImageRefused) return fail([`${options.source}: ${error.message}`]);
     const { code, path, message } = error as NodeJS.ErrnoException;
     return fail([code === undefined ? message : `${path ?? options.source}: ${code}`]);
   }

@@ -5,7 +5,7 @@ import type { Losses } from '../../oci/layer.ts';
 import { findImage } from '../../oci/layout.ts';
 import { placeIn } from '../../oci/place.ts';
 import { anyOf, machinePlatform } from '../../oci/platform.ts';
-import { ArchiveRefused } from '../../oci/refusal.ts';
+import { ImageRefused } from '../../oci/refusal.ts';
 import { openSource } from '../../oci/source.ts';
 import { unpackLayer } from '../../oci/unpack.ts';
 import { writeService } from './service.ts';
@@ -38,7 +38,7 @@ function none(): Losses {
 
 /**
  * Unpacks an image under a temporary name and renames it when complete. An interrupted import therefore leaves nothing
- * that looks like an image, and the next import removes its leftovers. Throws a ArchiveRefused.
+ * that looks like an image, and the next import removes its leftovers. Throws a ImageRefused.
  */
 export async function importInto({ source, imageDir, maxBytes, progress }: ImportOptions): Promise<Imported> {
   mkdirSync(imageDir, { recursive: true });
@@ -59,7 +59,7 @@ export async function importInto({ source, imageDir, maxBytes, progress }: Impor
     const count = (more: number): void => {
       bytes += more;
       if (bytes > maxBytes)
-        throw new ArchiveRefused(`it unpacks to more than ${maxBytes} bytes; --max-bytes allows more`);
+        throw new ImageRefused(`it unpacks to more than ${maxBytes} bytes; --max-bytes allows more`);
     };
     const isRoot = process.geteuid?.() === 0;
     for (const [index, layer] of image.layers.entries()) {

@@ -20,7 +20,7 @@ import { type Header, pack } from 'tar-stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { importInto } from '../../../src/lithos/oci/import.ts';
 import { partsOf } from '../../../src/oci/place.ts';
-import { ArchiveRefused } from '../../../src/oci/refusal.ts';
+import { ImageRefused } from '../../../src/oci/refusal.ts';
 import { skipped } from '../../support/skipped.ts';
 
 type Entry = Partial<Header> & { readonly name: string; readonly text?: string };
@@ -100,7 +100,7 @@ async function refusal(source: Promise<string> | string, maxBytes?: number): Pro
   try {
     await run(await source, maxBytes);
   } catch (error) {
-    if (!(error instanceof ArchiveRefused)) throw error;
+    if (!(error instanceof ImageRefused)) throw error;
     expect(readdirSync(imageDir)).toEqual([]);
     return error.message;
   }

@@ -8,13 +8,13 @@ import { loadMaster } from '../../../lithos/config/master.ts';
 import type { Member, Peers } from '../../../verwalter/ports.ts';
 import { urgentParameter } from '../../http-threads/desk.ts';
 import {
-  type HostAnswer,
+  askForLogs,
   isOwnAnswer,
   type LogQuestion,
+  logHosts,
   merged,
   type NoLog,
   peerLogsPath,
-  reasonOf,
   whyNoLog,
 } from '../cluster-logs.ts';
 import type { OwnQuestion } from '../own-logs.ts';
@@ -56,8 +56,7 @@ export function logSearch({ peers, http, searcher, masterFile, settings }: LogSe
     return answer as Found;
   }
 
-  async function ofPeer({ addr, liveness, version }: Member, search: Search): Promise<Found> {
-    if (liveness === 'dead') throw new Error('the host is not reachable');
+  async function ofPeer({ addr, version }: Member, search: Search): Promise<Found> {
     if (can(levelOfVersion(version), 'log-search')) return post(addr, peerSearchPath, search);
     const question: OwnQuestion = {
       name: search.name,
@@ -78,22 +77,9 @@ export function logSearch({ peers, http, searcher, masterFile, settings }: LogSe
     async all(question) {
       const { name, lines, since, until, pattern } = question;
       const search = { name, lines, since, until, pattern };
-      const hosts = [
-        { ...peers.self, ask: () => own(search) },
-        ...peers.members().map((member) => ({ ...member, ask: () => ofPeer(member, search) })),
-      ].filter(({ hostname }) => hostname === (question.host ?? hostname));
-      let more = false;
-      const answers = await Promise.all(
-        hosts.map(async (host): Promise<HostAnswer> => {
-          try {
-            const answer = await host.ask();
-            more ||= answer.more;
-            return { host, answer, notes: answer.notes.map((text) => ({ host: host.hostname, text })) };
-          } catch (error) {
-            return { host, answer: null, notes: [{ host: host.hostname, text: reasonOf(error, peers, host.addr) }] };
-          }
-        }),
-      );
+      const asked = { own: () => own(search), other: (member: Member) => ofPeer(member, search) };
+      const answers = await Promise.all(logHosts(peers, question.host).map((host) => askForLogs(peers, host, asked)));
+      const more = answers.some(({ answer }) => answer?.more);
       if (!answers.some(({ answer }) => answer?.others === null)) return whyNoLog(question, answers);
       const count = answers.reduce((sum, { answer }) => sum + (answer?.lines.length ?? 0), 0);
       return { ...merged(answers, lines), more: more || count > lines };

@@ -8,7 +8,7 @@ import { extract, type Header } from 'tar-stream';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { isFileType, namingPath, refuseDamaged, whiteout } from '../../../oci/layer.ts';
 import { partsOf } from '../../../oci/place.ts';
-import { ArchiveRefused } from '../../../oci/refusal.ts';
+import { ImageRefused } from '../../../oci/refusal.ts';
 import { wholeTar } from '../../../oci/whole-tar.ts';
 import { digestsOf } from '../image/read-folder.ts';
 import type { Attributes, Item } from '../image/tree.ts';
@@ -42,7 +42,7 @@ export async function readFlatLayer(tar: Readable, folder: string): Promise<read
   for await (const entry of archive) {
     const { header } = entry;
     const parts = partsOf(header.name);
-    if (parts === null) throw new ArchiveRefused(`${JSON.stringify(header.name)} leads out of the image`);
+    if (parts === null) throw new ImageRefused(`${JSON.stringify(header.name)} leads out of the image`);
     const name = parts.at(-1);
     if (name?.startsWith(whiteout)) entries.push({ kind: 'whiteout', parts });
     else if (name !== undefined)
@@ -71,8 +71,8 @@ async function entryOf(
   const attributes = attributesOf(header);
   const target = header.linkname ?? '';
   if (parts.some((part) => Buffer.byteLength(part) > maxNameBytes))
-    throw new ArchiveRefused(`${header.name}: a name is longer than ${maxNameBytes} bytes`);
-  if (header.type === 'symlink' && target === '') throw new ArchiveRefused(`${header.name}: the link has no target`);
+    throw new ImageRefused(`${header.name}: a name is longer than ${maxNameBytes} bytes`);
+  if (header.type === 'symlink' && target === '') throw new ImageRefused(`${header.name}: the link has no target`);
   const withItem = (item: Item): FlatEntry => ({ kind: 'item', parts, item });
   if (header.type === 'directory') return withItem({ kind: 'folder', attributes });
   if (header.type === 'symlink') return withItem({ kind: 'link', target: toBytes(target), attributes });

@@ -7,7 +7,7 @@ import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { opaque, whiteout } from '../../../oci/layer.ts';
 import type { Image, Layer } from '../../../oci/layout.ts';
 import { partsOf } from '../../../oci/place.ts';
-import { ArchiveRefused } from '../../../oci/refusal.ts';
+import { ImageRefused } from '../../../oci/refusal.ts';
 import { readLayer } from '../../../oci/unpack.ts';
 import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
 import type { BuildCache } from '../cache.ts';
@@ -125,7 +125,7 @@ class FlatImage {
     const name = parts.at(-1) ?? '';
     const folder = posix.dirname(this.#placeOf(parts));
     const hidden = name.slice(whiteout.length);
-    if (['', '.', '..'].includes(hidden)) throw new ArchiveRefused(`${parts.join('/')}: invalid whiteout name`);
+    if (['', '.', '..'].includes(hidden)) throw new ImageRefused(`${parts.join('/')}: invalid whiteout name`);
     const path = posix.join(folder, toBytes(hidden));
     if (name === opaque) this.#clear(folder, kept);
     else if (!kept.has(path)) this.#remove(path);
@@ -138,7 +138,7 @@ class FlatImage {
     const path = this.#placeOf(parts);
     const parent = items.get(posix.dirname(path));
     if (parent === undefined) this.#tree.makeFolder(`/${parts.slice(0, -1).join('/')}`);
-    else if (parent.kind !== 'folder') throw new ArchiveRefused(`${parts.join('/')}: its parent is not a folder`);
+    else if (parent.kind !== 'folder') throw new ImageRefused(`${parts.join('/')}: its parent is not a folder`);
     if (entry.kind !== 'item' || entry.item.kind !== 'folder') this.#remove(path);
     if (entry.kind === 'item') items.set(path, entry.item);
     else if (entry.kind === 'hard-link') this.#link(path, parts.join('/'), entry.target);
@@ -149,11 +149,11 @@ class FlatImage {
   #link(path: string, name: string, linkname: string): void {
     const { items } = this.#tree;
     const parts = partsOf(linkname);
-    if (parts === null) throw new ArchiveRefused(`${name}: its hard link leads out of the image`);
+    if (parts === null) throw new ImageRefused(`${name}: its hard link leads out of the image`);
     const place = this.#placeOf(parts);
     const target = items.get(place);
     if (target?.attributes === undefined || target.kind === 'folder')
-      throw new ArchiveRefused(`${name}: its hard link to ${linkname} finds no file`);
+      throw new ImageRefused(`${name}: its hard link to ${linkname} finds no file`);
     const linked = { ...target, attributes: { inode: this.#inodes++, ...target.attributes } };
     items.set(place, linked).set(path, linked);
   }

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { can, levelOfHost } from '../../../base/host-capabilities.ts';
 import { RequestFailure } from '../../../http/route.ts';
+import { askMembers, valueOrReason } from '../../../verwalter/ask-hosts.ts';
 import { type Access, locationOf, openAccess, sealAccess } from './access.ts';
 import type { Origin, SetupAnswer, SetupRequest } from './api.ts';
 import { isOrigin } from './catalog.ts';
@@ -141,15 +142,15 @@ function isReadOnly(folder: string): boolean {
 }
 
 async function askOthers(context: BackupContext, target: Target): Promise<SetupAnswer['unable']> {
-  const others = context.peers.members().filter(({ liveness }) => liveness !== 'dead');
-  const answers = await Promise.all(
-    others.map(({ hostname, addr }) =>
-      context.http.postOnce(addr, probePath, target, 2 * patienceMs.request, 65_536).then(
-        (answer) => [hostname, (answer as { readonly reason: string | null }).reason] as const,
-        (error: unknown) => [hostname, errorText(error)] as const,
-      ),
-    ),
-  );
+  const replies = await askMembers(context.peers.members(), {
+    async other({ addr }) {
+      const answer = await context.http.postOnce(addr, probePath, target, 2 * patienceMs.request, 65_536);
+      return (answer as { readonly reason: string | null }).reason;
+    },
+  });
+  const answers = replies
+    .filter(({ silence }) => silence !== 'lost')
+    .map((reply) => [reply.host.hostname, valueOrReason(reply)]);
   return Object.fromEntries(answers.flatMap(([host, reason]) => (reason === null ? [] : [[host, reason]])));
 }
 

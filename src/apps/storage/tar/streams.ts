@@ -11,11 +11,11 @@ import type { PeerConnector } from '../../../http/peers/peer-connector.ts';
 import { openPeerSocket } from '../../../http/peers/peer-socket.ts';
 import type { PeerStream } from '../../../http/peers/peer-streams.ts';
 import type { Stream, StreamClient, StreamSocket } from '../../../http/route.ts';
+import { livingHost } from '../../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import { appNamePattern } from '../../model/names.ts';
 import { type Keeper, KeeperError } from '../pool/api.ts';
 import { isVolumeName } from '../pool/store.ts';
-import { hostNamed } from '../routes.ts';
 import { copyTransfer } from './copy.ts';
 import { blockBytes, TarFlow, type TarMessage, type TarQuery, type TarResult, tarPath } from './messages.ts';
 
@@ -150,7 +150,7 @@ function requestOf(query: URLSearchParams, { path: asked, remoteAddress, grant }
 
 function transferOn(options: TarStreamOptions, request: TarRequest, post: Post): StreamClient {
   const { peers, keeper } = options;
-  const node = hostNamed(peers, request.host);
+  const node = livingHost(peers, request.host);
   if (node === undefined) return failed(post, `${request.host} is unknown or lost`);
   return node.id === peers.self.id
     ? localTransfer(keeper, request, post)
@@ -172,7 +172,7 @@ function clientTransfer(options: TarStreamOptions, query: URLSearchParams, socke
   };
   const request = requestOf(query, socket);
   if (typeof request === 'string') return failed(post, request);
-  if (hostNamed(peers, request.host) !== undefined) note(101, null);
+  if (livingHost(peers, request.host) !== undefined) note(101, null);
   const { from, fromHost = '', ...target } = request;
   if (from === undefined) return transferOn(options, target, post);
   const volume = target.volume.replace(/^[^/]*/, from);

@@ -6,7 +6,7 @@ import { type Ending, NotStarted } from '../../../../agent/exec/program.ts';
 import { errorText } from '../../../../base/error-text.ts';
 import { PartlyDone } from '../../../../client/exits.ts';
 import { isBelow } from '../../../../config/paths.ts';
-import { ArchiveRefused } from '../../../../oci/refusal.ts';
+import { ImageRefused } from '../../../../oci/refusal.ts';
 import { lookAround, partlyText, place, scratchPrefix, withScratch } from './local-files.ts';
 import { writeErrorText } from './notes.ts';
 import { packed } from './pack.ts';
@@ -92,7 +92,7 @@ export async function copyOut({ start, remote, local, followsLink, tally }: Tran
     try {
       // If the archive ends early, the end of the program tells why.
       const damage = await unpack(program.output, source.name, copy, tally).catch((error: unknown) => {
-        if (error instanceof ArchiveRefused || /Unexpected end of data/.test(errorText(error))) return errorText(error);
+        if (error instanceof ImageRefused || /Unexpected end of data/.test(errorText(error))) return errorText(error);
         const lacksPath = (error as NodeJS.ErrnoException).syscall === 'write';
         throw lacksPath ? new Error(`cannot write in ${target.folder}: ${errorText(error)}`) : error;
       });
