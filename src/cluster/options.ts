@@ -1,5 +1,5 @@
 import { splitAddr } from '../base/address.ts';
-import type { Clock } from '../base/clock.ts';
+import type { StepClock } from '../base/clock.ts';
 import type { ElectionConfig } from './election/config.ts';
 import type { GossipConfig } from './gossip/config.ts';
 import type { InterfaceAddress } from './own-addresses.ts';
@@ -36,7 +36,7 @@ export interface ClusterOptions {
   readonly storageDir: string | null;
   /** Writes a log line. Each kind of line is logged at most once a minute, so that other hosts cannot fill the log. */
   readonly log: (line: string) => void;
-  readonly clock?: Clock;
+  readonly clock?: StepClock;
   /** Overrides the timing; for tests. */
   readonly election?: Partial<ElectionConfig>;
   readonly gossip?: Partial<GossipConfig>;

@@ -1,4 +1,4 @@
-import type { Clock } from '../base/clock.ts';
+import type { StepClock } from '../base/clock.ts';
 import { stillRemembered } from './election/quorum.ts';
 import { addressesOf } from './gossip/addresses.ts';
 import type { Memory } from './memory.ts';
@@ -8,7 +8,7 @@ import type { NodeState } from './node.ts';
 const rememberAfterMs = 2_000;
 
 /** Stores the addresses and the number of the other nodes for the next start. */
-export function peerRememberer(memory: Memory, state: () => NodeState, clock: Clock) {
+export function peerRememberer(memory: Memory, state: () => NodeState, clock: StepClock) {
   const startedMs = clock.nowMs();
   let timer: NodeJS.Timeout | undefined;
 

@@ -1,4 +1,4 @@
-import type { Clock } from '../base/clock.ts';
+import type { StepClock } from '../base/clock.ts';
 import { errorText } from '../base/error-text.ts';
 import { can, levelOfVersion } from '../base/host-capabilities.ts';
 import { createClearText } from './clear-text.ts';
@@ -22,7 +22,7 @@ export interface TransportOptions
   extends Pick<ClusterOptions, 'host' | 'port' | 'machineId' | 'clusterName' | 'datacenter' | 'keys' | 'isOld'> {
   /** Counts the starts of this node. */
   readonly life: number;
-  readonly clock: Clock;
+  readonly clock: StepClock;
   /** Logs a line, unless one with this key was logged recently. */
   readonly say: (key: string, line: string) => void;
   readonly gossip: () => GossipState;

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ContainerReport, Overview, OverviewNode } from '../agent/overview/api.ts';
+import { formatSeconds } from '../base/durations.ts';
 import { errorText } from '../base/error-text.ts';
 import type { RunningCluster, RunningNode } from './cluster.ts';
 import { commandLine } from './cluster.ts';
@@ -31,7 +32,7 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
   let last = Date.now();
   const done = (step: string, saw: string): void => {
     const now = Date.now();
-    story.say(`ok    ${step.padEnd(24)} ${saw} (${((now - last) / 1000).toFixed(1)} s)`);
+    story.say(`ok    ${step.padEnd(24)} ${saw} (${formatSeconds(now - last)})`);
     last = now;
   };
 
@@ -128,7 +129,7 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
     assertAlive(identities);
     done(
       'leader killed',
-      `${leader.layout.name} was leading; ${next.hostname} leads epoch ${next.epoch} after ${(next.afterMs / 1000).toFixed(1)} s, ${identities.size} containers run on`,
+      `${leader.layout.name} was leading; ${next.hostname} leads epoch ${next.epoch} after ${formatSeconds(next.afterMs)}, ${identities.size} containers run on`,
     );
 
     const scheduled = await until('scheduling goes on', 40_000, async () => {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatBytes, formatDuration } from '../../src/base/quantities.ts';
+import { formatDuration } from '../../src/base/durations.ts';
+import { formatBytes } from '../../src/base/quantities.ts';
 import { surveyJson } from '../../src/lithos/ps/json.ts';
 import { painter, printable, wantsColor } from '../../src/lithos/ps/paint.ts';
 import type { SurveyedContainer, SurveyedProgram, SurveyedTree } from '../../src/lithos/ps/survey.ts';

@@ -1,6 +1,6 @@
 // Instances that fall asleep and wake. Their own host records this, so it also works without a leader.
 import { appOfSandbox, parseInstance } from '../../apps/model/names.ts';
-import { formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
 import { type WakeCause, wakingTimeText } from '../../lithos/sleep/api.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { dayOf, type EventRecord, type Latest, recordOf } from './record.ts';

@@ -3,7 +3,7 @@
 import { uncommittedText } from '../../apps/model/process-text.ts';
 import type { AppState, UpdateState } from '../../apps/model/state.ts';
 import { rollsBack } from '../../apps/model/view.ts';
-import { formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
 
 export interface UpdateWords {
   readonly isRollback: boolean;

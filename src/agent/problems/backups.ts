@@ -1,6 +1,6 @@
 import { drillText } from '../../apps/model/drill.ts';
 import type { LeftBackup, TaskView } from '../../apps/storage/backup/api.ts';
-import { formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
 import { utcText } from '../../base/time-text.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';

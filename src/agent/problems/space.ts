@@ -1,5 +1,6 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
 import type { KeeperList } from '../../apps/storage/pool/api.ts';
+import { durationInWords } from '../../base/durations.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { SeriesSource } from '../../cantal/query/source.ts';
 import { isBelow } from '../../config/paths.ts';
@@ -26,7 +27,7 @@ export function spaceFindings({ spaces, apps }: Pick<NodeFacts, 'spaces' | 'apps
     const isLow = share < lowShare && (what !== 'disk' || free < plentyBytes);
     if (!isLow && leftMs > soonMs[what]) return [];
     const left = `${what === 'inodes' ? free : formatBytes(free)} of ${what === 'inodes' ? all : formatBytes(all)} left`;
-    const until = leftMs <= soonMs[what] ? `, full in about ${durationText(leftMs)}` : '';
+    const until = leftMs <= soonMs[what] ? `, full in about ${durationInWords(leftMs)}` : '';
     const isNearlyEmpty = isLow && share < emptyShare;
     return [
       {
@@ -119,10 +120,4 @@ export function trend(values: Float64Array | null, times: readonly number[]): nu
   const ms = (times[first] ?? 0) - (times[last] ?? 0);
   const by = (values[last] ?? 0) - (values[first] ?? 0);
   return first < 0 || ms < minTrendMs || by <= 0 ? null : by / ms;
-}
-
-function durationText(ms: number): string {
-  const minutes = Math.max(1, Math.round(ms / 60_000));
-  if (minutes < 90) return minutes === 1 ? '1 minute' : `${minutes} minutes`;
-  return `${Math.round(minutes / 60)} hours`;
 }

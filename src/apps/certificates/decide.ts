@@ -1,7 +1,7 @@
 // Which certificate a site uses, and when it is renewed.
 
 import { backoffMs } from '../../base/backoff.ts';
-import { formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
 import { utcText } from '../../base/time-text.ts';
 import type { CertificateView } from '../model/api.ts';
 import type { Site } from '../model/sites.ts';

@@ -1,6 +1,7 @@
 // Describes changed settings. Values that may be confidential, such as variables and arguments, are never part of it.
 import { isDeepStrictEqual } from 'node:util';
-import { formatBytes, formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
+import { formatBytes } from '../../base/quantities.ts';
 import type { ContainerConfig } from '../../lithos/config/container.ts';
 import { instancesText } from '../model/autoscale.ts';
 import type { Program, Release, ReleaseProcess } from '../model/release.ts';

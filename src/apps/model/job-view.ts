@@ -1,6 +1,6 @@
 // What people see of jobs and their runs.
 
-import { formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
 import type { AppView, InstanceView, JobRunView, JobView } from './api.ts';
 import { siteOfJobs } from './app-sites.ts';
 import { detachedJob, type EndedRun, type JobState } from './job-state.ts';

@@ -1,4 +1,4 @@
-import { formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
 import type { Kill } from '../../lithos/tree/status.ts';
 import { appOfSandbox, parseInstance } from './names.ts';
 

@@ -1,5 +1,5 @@
 // What people see of sleeping instances.
-import { formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
 import type { AppView, ProcessView, SleepView } from './api.ts';
 import { type AppState, specOf } from './state.ts';
 

@@ -1,6 +1,6 @@
 // What people read about stages.
 
-import { formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
 import { utcText } from '../../base/time-text.ts';
 import { stageOf } from './stages.ts';
 import type { AppState, AppsState } from './state.ts';

@@ -1,6 +1,7 @@
 // What people see of the pairs of sites.
 
-import { formatBytes, formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
+import { formatBytes } from '../../base/quantities.ts';
 import { utcText } from '../../base/time-text.ts';
 import type { StandbyRole, StandbyState, SwitchState } from './standby.ts';
 

@@ -1,6 +1,8 @@
 // Combines the reports of both sites for the scheduler and for people.
+
+import { formatDuration } from '../../base/durations.ts';
 import { ownEntry } from '../../base/own-entry.ts';
-import { formatBytes, formatDuration } from '../../base/quantities.ts';
+import { formatBytes } from '../../base/quantities.ts';
 import type { PairFacts, PairReport, PairState, PartnerFacts, SiteRouters } from '../model/standby.ts';
 import { recoveredText, type StandbyView } from '../model/standby-view.ts';
 import type { PairFigures, SiteReport } from './protocol.ts';

@@ -5,9 +5,10 @@ import type { MeasuredApp } from '../../apps/deployment/cluster/requests.ts';
 import { hasFailed } from '../../apps/model/job-view.ts';
 import { busiestOf, shownTraffic, totalReadyText } from '../../apps/model/process-text.ts';
 import { ungrouped } from '../../apps/model/ungrouped-problems.ts';
+import { roughDuration } from '../../base/durations.ts';
 import { counted } from '../../base/quantities.ts';
 import { aligned } from '../../terminal/table.ts';
-import { durationText, maxDetailed } from '../cluster/status/text.ts';
+import { maxDetailed } from '../cluster/status/text.ts';
 import { appLines, hasProblem, notesOf, trafficText } from './status-text.ts';
 
 const header = ['APP', 'RELEASE', 'SINCE', 'READY', 'ADDRESS', 'TRAFFIC'];
@@ -60,7 +61,7 @@ function rowOf(app: MeasuredApp, now: number): readonly string[] {
   return [
     name,
     release === null ? '-' : `r${release}`,
-    durationText(now - (stopped?.since ?? since ?? now)),
+    roughDuration(now - (stopped?.since ?? since ?? now)),
     [totalReadyText(app), app.paused && 'paused'].filter(Boolean).join(', ') || '-',
     `${urls[0] ?? '-'}${urls.length > 1 ? ` +${urls.length - 1}` : ''}`,
     trafficText(busiestOf(shownTraffic(app, usage))),

@@ -9,11 +9,11 @@ import { readyText, releaseStateText, shownTraffic, uncommittedText } from '../.
 import { scalingNotes } from '../../apps/model/scaling-view.ts';
 import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { isKeptStopped, isNotable, standbyText } from '../../apps/model/standby-view.ts';
+import { roughDuration } from '../../base/durations.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { timeText } from '../../base/time-text.ts';
 import { aligned } from '../../terminal/table.ts';
-import { durationText } from '../cluster/status/text.ts';
 import { attachedRows, detachedRows, lastText, nextText } from './jobs/text.ts';
 
 const dayMs = 86_400_000;
@@ -26,7 +26,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
       ? `${name}: this site is its standby`
       : release === null
         ? `${name}: no release serves`
-        : `${name} r${release}, ${app.stopped ? 'stopped' : `since ${durationText(now - (since ?? now))}`}`;
+        : `${name} r${release}, ${app.stopped ? 'stopped' : `since ${roughDuration(now - (since ?? now))}`}`;
   const expiry = Math.min(...app.certificates.flatMap(({ notAfter }) => notAfter ?? []));
   return [
     [title, ...app.urls, ...(Number.isFinite(expiry) ? [`certificate until ${dateText(expiry)}`] : [])].join('   '),

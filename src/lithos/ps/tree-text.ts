@@ -1,4 +1,5 @@
-import { formatBytes, formatDuration } from '../../base/quantities.ts';
+import { formatDuration } from '../../base/durations.ts';
+import { formatBytes } from '../../base/quantities.ts';
 import { formatProblem } from '../../config/problem.ts';
 import type { Paint } from './paint.ts';
 import type { SurveyedContainer, SurveyedProgram, SurveyedTree } from './survey.ts';

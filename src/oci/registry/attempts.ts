@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
+import { formatDuration } from '../../base/durations.ts';
 import { errorText } from '../../base/error-text.ts';
-import { formatDuration } from '../../base/quantities.ts';
 import type { Answer } from '../../http/download/client.ts';
 import { reasonOf } from '../../http/download/connections.ts';
 import { retryAfterMs as parseRetryAfter } from '../../http/retry-after.ts';

@@ -1,4 +1,5 @@
 // The numbers are those of the table in test/acceptance/datacenters.md. run.ts checks 4 and 15.
+import { formatSeconds } from '../../base/durations.ts';
 import { linkConfig } from '../../datacenters/config.ts';
 import type { Grant } from '../../datacenters/report.ts';
 import { type LinkEffect, type LinkEvent, stateOf } from '../../datacenters/state.ts';
@@ -10,7 +11,7 @@ export class Violation extends Error {
   readonly invariant: number;
 
   constructor(invariant: number, atMs: number, what: string) {
-    super(`invariant ${invariant} at ${(atMs / 1000).toFixed(1)} s: ${what}`);
+    super(`invariant ${invariant} at ${formatSeconds(atMs)}: ${what}`);
     this.invariant = invariant;
   }
 }

@@ -1,4 +1,5 @@
 import { dirname, join } from 'node:path';
+import { formatSeconds } from '../../base/durations.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { readMetadata } from '../configuration/metadata.ts';
@@ -181,6 +182,6 @@ function summaryText(result: Simulated, wallMs: number): string {
   return (
     `${warnings}${result.rounds} rounds, ${result.failed} failed, ${result.differing} gave another schedule: ` +
     `${countsText(result.moves)}; ${result.elections} leader(s); ` +
-    `${(wallMs / 1000).toFixed(1)} s, ${perMinute.toFixed(0)} rounds a minute\n`
+    `${formatSeconds(wallMs)}, ${perMinute.toFixed(0)} rounds a minute\n`
   );
 }

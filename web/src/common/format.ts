@@ -1,5 +1,7 @@
 /** Number formatting. Every function formats null (unknown) as a dash. */
 
+import { tickingDuration } from '../../../src/base/durations.ts';
+
 export const unknown = '–';
 
 const groups = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
@@ -41,13 +43,7 @@ export function formatCpu(share: number | null): string {
 /** The two largest units: "3 s", "4 min 05 s", "2 h 11 min", "5 d 3 h". */
 export function formatDuration(ms: number | null): string {
   if (ms === null || !Number.isFinite(ms)) return unknown;
-  const seconds = Math.floor(Math.max(0, ms) / 1000);
-  if (seconds < 60) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 60) return `${minutes} min ${String(seconds % 60).padStart(2, '0')} s`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 24) return `${hours} h ${String(minutes % 60).padStart(2, '0')} min`;
-  return `${Math.floor(hours / 24)} d ${hours % 24} h`;
+  return tickingDuration(ms);
 }
 
 /** Time since `atMs`; a clock slightly ahead of ours counts as now. */

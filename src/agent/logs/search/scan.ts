@@ -2,7 +2,7 @@
 import { closeSync, existsSync, readSync } from 'node:fs';
 import { runInNewContext } from 'node:vm';
 import { appOfSandbox } from '../../../apps/model/names.ts';
-import { formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { instanceLogOf, sharedLogOf } from '../../../lithos/logs/instance-log.ts';
 import { instanceLogs } from '../../../lithos/logs/limit-logs.ts';
 import { inOrder, type OwnLine, parseLine, parseRequest } from '../line.ts';

@@ -1,6 +1,7 @@
 // The tables that `npm run generate` writes into the manual.
+
+import { formatDuration } from '../../../base/durations.ts';
 import { markdownTable } from '../../../base/markdown-table.ts';
-import { formatDuration } from '../../../base/quantities.ts';
 import { causesOf, problemKinds } from './all.ts';
 import type { Declaration } from './declaration.ts';
 import { ruleCauses } from './monitoring.ts';

@@ -1,5 +1,6 @@
+import { formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { formatBytes } from '../../../base/quantities.ts';
 import { localAgent } from '../../../client/target.ts';
 import { stateText } from '../../../sync/api.ts';
 import { openGate, resolveTargets, streamGate } from '../../../sync/push/gate.ts';

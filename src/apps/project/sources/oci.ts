@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs';
 import pLimit from 'p-limit';
+import { formatDuration } from '../../../base/durations.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { dirname, relative, resolve } from '../../../base/local-path.ts';
-import { formatDuration } from '../../../base/quantities.ts';
 import type { Image } from '../../../oci/layout.ts';
 import { machinePlatform, OtherPlatform } from '../../../oci/platform.ts';
 import { isRemote, parseReference } from '../../../oci/reference.ts';

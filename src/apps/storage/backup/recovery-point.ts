@@ -1,5 +1,5 @@
 // Decides which backups a recovery of the whole cluster takes.
-import { formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { leftIds } from './ancestry.ts';
 import { type Backup, shortId, viewOf } from './catalog.ts';
 import { type Chosen, chooseSets, type SetRules, setOf, withoutSuperseded } from './sets.ts';

@@ -5,8 +5,8 @@ import { chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { redactCredentials } from '../../../base/credentials.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { findProgram } from '../../../base/find-program.ts';
-import { formatDuration } from '../../../base/quantities.ts';
 import { proxyVariablesOf } from '../../../http/proxy/choose.ts';
 import type { Owner } from '../../setup/files.ts';
 import { withoutCapabilities } from '../../setup/without-capabilities.ts';

@@ -1,6 +1,7 @@
 // A set is the backups of an app's volumes that one host has captured at one moment.
+
+import { formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { formatDuration } from '../../../base/quantities.ts';
 import { type BackupView, usualPolicy } from './api.ts';
 
 /** The backups from which a volume may be restored, newest first, by the name of the volume. */

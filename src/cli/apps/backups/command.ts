@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type RequestKind, usualKeepWithinMs, usualPolicy } from '../../../apps/storage/backup/api.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { whole } from '../../../base/whole-option.ts';
 import { attempt, exits } from '../../../client/exits.ts';
 import type { RecoverOptions } from '../../host/backup/recover.ts';

@@ -1,7 +1,8 @@
 import { patiently } from '../../../apps/deployment/cluster/requests.ts';
 import { drillText } from '../../../apps/model/drill.ts';
 import { type BackupsView, type BackupView, backupsPath, type TaskView } from '../../../apps/storage/backup/api.ts';
-import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
+import { formatBytes } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';

@@ -9,7 +9,8 @@ import {
 import type { VolumeUsage } from '../../../apps/storage/pool/api.ts';
 import { calmMs, excessBytes } from '../../../apps/storage/pool/space.ts';
 import { adviceText } from '../../../base/advice.ts';
-import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
+import { formatBytes } from '../../../base/quantities.ts';
 import { aligned } from '../../../terminal/table.ts';
 
 const titles: Readonly<Record<DiskPart['name'], string>> = {

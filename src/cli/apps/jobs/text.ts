@@ -5,7 +5,7 @@ import type { AppView, JobRunView, JobView } from '../../../apps/model/api.ts';
 import { detachedJob, isFailure } from '../../../apps/model/job-state.ts';
 import { attachedRuns, runName } from '../../../apps/model/job-view.ts';
 import { stoppedText } from '../../../apps/model/standby-view.ts';
-import { formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { aligned } from '../../../terminal/table.ts';
 

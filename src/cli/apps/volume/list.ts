@@ -12,8 +12,9 @@ import {
   volumeNotes,
 } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView } from '../../../apps/storage/model/view.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { formatBytes } from '../../../base/quantities.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';

@@ -1,7 +1,7 @@
 // Reads the time of a snapshot, and prints its age.
 import { InvalidArgumentError } from 'commander';
 import type { Moment } from '../../../apps/storage/model/choose.ts';
-import { formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { isWholeSecond, rangeOf } from '../../remote/time-range.ts';
 

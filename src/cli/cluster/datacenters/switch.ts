@@ -6,7 +6,8 @@ import { lossWarnings, writtenOf } from '../../../apps/deployment/cluster/writte
 import type { AppView } from '../../../apps/model/api.ts';
 import { shortfallLines } from '../../../apps/model/process-notes.ts';
 import type { StandbyView } from '../../../apps/model/standby-view.ts';
-import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
+import { formatBytes } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';

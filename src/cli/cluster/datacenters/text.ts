@@ -1,6 +1,6 @@
+import { roughDuration } from '../../../base/durations.ts';
 import { type DatacentersView, dealText, isOutdated, roleText, type SiteView } from '../../../datacenters/api.ts';
 import { aligned } from '../../../terminal/table.ts';
-import { durationText } from '../status/text.ts';
 
 /** A line for each data centre, then one for the errors of each other one, and one for each request or grant. */
 export function datacenterLines({ sites, deals }: DatacentersView): readonly string[] {
@@ -14,7 +14,7 @@ export function datacenterLines({ sites, deals }: DatacentersView): readonly str
 
 function stateText({ state, link, lost }: SiteView): string {
   if (state === 'reachable') return `${lost ? 'returning' : state} ${link?.rtt_ms} ms`;
-  return state === 'silent' ? `${lost ? 'lost, silent' : state} ${durationText(link?.silent_ms ?? 0)}` : state;
+  return state === 'silent' ? `${lost ? 'lost, silent' : state} ${roughDuration(link?.silent_ms ?? 0)}` : state;
 }
 
 function cellsOf(site: SiteView): readonly string[] {

@@ -8,8 +8,8 @@ import {
   type NameStatus,
   type RouterView,
 } from '../../../apps/ingress/api.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { formatDuration } from '../../../base/quantities.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { exits } from '../../../client/exits.ts';

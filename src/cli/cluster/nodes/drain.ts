@@ -2,7 +2,7 @@ import { overviewOf } from '../../../agent/overview/client.ts';
 import { allApps, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { shortfallLines } from '../../../apps/model/process-notes.ts';
-import { formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';

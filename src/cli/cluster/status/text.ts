@@ -3,6 +3,7 @@ import { hostStates, hostsWith } from '../../../agent/overview/host-states.ts';
 import { symptomLines } from '../../../agent/problems/causes.ts';
 import type { Problem } from '../../../agent/problems/problem.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
+import { roughDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { plain } from '../../../terminal/plain.ts';
@@ -72,24 +73,15 @@ const indent = ' '.repeat(10);
 export function problemLines(problem: Problem, now: number): readonly string[] {
   // Agents of version 0.2.0 list no symptoms.
   const { severity, message, host, since, output, advice, silencedUntil, nextStartAt, symptoms = [] } = problem;
-  const next = nextStartAt === undefined ? '' : `; next start in ${durationText(nextStartAt - now)}`;
+  const next = nextStartAt === undefined ? '' : `; next start in ${roughDuration(nextStartAt - now)}`;
   const [first = '', ...more] = message.split('\n');
   return [
     `${severity.padEnd(indent.length)}${host === null ? '' : `${host}: `}${first}`,
     ...more.map((line) => indent + line),
-    `${indent}since ${timeText(since)} (${durationText(now - since)})${next}`,
+    `${indent}since ${timeText(since)} (${roughDuration(now - since)})${next}`,
     ...symptomLines(problem, symptoms).map((line) => indent + line),
     ...(silencedUntil === undefined ? [] : [`${indent}silenced until ${timeText(silencedUntil)}`]),
     ...output.map((line) => `${indent}| ${line}`),
     ...(advice === '' ? [] : [`${indent}${advice}`]),
   ].map(plain);
-}
-
-export function durationText(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.round(seconds / 60);
-  if (minutes < 120) return `${minutes} min`;
-  const hours = Math.round(minutes / 60);
-  return hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`;
 }

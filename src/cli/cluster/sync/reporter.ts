@@ -1,3 +1,4 @@
+import { formatSeconds } from '../../../base/durations.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import type { Scan } from '../../../sync/push/scan.ts';
 import type { UploadEvent } from '../../../sync/push/upload.ts';
@@ -65,7 +66,7 @@ export class Reporter {
   }
 
   #elapsed(): string {
-    return `${((performance.now() - this.#startMs) / 1000).toFixed(1)} s`;
+    return formatSeconds(performance.now() - this.#startMs);
   }
 
   #print(event: object, lines: readonly string[]): void {

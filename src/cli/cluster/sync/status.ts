@@ -1,4 +1,5 @@
-import { formatBytes, formatDuration } from '../../../base/quantities.ts';
+import { formatDuration } from '../../../base/durations.ts';
+import { formatBytes } from '../../../base/quantities.ts';
 import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import {

@@ -1,7 +1,7 @@
 // The parts of a reboot that need no cluster: the operator's command, the reboot itself, and the next login.
 import { createHash } from 'node:crypto';
+import { formatDuration } from '../../../base/durations.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { formatDuration } from '../../../base/quantities.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 import { exclusively } from '../installer.ts';
 import type { Host, LogIn } from '../login.ts';

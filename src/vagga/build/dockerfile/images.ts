@@ -1,4 +1,5 @@
 // Builds the Dockerfiles of a container before its builder starts, because they need their own user namespace.
+import { formatSeconds } from '../../../base/durations.ts';
 import { buildDockerfile } from '../../dockerfile/build/build.ts';
 import type { BuildEvent, BuiltImage } from '../../dockerfile/request.ts';
 import { buildSecrets } from '../../dockerfile/secrets.ts';
@@ -17,7 +18,7 @@ export async function buildImages(request: BuildRequest): Promise<BuildJob['imag
       const onEvent = (event: BuildEvent): void => {
         if (event.kind === 'warning') print(`WARNING: ${event.text}`);
         else if (event.kind === 'output') print(`${event.step} | ${event.line}`);
-        else if (event.kind === 'done') print(`${event.step} ${event.title}: ${(event.ms / 1000).toFixed(1)} s`);
+        else if (event.kind === 'done') print(`${event.step} ${event.title}: ${formatSeconds(event.ms)}`);
         else if (event.kind === 'cached') print(`${event.step} ${event.title}: cached`);
         else {
           const title = `!Dockerfile ${event.step} ${event.title}`;

@@ -1,3 +1,4 @@
+import { formatSeconds } from '../../../../src/base/durations.ts';
 import './pressed.css';
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
@@ -161,7 +162,7 @@ export function PressedList() {
               <span>
                 {words[each.kind]}
                 {each.words}
-                {each.kind === 'done' && <span class="muted"> after {(each.tookMs / 1000).toFixed(1)} s</span>}
+                {each.kind === 'done' && <span class="muted"> after {formatSeconds(each.tookMs)}</span>}
               </span>
               <button
                 type="button"

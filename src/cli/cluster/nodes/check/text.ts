@@ -1,6 +1,7 @@
 // What `hosts check` and `hosts drain --plan` print about one host.
 import type { CopyForecast, ProcessForecast } from '../../../../apps/forecast/api.ts';
-import { counted, formatDuration } from '../../../../base/quantities.ts';
+import { formatDuration } from '../../../../base/durations.ts';
+import { counted } from '../../../../base/quantities.ts';
 import { aligned } from '../../../../terminal/table.ts';
 import type { Outlook, VolumeOutlook } from './outlook.ts';
 
