@@ -52,7 +52,7 @@ it('passes a single request for a log to a busy control loop at once, but not th
     return new Promise(() => {});
   };
   const logs = clusterLogs({
-    peers: { self: { hostname: 'web1' }, members: () => [{ hostname: 'web2', liveness: 'alive' }] },
+    peers: { self: { id: '1', hostname: 'web1' }, members: () => [{ id: '2', hostname: 'web2', liveness: 'alive' }] },
     http: { postJson: (_addr: string, target: string) => arrive('cluster', target) },
   } as unknown as ClusterLogsOptions);
   const question = { text: 'app@shop', name: parseLogName('app@shop')!, lines: 10, since: null, host: 'web2' };
