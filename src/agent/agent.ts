@@ -16,6 +16,7 @@ import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
 import { datacenterRoutes } from './datacenters/routes.ts';
 import { startDatacenters } from './datacenters/start.ts';
 import { startEvents } from './events/start.ts';
+import { startOperations } from './operations/start.ts';
 import type { AgentOptions } from './options/agent.ts';
 import { serveClients, servePeople } from './parts/clients.ts';
 import { serveContainers } from './parts/containers.ts';
@@ -86,30 +87,36 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const ownAlerts = alerting.problems.alerts;
   const events = startEvents(node, { verwalter, apps, ownAlerts, overview: overview.collect }, ends);
 
+  const served = servedTogether([
+    scheduling,
+    alerting,
+    apps.storage,
+    serveSync(sync, node),
+    { metrics: apps.metrics },
+    {
+      routes: datacenterRoutes(datacenters, records, options),
+      peerStreams: [datacenters.peerStream],
+      metrics: datacenters.metrics,
+    },
+    serveMembers(node, verwalter, overview, apps, sync),
+    serveContainers(node, overview, apps, audit),
+    serveClients(verwalter, apps, audit),
+    { routes: [auditRoute(audit)] },
+    overview,
+    events,
+  ]);
+  const appNames = () => Object.keys(appsStateOf(verwalter.schedule()?.data)?.apps ?? {});
+  const note = warningAudit(audit, ends.warn);
+  const operations = startOperations(node, { ...served, appNames, audit: note }, ends);
+
   await monitoring.listen({
-    ...servedTogether([
-      scheduling,
-      alerting,
-      apps.storage,
-      serveSync(sync, node),
-      { metrics: apps.metrics },
-      {
-        routes: datacenterRoutes(datacenters, records, options),
-        peerStreams: [datacenters.peerStream],
-        metrics: datacenters.metrics,
-      },
-      serveMembers(node, verwalter, overview, apps, sync),
-      serveContainers(node, overview, apps, audit),
-      serveClients(verwalter, apps, audit),
-      { routes: [auditRoute(audit)] },
-      overview,
-      events,
-    ]),
+    ...served,
+    routes: [...served.routes, ...operations],
     status: () => ({ datacenter: datacenters.name() }),
-    appNames: () => Object.keys(appsStateOf(verwalter.schedule()?.data)?.apps ?? {}),
+    appNames,
     ...servePeople(node, { verwalter, apps, audit }, ends),
     frontends: { folder: join(options.configDir, 'frontend'), defaultName: options.defaultFrontend },
-    audit: warningAudit(audit, ends.warn),
+    audit: note,
   });
   return {
     greeting: `stellwerk ${version}: ${hostname} (${id}) on ${options.host}:${options.port}`,

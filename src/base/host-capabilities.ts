@@ -62,6 +62,7 @@ export const capabilities = {
   standby: { level: 3, what: 'a standby in another site' },
   'volume-orders': { level: 3, what: 'renames and removals of volumes that the scheduler completes' },
   forecasts: { level: 4, what: 'the forecast of a lost or drained host' },
+  operations: { level: 4, what: 'long operations' },
   purges: { level: 4, what: 'the purge of static files' },
 } as const satisfies Record<string, { readonly level: number; readonly what: string }>;
 

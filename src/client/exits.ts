@@ -13,14 +13,27 @@ export class UsageError extends Error {}
 /** The command has changed something, but could not complete. */
 export class PartlyDone extends Error {}
 
+const errorClasses = [
+  [exits.usage, UsageError],
+  [exits.unreachable, AgentUnreachable],
+  [exits.partly, PartlyDone],
+] as const;
+
+export function exitOf(error: unknown): number {
+  return errorClasses.find(([, type]) => error instanceof type)?.[0] ?? exits.notFine;
+}
+
+/** The reverse of `exitOf`. */
+export function errorWith(exit: number, message: string): Error {
+  return new (errorClasses.find(([code]) => code === exit)?.[1] ?? Error)(message);
+}
+
 /** Runs a command and sets the exit code that it returns. Errors become one line on standard error. */
 export async function attempt(name: string, run: () => Promise<number>, program = 'stellwerk'): Promise<void> {
   try {
     process.exitCode = await run();
   } catch (error) {
     process.stderr.write(`${program} ${name}: ${(error as Error).message}\n`);
-    if (error instanceof UsageError) process.exitCode = exits.usage;
-    else if (error instanceof PartlyDone) process.exitCode = exits.partly;
-    else process.exitCode = error instanceof AgentUnreachable ? exits.unreachable : exits.notFine;
+    process.exitCode = exitOf(error);
   }
 }

@@ -66,6 +66,8 @@ const sampleArguments: Readonly<Record<string, readonly string[]>> = {
   'receivers add': ['https://chat.test/hook', '--no-test'],
   'receivers remove': ['chat'],
   'alerts silence': ['disk-full'],
+  'operations follow': ['0123456789ab'],
+  'operations cancel': ['0123456789ab'],
   'hosts drain': ['web1'],
   'hosts undrain': ['web1'],
   'hosts remove': ['web1'],

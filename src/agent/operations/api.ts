@@ -1,6 +1,9 @@
 // What commands and pages see of long operations.
+import { formatBytes } from '../../base/quantities.ts';
 
 export const operationsPath = '/v1/operations';
+/** With status 503: the client should repeat its request. */
+export const noLeaderCode = 'no-leader';
 
 /** At most one operation runs for each app and for each host. */
 export type Subject =
@@ -39,8 +42,6 @@ export type OperationView = OperationSummary & {
   readonly lines: readonly OperationLine[];
   /** The number of lines before `lines`. It exceeds the requested one if lines were dropped. */
   readonly from: number;
-  /** Further lines follow in the next answer. */
-  readonly hasMore: boolean;
   readonly progress: Progress | null;
   readonly error: string | null;
   /** The leader that runs it. Null: it has ended, or waits for a leader. */
@@ -61,13 +62,22 @@ export interface StartRequest {
   readonly by?: string;
 }
 
-/** With status 409. `unsupported`: a host is too old for operations, or the cluster has no key. */
+/** With status 409. `unsupported`: a host is too old for operations, the cluster has no key, or its leader's disk is full. */
 export type StartRefusal =
-  | { readonly error: string; readonly code: 'unsupported' | 'too-many' }
+  | { readonly error: string; readonly code: 'unsupported' | 'too-many' | 'used-id' }
   | { readonly error: string; readonly code: 'busy'; readonly running: OperationSummary };
 
 export function stateOf({ exit, cancelledBy }: OperationSummary): string {
   if (exit === null) return cancelledBy === null ? 'running' : 'cancelling';
   if (exit === 0) return 'done';
   return cancelledBy !== null ? 'cancelled' : exit === 4 ? 'partly done' : 'failed';
+}
+
+export function isOn(operation: Subject, { app, host }: Subject): boolean {
+  return operation.app === app && operation.host === host;
+}
+
+export function progressText({ text, bytes, totalBytes }: Progress): string {
+  if (bytes === undefined) return text;
+  return `${text}: ${formatBytes(bytes)}${totalBytes ? ` of ${formatBytes(totalBytes)}` : ''} ...`;
 }

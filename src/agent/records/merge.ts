@@ -33,6 +33,7 @@ const maxBytesOf: Readonly<Record<string, number>> = {
   'acme-dns': 24 * 1024,
   'ingress-dns': 24 * 1024,
   notify: 24 * 1024,
+  operations: 46 * 1024,
   sessions: 24 * 1024,
 };
 const keyPattern = /^[a-z][a-z-]{0,31}\/[\w.:@-]{1,128}$/;
@@ -47,6 +48,13 @@ export function newRecord(
   value: Json,
   nowMs: number,
 ): SharedRecord {
+  requireRoom(records, key, value);
+  const [kind = ''] = key.split('/');
+  const at = Math.max(Math.floor(nowMs), newestOf(records, kind) + 1);
+  return signed(keys, { key, value, at });
+}
+
+function requireRoom(records: SharedRecords, key: string, value: Json): void {
   if (!keyPattern.test(key)) throw new Error(`"${key}" cannot be the name of a shared value`);
   const [kind = ''] = key.split('/');
   const maxBytes = maxBytesOf[kind] ?? usualMaxBytes;
@@ -56,8 +64,6 @@ export function newRecord(
     throw new Error(`${key}: the cluster has used ${maxRecords} names of shared values`);
   if (value !== null && (former?.value ?? null) === null && countOfValues(records) >= maxValues)
     throw new Error(`${key}: the cluster already holds ${maxValues} shared values`);
-  const at = Math.max(Math.floor(nowMs), newestOf(records, kind) + 1);
-  return signed(keys, { key, value, at });
 }
 
 function countOfValues(records: SharedRecords): number {
@@ -67,6 +73,18 @@ function countOfValues(records: SharedRecords): number {
 /** The version directly after this one. Each change that somebody makes meanwhile is newer. */
 export function successorOf(keys: readonly Uint8Array[], { key, at }: SharedRecord, value: Json): SharedRecord {
   return signed(keys, { key, value, at: at + 1 });
+}
+
+/** A version that follows only from the former one. Throws as `newRecord` does. */
+export function advancedRecord(
+  keys: readonly Uint8Array[],
+  records: SharedRecords,
+  key: string,
+  value: Json,
+  distance: number,
+): SharedRecord {
+  requireRoom(records, key, value);
+  return signed(keys, { key, value, at: (records.get(key)?.at ?? 0) + distance });
 }
 
 /** Time of the newest record of this kind whose name has the prefix, including removed ones; 0 if there is none. */

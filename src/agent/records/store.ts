@@ -9,6 +9,7 @@ import type { Member, Peers } from '../../verwalter/ports.ts';
 import { openRecordFiles } from './file.ts';
 import { answersUntil, minorityFailure, type Shortfall, unconfirmedFailure } from './majority.ts';
 import {
+  advancedRecord,
   newerThan,
   newestOf,
   newRecord,
@@ -34,6 +35,13 @@ export interface RecordStore {
    * values follow from the present ones, so it also rejects if another node has newer ones.
    */
   set(changes: Changes, origin?: 'derived'): Promise<readonly string[]>;
+  /** Takes every change that a majority has. Rejects as `set` does. */
+  refresh(): Promise<void>;
+  /**
+   * Like `set`, for a record whose versions count instead of following a clock. So a writer that was frozen, or whose clock
+   * is ahead, cannot undo a change with a greater `distance`. `next` gets the present value; undefined leaves it as it is.
+   */
+  advance(key: string, next: (value: Json) => Json | undefined, distance?: number): Promise<void>;
   /** Whether this node has taken the newer records of another one since its start. */
   hasCompared(): boolean;
   /** Like `set`, but this node's disk is enough. For changes that are needed to regain a majority, or cannot be repeated. */
@@ -176,9 +184,8 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     await send(addr, newerThan(theirs, [...records.values()]) ?? []);
   }
 
-  /** Stores the changes and sends them. `reached` get them even if gossip still considers them dead. */
-  async function spread(changes: Changes, reached: readonly Member[]): Promise<Spread> {
-    const made = await store((present) => {
+  function storeChanges(changes: Changes): Promise<readonly SharedRecord[]> {
+    return store((present) => {
       const next = new Map(present);
       return Object.entries(changes).map(([key, value]) => {
         const record = newRecord(keys, next, key, value, nowMs());
@@ -186,14 +193,17 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
         return record;
       });
     });
+  }
+
+  /** `reached` get the records even if gossip still considers them dead. It waits for `enough` answers, or else for all. */
+  async function spread(made: readonly SharedRecord[], reached: readonly Member[], enough?: number): Promise<Spread> {
     const members = peers.members();
     const asked = members.filter(({ id, liveness }) => liveness !== 'dead' || reached.some((each) => each.id === id));
-    const told = await answersUntil(asked.length, asked, ({ addr }) => send(addr, made));
+    const told = await answersUntil(enough || asked.length, asked, ({ addr }) => send(addr, made));
     return { count: 1 + told.length, missing: namesOf(members.filter((member) => !told.includes(member))) };
   }
 
-  async function set(changes: Changes, origin?: 'derived'): Promise<readonly string[]> {
-    const read = Object.keys(changes).map((key) => [key, records.get(key)] as const);
+  async function compareWithMajority(): Promise<{ readonly reached: readonly Member[]; readonly needed: number }> {
     const [members, needed] = [peers.members(), options.needed()];
     // The comparison also brings every change that a majority has, so the new records are later than those.
     const reached = await answersUntil(needed - 1, members, ({ addr }) => compareWith(addr));
@@ -201,11 +211,27 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       const silent = members.filter((member) => !reached.includes(member));
       throw minorityFailure({ count: 1 + reached.length, needed, missing: namesOf(silent) });
     }
+    return { reached, needed };
+  }
+
+  async function set(changes: Changes, origin?: 'derived'): Promise<readonly string[]> {
+    const read = Object.keys(changes).map((key) => [key, records.get(key)] as const);
+    const { reached, needed } = await compareWithMajority();
     if (origin === 'derived' && read.some(([key, record]) => records.get(key) !== record))
       throw new RequestFailure(409, 'nothing was changed, because this host had missed an earlier change. Try again');
-    const { count, missing } = await spread(changes, reached);
+    const { count, missing } = await spread(await storeChanges(changes), reached);
     if (count < needed) throw unconfirmedFailure({ count, needed, missing });
     return missing;
+  }
+
+  async function advance(key: string, next: (value: Json) => Json | undefined, distance = 1): Promise<void> {
+    const { reached, needed } = await compareWithMajority();
+    const made = await store((present) => {
+      const value = next(present.get(key)?.value ?? null);
+      return value === undefined ? [] : [advancedRecord(keys, present, key, value, distance)];
+    });
+    const { count, missing } = await spread(made, reached, needed - 1);
+    if (count < needed) throw unconfirmedFailure({ count, needed, missing });
   }
 
   async function compareWithAll(): Promise<void> {
@@ -264,9 +290,11 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
     },
     set,
+    refresh: async () => void (await compareWithMajority()),
+    advance,
     hasCompared: () => hasCompared,
     rewrite,
-    setWithoutMajority: async (changes) => (await spread(changes, [])).missing,
+    setWithoutMajority: async (changes) => (await spread(await storeChanges(changes), [])).missing,
     version: (kind, prefix) => newestOf(records, kind, prefix),
     exchange: compareWith,
     onChange(listener) {

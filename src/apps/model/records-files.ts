@@ -3,3 +3,5 @@
 export const recordsFileName = 'records.json';
 /** Entries that no cluster key of this host verifies. Each start tries them again. */
 export const unverifiedFileName = 'records-unverified.json';
+/** The kind of the records of long operations. */
+export const operationsKind = 'operations';

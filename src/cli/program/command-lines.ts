@@ -92,6 +92,8 @@ async function definition(name: CurrentName): Promise<Command> {
       return (await import('../remote/clusters/command.ts')).clustersCommand();
     case 'events':
       return (await import('../cluster/events/command.ts')).eventsCommand();
+    case 'operations':
+      return (await import('../remote/operations/command.ts')).operationsCommand();
     case 'certificates':
       return (await import('../apps/certificate.ts')).certificatesCommand();
     case 'ingress':

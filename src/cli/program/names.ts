@@ -35,6 +35,7 @@ const nouns = {
 
 const more = {
   events: 'print the timeline of deployments, kills and problems',
+  operations: 'list, follow and cancel drains and other long operations',
   certificates: 'list and renew certificates; add or remove your own',
   acme: 'set DNS providers for wildcard certificates, and the account at the authority',
   receivers: 'send problems to a chat, a phone or by mail',

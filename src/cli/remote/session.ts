@@ -26,7 +26,7 @@ export interface Session {
 
 /** The last words of the commands that change nothing. All others say which cluster they use. */
 const reading =
-  /(^| )(list|status|logs|events|top|disk|history|diff|variables|outdated|snapshots|fetch|export|dump|url|sessions)$/;
+  /(^| )(list|status|logs|events|top|disk|history|diff|variables|outdated|snapshots|fetch|export|dump|url|sessions|follow)$/;
 
 /** Runs a command with a connection, and sets the exit code. */
 export function onCluster(

@@ -123,15 +123,6 @@ export function accessControl(options: AccessOptions): AccessControl {
     return names.has(host);
   };
 
-  /** Returns null if the grant is sufficient, otherwise what is missing. */
-  const missing = (grant: Grant, asked: Asked): string | null => {
-    if (asked.access === 'admin' && grant.role !== 'admin') return 'this needs an administrator';
-    if (asked.spansCluster === true && grant.sees !== undefined) return sightRefusal(grant);
-    if (asked.access !== 'act') return null;
-    if (asked.isOutput === true) return asked.byRole === true ? null : outputRefusal(grant, asked.schedulerRole);
-    return asked.byRole === true && grant.role !== 'view' ? null : refusalFor(grant, asked.schedulerRole);
-  };
-
   /** Compares a secret with the tokens. */
   const holderOf = (secret: string, address: string, nowMs: number): KeptToken | Refusal => {
     const digest = digestOf(secret);
@@ -189,7 +180,7 @@ export function accessControl(options: AccessOptions): AccessControl {
       const { token, ...ofSession } = session;
       const [principal, grant] = [token.name, grantOf(token)];
       if (token.isDoubted) return refused(503, doubtText, principal);
-      const problem = expiryText(token, nowMs) ?? missing(grant, asked);
+      const problem = expiryText(token, nowMs) ?? missingRight(grant, asked);
       if (problem !== null) return refused(403, problem, principal);
       return { kind: 'granted', principal, grant, ...ofSession };
     }
@@ -263,6 +254,18 @@ function refused(status: Refusal['status'], error: string, principal: string | n
     error,
     principal,
   };
+}
+
+/** Returns null if the grant is sufficient, otherwise what is missing. */
+export function missingRight(
+  grant: Grant,
+  asked: Pick<Asked, 'access' | 'byRole' | 'schedulerRole' | 'isOutput' | 'spansCluster'>,
+): string | null {
+  if (asked.access === 'admin' && grant.role !== 'admin') return 'this needs an administrator';
+  if (asked.spansCluster === true && grant.sees !== undefined) return sightRefusal(grant);
+  if (asked.access !== 'act') return null;
+  if (asked.isOutput === true) return asked.byRole === true ? null : outputRefusal(grant, asked.schedulerRole);
+  return asked.byRole === true && grant.role !== 'view' ? null : refusalFor(grant, asked.schedulerRole);
 }
 
 /** Headers of a refusal. */

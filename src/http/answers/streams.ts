@@ -204,7 +204,11 @@ export function subjectOf(pattern: string, path: string, query: URLSearchParams)
   return pattern.endsWith('*') ? percentDecoded(path.slice(pattern.length - 1)) : (query.get('name') ?? '');
 }
 
-function demandOf(stream: Stream, path: string, query: URLSearchParams): Pick<Asked, 'access' | 'schedulerRole'> {
+export function demandOf(
+  stream: Stream,
+  path: string,
+  query: URLSearchParams,
+): Pick<Asked, 'access' | 'schedulerRole'> {
   const { access = 'read', rolePrefix } = stream;
   const [first = ''] = subjectOf(stream.path, path, query).split('/');
   if (rolePrefix === undefined || !first.startsWith(rolePrefix)) return { access };

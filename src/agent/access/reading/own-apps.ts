@@ -11,6 +11,7 @@ import type { DatacentersView } from '../../../datacenters/api.ts';
 import { namesOf } from '../../../sync/image/path.ts';
 import type { AlertsAnswer } from '../../alerts/api.ts';
 import type { EventsAnswer } from '../../events/api.ts';
+import type { OperationsView } from '../../operations/api.ts';
 import type { ContainerReport, Overview } from '../../overview/api.ts';
 import type { Problem } from '../../problems/problem.ts';
 
@@ -45,6 +46,10 @@ export function volumes(view: VolumesView, sees: Sees): VolumesView {
     landmarks: byApp(view.landmarks, sees),
     formerNames: view.formerNames.filter((name) => sees(name.split('/')[0])),
   };
+}
+
+export function operations(view: OperationsView, sees: Sees): OperationsView {
+  return { operations: view.operations.filter(({ app }) => sees(app)) };
 }
 
 export function images(placed: PlacedImages, sees: Sees): PlacedImages {

@@ -42,6 +42,7 @@ const groups: readonly (readonly [Disclosure, readonly string[]])[] = [
   [{ confined: own.status }, ['/status']],
   [{ confined: own.usage }, ['/v1/usage']],
   [{ confined: own.volumes }, ['/v1/volumes']],
+  [{ confined: own.operations }, ['/v1/operations']],
   [{ confined: own.images }, ['/v1/sync/ready']],
   [{ confined: own.datacenters }, ['/v1/datacenters']],
   [{ confined: own.connections }, ['/v1/connections']],

@@ -1,7 +1,7 @@
 import { chownSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject, parseJson } from '../../../../base/json.ts';
-import { recordsFileName, unverifiedFileName } from '../../../model/records-files.ts';
+import { operationsKind, recordsFileName, unverifiedFileName } from '../../../model/records-files.ts';
 
 /** Which files of an agent's state folder are saved, and how a restored one continues on this host. */
 
@@ -33,6 +33,7 @@ export interface FormerState {
  * - `peers.json` lists the nodes at backup time. The current file is preferred, and another machine must not count
  * them.
  * - Each shared value keeps its newest version, because the other nodes have that version too.
+ * - An operation that ran during the backup must not continue, because its checkpoint does not describe the restored data.
  */
 export function continueState(folder: string, { former, isSameMachine }: FormerState): void {
   const { uid, gid } = statSync(folder);
@@ -49,14 +50,14 @@ export function continueState(folder: string, { former, isSameMachine }: FormerS
   rmSync(join(folder, 'peers.json'), { force: true });
   if (peers !== null) put('peers.json', peers, 0o640);
 
+  const saved = recordsIn(join(folder, recordsFileName));
   // The agent keeps the last valid version of each value, and knows with which keys they must be signed.
   const records = [
-    join(former, unverifiedFileName),
-    join(former, recordsFileName),
-    join(folder, recordsFileName),
-  ].flatMap(recordsIn);
+    ...[unverifiedFileName, recordsFileName].flatMap((name) => recordsIn(join(former, name))),
+    ...saved.filter(({ key }) => !String(key).startsWith(`${operationsKind}/`)),
+  ];
   records.sort((a, b) => a.at - b.at);
-  if (records.length > 0) put(recordsFileName, `${JSON.stringify({ version: 1, records })}\n`, 0o600);
+  if (records.length + saved.length > 0) put(recordsFileName, `${JSON.stringify({ version: 1, records })}\n`, 0o600);
 }
 
 /** Names in the former folder that the backup does not contain and that continue to be used. */
@@ -73,7 +74,7 @@ function textOf(file: string): string | null {
   }
 }
 
-function recordsIn(file: string): { readonly at: number }[] {
+function recordsIn(file: string): { readonly at: number; readonly key?: unknown }[] {
   const text = textOf(file);
   if (text === null) return [];
   try {

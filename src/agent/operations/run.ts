@@ -1,0 +1,202 @@
+// One operation under one leader: it claims the record, runs the kind, and stores what the kind reports.
+import { randomUUID } from 'node:crypto';
+import { errorText } from '../../base/error-text.ts';
+import type { Json } from '../../base/json.ts';
+import type { WaitClock } from '../../client/clock.ts';
+import type { ClusterApi } from '../../client/cluster.ts';
+import { exitOf } from '../../client/exits.ts';
+import type { RecordStore } from '../records/store.ts';
+import type { Progress } from './api.ts';
+import { Deposed, type OperationContext, type OperationKind } from './kind.ts';
+import {
+  bytesOf,
+  lastLines,
+  maxErrorLength,
+  maxStateBytes,
+  maxSteps,
+  maxStoredOutputBytes,
+  type Operation,
+  type Output,
+  readOperation,
+} from './state.ts';
+
+export type AgentApi = Pick<ClusterApi, 'get' | 'post'> & Pick<OperationContext, 'exec'>;
+
+export interface RunOptions {
+  readonly records: Pick<RecordStore, 'get' | 'refresh' | 'advance'>;
+  readonly hostname: string;
+  readonly isLeader: () => boolean;
+  readonly kinds: Readonly<Record<string, () => Promise<OperationKind>>>;
+  /** The routes of this agent, with the rights of the starter. */
+  readonly apiFor: (operation: Operation) => AgentApi;
+  readonly clock: WaitClock;
+}
+
+/** A former leader may have made a few versions that nobody has seen. A claim or a start must exceed them. */
+export const claimDistance = 1_000;
+const retryMs = 1_000;
+/** For followers of an operation that prints more at once than its record holds. */
+const maxOutputBytes = 256 * 1024;
+
+export class Run {
+  readonly claim = randomUUID();
+  /** Ahead of the record while a write is under way. */
+  operation: Operation;
+  progress: Progress | null = null;
+  readonly #key: string;
+  readonly #options: RunOptions;
+  readonly #cancel = new AbortController();
+  readonly #programs = new Set<{ close(): void }>();
+  #phase: 'claiming' | 'running' | 'over' = 'claiming';
+  #written: Operation | null = null;
+  #writing: Promise<void> = Promise.resolve();
+
+  constructor(key: string, operation: Operation, options: RunOptions) {
+    this.#key = key;
+    this.#options = options;
+    this.operation = operation;
+  }
+
+  get isOver(): boolean {
+    return this.#phase === 'over';
+  }
+
+  /** Resolves when the result is stored, or another run has to continue. */
+  async complete(load: () => Promise<OperationKind>): Promise<void> {
+    try {
+      await this.#claim();
+      const result = await load()
+        .then((kind) => kind.run(this.#context(), this.operation.input))
+        .then(
+          (exit) => ({ exit }),
+          (error: unknown) => ({ exit: exitOf(error), error: errorText(error).slice(0, maxErrorLength) }),
+        );
+      await this.#store({ ...result, endedMs: this.#options.clock.wallMs(), input: null, checkpoint: null });
+    } catch (error) {
+      if (!(error instanceof Deposed)) throw error;
+    } finally {
+      this.#end();
+    }
+  }
+
+  /** Call after each change of the leadership or the records. */
+  notice(): void {
+    const { isLeader, records } = this.#options;
+    if (!isLeader()) this.#end();
+    if (this.#phase !== 'running') return;
+    const stored = readOperation(records.get(this.#key));
+    if (stored?.claim !== this.claim) this.#end();
+    else if (stored.cancelledBy !== null) this.#cancel.abort(new Error(`cancelled by ${stored.cancelledBy}`));
+  }
+
+  #end(): void {
+    this.#phase = 'over';
+    for (const program of this.#programs) program.close();
+  }
+
+  #requireClaim(): void {
+    this.notice();
+    if (this.isOver) throw new Deposed();
+  }
+
+  /** Repeats a request to the majority for as long as this run has the claim. */
+  async #withMajority(request: () => Promise<void>): Promise<void> {
+    for (let waiting: Progress | null = null; ; await this.#options.clock.sleep(retryMs)) {
+      this.#requireClaim();
+      try {
+        await request();
+        if (this.progress === waiting) this.progress = null;
+        return this.#requireClaim();
+      } catch (error) {
+        if (error instanceof Deposed) throw error;
+        waiting = { text: `Waiting for the shared records: ${errorText(error)}` };
+        this.progress = waiting;
+      }
+    }
+  }
+
+  async #claim(): Promise<void> {
+    const claimed = (value: Json): Json | undefined => {
+      const stored = readOperation(value);
+      if (stored?.id !== this.operation.id || stored.exit !== null) return undefined;
+      this.operation = { ...stored, claim: this.claim };
+      return jsonOf(this.operation);
+    };
+    await this.#withMajority(() => this.#options.records.advance(this.#key, claimed, claimDistance));
+    if (!this.isOver) this.#phase = 'running';
+    this.#requireClaim();
+  }
+
+  /** Changes that arrive during a write share the next one. */
+  #store(change: Partial<Omit<Operation, 'app' | 'host'>>): Promise<void> {
+    if (this.isOver) return Promise.reject(new Deposed());
+    this.operation = { ...this.operation, ...change };
+    this.#writing = this.#writing.then(async () => {
+      const { operation } = this;
+      if (operation === this.#written) return;
+      const next = (value: Json): Json | undefined => {
+        const stored = readOperation(value);
+        if (stored?.claim !== this.claim) return undefined;
+        return jsonOf({ ...operation, ...lastLines(operation, maxStoredOutputBytes), cancelledBy: stored.cancelledBy });
+      };
+      await this.#withMajority(() => this.#options.records.advance(this.#key, next));
+      this.#written = operation;
+    });
+    return this.#writing;
+  }
+
+  #context(): OperationContext {
+    const { records, clock, hostname, apiFor } = this.#options;
+    const { id, by, input, checkpoint: saved } = this.operation;
+    const api = apiFor(this.operation);
+    const claimed = async <T>(work: () => Promise<T>): Promise<T> => {
+      this.#requireClaim();
+      return work().finally(() => this.#requireClaim());
+    };
+    // A leader that was frozen still believes that it leads, but the majority has the claim of its successor.
+    const confirmed = <T>(work: () => Promise<T>): Promise<T> =>
+      this.#withMajority(records.refresh).then(() => claimed(work));
+    const add = (line: Output['lines'][number]): void => {
+      const { lines, from } = this.operation;
+      this.#store(lastLines({ lines: [...lines, line], from }, maxOutputBytes)).catch(() => {});
+    };
+    return {
+      id,
+      saved,
+      signal: this.#cancel.signal,
+      cluster: {
+        user: by,
+        targets: () => [hostname],
+        clock: { ...clock, sleep: (ms) => claimed(() => clock.sleep(ms)) },
+        get: (...words) => claimed(() => api.get(...words)),
+        post: (...words) => confirmed(() => api.post(...words)),
+      },
+      step: async (name, checkpoint) => {
+        if (bytesOf([input, checkpoint]) > maxStateBytes)
+          throw new Error(`the checkpoint of the step "${name}" is larger than ${maxStateBytes} bytes`);
+        const { steps } = this.operation;
+        this.progress = null;
+        await this.#store({ checkpoint, steps: steps.at(-1) === name ? steps : [...steps, name].slice(-maxSteps) });
+      },
+      print: (facts, ...lines) => add({ facts, text: lines.join('\n') }),
+      warn: (text) => add({ text }),
+      progress: (progress) => {
+        this.progress = progress;
+      },
+      exec: (place, argv) =>
+        confirmed(async () => {
+          const program = await api.exec(place, argv);
+          const forget = () => this.#programs.delete(program);
+          this.#programs.add(program);
+          program.ended.then(forget, forget);
+          if (this.isOver) program.close();
+          return program;
+        }),
+    };
+  }
+}
+
+/** Drops what is undefined, because the signature of a record must survive its transfer. */
+export function jsonOf(operation: Operation): Json {
+  return JSON.parse(JSON.stringify(operation));
+}

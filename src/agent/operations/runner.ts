@@ -1,0 +1,92 @@
+// Starts, shows and cancels operations. While this host leads, it runs each one that has not ended.
+import pLimit from 'p-limit';
+import { operationsKind } from '../../apps/model/records-files.ts';
+import { errorText } from '../../base/error-text.ts';
+import type { RecordStore } from '../records/store.ts';
+import { isOn, type OperationView, type StartRefusal } from './api.ts';
+import { claimDistance, jsonOf, Run, type RunOptions } from './run.ts';
+import { admit, linesFrom, type Operation, operationsIn, readOperation, type Slots, summaryOf } from './state.ts';
+
+export interface RunnerOptions extends RunOptions {
+  readonly records: RunOptions['records'] & Pick<RecordStore, 'all'>;
+  readonly warn: (line: string) => void;
+}
+
+export interface Runner {
+  /** The newest comes first. */
+  list(): readonly Operation[];
+  /** With the lines from this number on. */
+  view(operation: Operation, from: number): OperationView;
+  /** Returns the operation to follow, which may be an earlier one. Rejects as a change of the records does. */
+  start(wanted: Operation, isSame: (input: unknown) => boolean): Promise<Operation | StartRefusal>;
+  cancel(id: string, by: string): Promise<void>;
+  /** Call after each change of the leadership or the records. */
+  notice(): void;
+}
+
+export function operationRunner(options: RunnerOptions): Runner {
+  const { records, isLeader, kinds, hostname, warn } = options;
+  /** By slot. One that has ended stays for the sake of its lines. */
+  const runs = new Map<string, Run>();
+  const inTurn = pLimit(1);
+  const keyOf = (slot: string): string => `${operationsKind}/${slot}`;
+  const slots = (): Slots =>
+    new Map([...records.all(operationsKind)].map(([slot, each]) => [slot, readOperation(each)]));
+  let hasLed = false;
+
+  function notice(): void {
+    for (const run of runs.values()) run.notice();
+    // A new leader may be among the hosts that have missed a start. If this fails, the periodic comparison finds it.
+    if (isLeader() && !hasLed) records.refresh().catch(() => {});
+    hasLed = isLeader();
+    if (!hasLed) {
+      runs.clear();
+      return;
+    }
+    for (const [slot, operation] of slots()) {
+      // The kind of a newer version waits for a leader that knows it.
+      const load = operation?.exit === null ? kinds[operation.kind] : undefined;
+      if (operation === null || load === undefined) continue;
+      if ([...runs].some(([name, run]) => !run.isOver && (name === slot || isOn(run.operation, operation)))) continue;
+      const run = new Run(keyOf(slot), operation, options);
+      runs.set(slot, run);
+      run.complete(load).then(notice, (error) => warn(`${operation.title}: ${errorText(error)}`));
+    }
+  }
+
+  return {
+    notice,
+    list: () => operationsIn(slots()),
+    view(operation, from) {
+      const run = [...runs.values()].find((each) => each.operation.id === operation.id);
+      const isHere = operation.exit === null && run?.isOver === false;
+      return {
+        ...summaryOf(operation),
+        ...linesFrom(operation, run?.claim === operation.claim ? run.operation : undefined, from),
+        error: operation.error,
+        progress: isHere ? run.progress : null,
+        runsOn: isHere ? hostname : null,
+      };
+    },
+    start: (wanted, isSame) =>
+      inTurn(async () => {
+        await records.refresh();
+        for (;;) {
+          const admission = admit(slots(), wanted, isSame);
+          if (!('slot' in admission)) return 'existing' in admission ? admission.existing : admission;
+          const key = keyOf(admission.slot);
+          const seen = records.get(key);
+          await records.advance(key, (value) => (value === seen ? jsonOf(wanted) : undefined), claimDistance);
+        }
+      }),
+    async cancel(id, by) {
+      const [slot] = [...slots()].find(([, each]) => each?.id === id) ?? [];
+      if (slot === undefined) return;
+      await records.advance(keyOf(slot), (value) => {
+        const stored = readOperation(value);
+        if (stored?.id !== id || stored.exit !== null) return undefined;
+        return jsonOf({ ...stored, cancelledBy: stored.cancelledBy ?? by });
+      });
+    },
+  };
+}
