@@ -2,6 +2,7 @@ import { workOn } from '../../base/at-once.ts';
 import { toBytes } from '../../base/byte-text.ts';
 import type { Program, Release, ReleaseProcess } from '../model/release.ts';
 import { chooser } from './choose.ts';
+import { needsBuildCommand, programsToBuild } from './database-only.ts';
 import { withDatabases } from './databases.ts';
 import { type Draft, Drafts } from './image/images.ts';
 import { type PackedImage, pack } from './image/pack.ts';
@@ -19,7 +20,7 @@ import { refuseNewKeys } from './program/newer-keys.ts';
 import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
 import { inheritedVolumes, warnOfJob } from './program/sharing.ts';
 import { prepareTimeOf, runLimitsOf, startTimesOf } from './program/times.ts';
-import { routingOf } from './routing.ts';
+import { type Routing, routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
 import { keptBy } from './sources/mode.ts';
 import type { BuildContext, Source } from './sources/source.ts';
@@ -39,6 +40,7 @@ export interface Built extends Pick<BuildContext, 'buildOutput'> {
 }
 
 const registryRequests = 6;
+const noRouting: Routing = { routes: [], redirects: [], static: {}, limits: { bodyBytes: 0, timeMs: 0 }, tls: 'off' };
 
 type Input = ProgramInput & { readonly draft: Draft };
 
@@ -128,6 +130,7 @@ async function withBuildOutput(context: BuildContext, settings: Settings): Promi
   const { keys, originOf } = context.project.manifest;
   const command = chooser(appKeys, keys, originOf, settings)('build-command');
   if (command === null || context.buildOutput !== undefined) return context;
+  if (!needsBuildCommand({ ...context, project: withDatabases(context.project) })) return context;
   const { runBuildCommand } = await import('./sources/build-command.ts');
   return { ...context, buildOutput: await runBuildCommand(context, command) };
 }
@@ -138,11 +141,15 @@ async function addPrograms(
   { drafts, sourceOf, imageOf, plainImageOf, uses }: Workshop,
 ): Promise<Finish> {
   const { keys, originOf, ...manifest } = context.project.manifest;
-  const site = staticSite(context.project) ?? (await builtSite(context.project, sourceOf));
+  const site = staticSite(context.project) ?? (await builtSite(context, sourceOf));
   const daemons = manifest.processes.filter((each) => each !== site);
   const main = mainProgram(context.project, [...daemons, ...manifest.jobs]);
   const isIdle = ({ name }: Declared): boolean => context.project.stage?.idleJobs.includes(name) === true;
-  await openReadyImages([...daemons, ...manifest.jobs], sourceOf);
+  const chosen = programsToBuild(context, [...daemons, ...manifest.jobs], main);
+  const isChosen = (each: Declared): boolean => chosen.has(each);
+  const builtMain = main !== null && isChosen(main) ? main : null;
+  const hasRouting = context.upgraded === undefined || (site === null && builtMain !== null);
+  await openReadyImages([...chosen], sourceOf);
   const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
     const inherits = main !== null && own !== main && !hasOwnImage(own) && !own.keys.command;
     const written = inherits ? inherit(own, main, heir) : own;
@@ -176,22 +183,24 @@ async function addPrograms(
   const byName = <T>(all: readonly (readonly [Input, T])[]) =>
     Object.fromEntries(all.map((each) => [each[0].declared.name, finished(each)]));
 
-  const mainDraft =
-    site !== null || main === null
-      ? drafts.of(await siteSource(context, site, sourceOf), null, null)
-      : (await inputOf(main, 'process', settings)).draft;
+  const mainDraft: Draft =
+    site !== null || builtMain === null
+      ? hasRouting
+        ? drafts.of(await siteSource(context, site, sourceOf), null, null)
+        : { source: staticSource, tree: new Tree([]), files: [] }
+      : (await inputOf(builtMain, 'process', settings)).draft;
   if (site !== null || main === null) uses.push({ program: null, source: mainDraft.source });
   const choose = chooser(appKeys, keys, originOf, settings);
   choose('files');
-  const routing = await routingOf(context, mainDraft, site, settings);
+  const routing = hasRouting ? await routingOf(context, mainDraft, site, settings) : noRouting;
   choose('prepare');
   const prepareTime = prepareTimeOf(context, settings);
   refuseNewKeys(context);
   const processInputs: Input[] = [];
-  for (const each of daemons)
+  for (const each of daemons.filter(isChosen))
     processInputs.push(await inputOf(each, 'process', settings.below('processes', each.name)));
   const jobInputs: (readonly [Input, at: string])[] = [];
-  for (const job of manifest.jobs) {
+  for (const job of manifest.jobs.filter(isChosen)) {
     warnOfJob(context, job, main);
     jobInputs.push([
       await inputOf(job, 'job', isIdle(job) ? new Settings() : settings.below('jobs', job.name)),
@@ -199,18 +208,19 @@ async function addPrograms(
     ]);
   }
   const inherited =
-    main &&
+    builtMain &&
     inheritedVolumes(
       context,
-      withImageVolumes(main, await sourceOf(main), await borrowedVolumes(main, daemons, sourceOf)),
-      await sourceOf(main),
+      withImageVolumes(builtMain, await sourceOf(builtMain), await borrowedVolumes(builtMain, daemons, sourceOf)),
+      await sourceOf(builtMain),
     );
   const taskOf = (name: string, its: Declared['keys']): Promise<Input> =>
     inputOf({ name, keys: { ...its, ...inherited }, pathOf: () => name }, 'job', new Settings());
   // A job or `run` may be of another release than the running program, so these leave the tracked files alone.
   const tracked = main?.keys.trackedMounts && { trackedMounts: main.keys.trackedMounts };
-  const prepareInput = keys.prepare && (await taskOf('prepare', { run: keys.prepare, ...tracked }));
-  const shellInput = main && (await taskOf('run', {}));
+  const prepareInput =
+    keys.prepare && builtMain === main ? await taskOf('prepare', { run: keys.prepare, ...tracked }) : null;
+  const shellInput = builtMain && (await taskOf('run', {}));
   const taskInputs = [...jobInputs.map(([input]) => input), prepareInput, shellInput].flatMap((each) => each ?? []);
   const mounts = [...processInputs, ...taskInputs].flatMap((each) => volumeMounts(each, processInputs.includes(each)));
   const processes = processInputs.map((input) => [input, addProcess(input, mounts)] as const);
@@ -226,7 +236,8 @@ async function addPrograms(
   const prepare = prepareInput && addJob(prepareInput, mounts);
   const shell = shellInput && addShell(shellInput, mounts);
   const served = drafts.served(mainDraft, Object.values(routing.static), main === null);
-  const storage = storageOf(context, [...new Set(mounts.map(({ volume }) => volume))], settings);
+  const ofOthers = context.upgraded === undefined ? [] : (keys.storage?.keys() ?? []);
+  const storage = storageOf(context, [...new Set([...mounts.map(({ volume }) => volume), ...ofOthers])], settings);
   return () => ({
     content: {
       format: 1,
@@ -308,7 +319,7 @@ function staticSite({ kind, manifest }: Project): Declared | null {
 
 /** Returns `web` if it exists only because of `http` or `build`, and its Dockerfile makes files without a program. */
 async function builtSite(
-  { kind, manifest }: Project,
+  { project: { kind, manifest }, upgraded, serving }: BuildContext,
   sourceOf: ReturnType<typeof openSources>,
 ): Promise<Declared | null> {
   const [web] = manifest.processes;
@@ -316,5 +327,6 @@ async function builtSite(
   const { build, ...others } = web.keys;
   if (processKeyOf({ keys: others }) !== undefined || !(build || kind === 'dockerfile' || kind === 'starter'))
     return null;
+  if (upgraded !== undefined && serving) return serving.processes.web ? null : web;
   return (await sourceOf(web)).run === undefined ? web : null;
 }

@@ -27,7 +27,7 @@ export interface BuildContext {
   readonly unpublished?: Unpublished;
   /** Resolves all tags, also with `pull: missing`. */
   readonly pull?: boolean;
-  /** The database whose tag is resolved. The others keep their image, also with `pull`. */
+  /** The database whose tag is resolved. The result has only the programs that change with it, and cannot be deployed as it is. */
   readonly upgraded?: string;
   /** For a stage: a new database gets the image that it has in this release. */
   readonly ofProduction?: Release;
