@@ -145,7 +145,7 @@ export const subjects = [
     ['provider.'],
   ],
   [
-    ['src/apps/databases/', 'src/cli/apps/db/'],
+    ['src/apps/databases/', 'src/agent/databases/', 'src/cli/apps/db/'],
     ['deploy/databases', 'storage/backups'],
   ],
   [

@@ -44,3 +44,12 @@ export const table =
     Object.keys(value).length <= maxEntries &&
     Object.entries(value).every(([key, each]) => keys.test(key) && check(each));
 export const flag = optional(oneOf(true));
+
+/** Returns only the fields that have a check. Throws an Error that names the first wrong one. */
+export function checked<T>(given: Readonly<Record<string, unknown>>, checks: Readonly<Record<keyof T, Check>>): T {
+  const entries = Object.entries<Check>(checks).flatMap(([key, check]) => {
+    if (!check(given[key])) throw new Error(`the field "${key}" is missing or invalid`);
+    return given[key] === undefined ? [] : [[key, given[key]]];
+  });
+  return Object.fromEntries(entries) as T;
+}

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { readProblems } from '../../src/agent/problems/problem.ts';
 import type { MeasuredApp } from '../../src/apps/deployment/cluster/requests.ts';
+import { instanceOf } from '../../src/apps/deployment/cluster/runs.ts';
 import type { InstanceView, ProcessView } from '../../src/apps/model/api.ts';
 import { unplacedLines } from '../../src/apps/model/process-notes.ts';
 import { countsOf } from '../../src/cli/apps/arguments.ts';
-import { instanceOf } from '../../src/cli/apps/programs.ts';
 import { appListLines } from '../../src/cli/apps/status-list.ts';
 import { appLines, hasProblem, topLines } from '../../src/cli/apps/status-text.ts';
 import { movesFrom, openingText, restText, undrainedText, workOn } from '../../src/cli/cluster/nodes/drain-work.ts';

@@ -1,23 +1,21 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { followOrder } from '../../src/apps/deployment/cluster/orders.ts';
 import type { OrderedHost } from '../../src/apps/storage/model/orders.ts';
-import { followOrder } from '../../src/cli/apps/volume/orders.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { PartlyDone } from '../../src/client/exits.ts';
 
-function follow(view: object) {
+function follow(view: object, warn = (_text: string) => {}) {
   const cluster = { get: async () => ({ status: 200, value: view }) } as unknown as Cluster;
-  return followOrder(cluster, 'shop', { revision: 5, order: 'token' }, 0);
+  return followOrder(cluster, 'shop', { revision: 5, order: 'token' }, 0, warn);
 }
 
 const withHost = (host: OrderedHost) => ({ ordered: { revision: 5, orders: [{ token: 'token', hosts: { host } }] } });
 
 describe('a command that follows an order', () => {
-  afterEach(() => vi.restoreAllMocks());
-
   it('warns about a silent host, and does not wait for it', async () => {
-    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-    expect(await follow(withHost({ name: 'web2', silent: true }))).toEqual([]);
-    expect(write).toHaveBeenCalledWith(expect.stringContaining('web2 or its volume service does not answer'));
+    const warn = vi.fn();
+    expect(await follow(withHost({ name: 'web2', silent: true }), warn)).toEqual([]);
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('web2 or its volume service does not answer'));
   });
 
   it('returns the refusal of a keeper', async () => {

@@ -12,8 +12,10 @@ import redis from './scripts/redis.sh';
  * - `login`: prints user, password and database, each ended by a null byte.
  * - `console ARGUMENT...`: starts the client.
  * - `dump FORMAT`: prints one database.
- * - `stage TOKEN FORMAT`: loads its input beside the data. `discard TOKEN` deletes that.
- * - `commit TOKEN`: makes it the data. The data is unchanged after exit code 1, and may be incomplete after any other.
+ * - `stage TOKEN FORMAT`: loads its input beside the data. It ends when it has read the input, and the load continues.
+ * - `staged TOKEN`: waits for that load, and fails if it has failed. `discard TOKEN` ends and deletes it.
+ * - `commit TOKEN`: makes it the data, also if the connection is lost. A repetition waits for the first call, and ends as that
+ *   has. The data is unchanged after exit code 1, and may be incomplete after any other.
  * - `export`: prints all that the server has. `import` reads that into a new server.
  * - `exportable`: fails if the server has something that `export` cannot take along. It changes nothing.
  * - `counts`: prints a line with name, tab and number of rows for each table.
@@ -28,6 +30,7 @@ export type Verb =
   | 'console'
   | 'dump'
   | 'stage'
+  | 'staged'
   | 'commit'
   | 'discard'
   | 'export'
@@ -38,6 +41,9 @@ export type Verb =
   | 'space'
   | 'stamp';
 
+/** `unable`: the image or the container lacks something that the verb needs. */
+export const scriptExits = { failed: 1, unable: 5 } as const;
+
 export interface ScriptTarget {
   readonly engine: Engine;
   readonly port: number;
@@ -47,12 +53,24 @@ export interface ScriptTarget {
 
 const scripts: Readonly<Record<Engine['family'], string>> = { postgres, mysql, redis };
 
+const definition = /^(\w+)\(\) \{(?: .*|\n[\s\S]*?\n\})\n/gm;
+
+/** The whole call must fit into one message, so it has only the functions that `entry` can reach. */
+function scriptFor(family: Engine['family'], entry: string): string {
+  const whole = `${common}${scripts[family]}`.replace(/^ *#.*\n/gm, '');
+  const functions = new Map([...whole.matchAll(definition)].map(([text, name]) => [name, text]));
+  const wordsIn = (text = ''): readonly string[] => text.match(/\w+/g) ?? [];
+  const used = new Set([entry, ...wordsIn(whole.replace(definition, ''))]);
+  for (const name of used) for (const word of wordsIn(functions.get(name))) used.add(word);
+  return `${whole.replace(definition, (text, name) => (used.has(name) ? text : ''))}"$@"`.replace(/^\s+/gm, '');
+}
+
 export function scriptCall(
   { engine, port, database = '' }: ScriptTarget,
   verb: Verb,
   words: readonly string[] = [],
 ): string[] {
-  // The whole call must fit into one message.
-  const text = `${common}${scripts[engine.family]}"do_$@"`.replace(/^\s*(?:#.*\n)?/gm, '');
-  return ['sh', '-c', 'script=$1; shift; eval "$script"', 'stellwerk db', text, `${port}`, database, verb, ...words];
+  const entry = `do_${verb}`;
+  const text = scriptFor(engine.family, entry);
+  return ['sh', '-c', 'script=$1; shift; eval "$script"', 'stellwerk db', text, `${port}`, database, entry, ...words];
 }

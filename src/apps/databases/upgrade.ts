@@ -2,7 +2,7 @@
 
 import { formatBytes } from '../../base/quantities.ts';
 import { secretsNamedBy } from '../changes/contents.ts';
-import type { StorageView } from '../model/api.ts';
+import type { AppView, CopyView } from '../model/api.ts';
 import type { Program, Release } from '../model/release.ts';
 import { isEntry, titleOf } from './engines.ts';
 import type { Database } from './of-release.ts';
@@ -87,18 +87,21 @@ export function isUpgradeOf(earlier: Database, now: Database, seemsUpgraded = fa
   );
 }
 
+export function copiesOf(view: Pick<AppView, 'storage'> | null, volumes: readonly string[]): readonly CopyView[] {
+  return (view?.storage ?? []).flatMap(({ name, copies }) => (volumes.includes(name) ? copies : []));
+}
+
+/** The volumes of the database that get copies on other hosts. */
+export function copiedVolumes({ storage }: Release, { process }: Database): readonly string[] {
+  return process.volumes.filter((name) => storage?.[name]?.copies !== 0);
+}
+
+export const withoutCopies =
+  'Try again when copies work. Or write "copies: 0" without "failover: auto" in its storage, and run this again.';
+
 /** The hosts whose copy of the new volume would be a database with a part of the data, which was complete at `filledMs`. */
-export function partialCopies(
-  storage: readonly StorageView[],
-  release: Release,
-  { process }: Database,
-  filledMs: number,
-): readonly string[] {
-  return storage
-    .filter(({ name }) => process.volumes.includes(name) && release.storage?.[name]?.copies !== 0)
-    .flatMap(({ copies }) =>
-      copies.flatMap(({ host, state, upTo }) => (state !== 'lost' && (upTo ?? 0) < filledMs ? host : [])),
-    );
+export function partialCopies(copies: readonly CopyView[], filledMs: number): readonly string[] {
+  return copies.flatMap(({ host, state, upTo }) => (state !== 'lost' && (upTo ?? 0) < filledMs ? host : []));
 }
 
 /** `space` is the output of that verb. The log of the new server grows during the copy. Null: it fits. */

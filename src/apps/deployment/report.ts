@@ -41,9 +41,11 @@ export class Report {
   readonly #startMs: number;
   readonly #warnings = new Set<string>();
   #printedMs = performance.now();
-  #totalMs = 0;
+  #totalMs: number;
 
-  constructor(sink: ReportSink, startMs = performance.now()) {
+  /** `totalMs` is that of an earlier report which this one continues. */
+  constructor(sink: ReportSink, startMs = performance.now(), totalMs = 0) {
+    this.#totalMs = totalMs;
     this.#sink = sink;
     this.#startMs = startMs;
   }

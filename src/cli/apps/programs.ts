@@ -1,41 +1,11 @@
-// Finds or starts the container in which `exec` and `run` execute a program.
+// Starts the container in which `run` executes a program.
 
 import { constants } from 'node:os';
-import { ActionRefused, appView, patiently, sendAction } from '../../apps/deployment/cluster/requests.ts';
-import type { AppView, InstanceView } from '../../apps/model/api.ts';
+import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
+import { renewMs, untilRunning } from '../../apps/deployment/cluster/runs.ts';
 import { elsewhereText } from '../../apps/model/standby-view.ts';
-import { accepted } from '../../client/agent.ts';
-import { clockOf } from '../../client/clock.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { poll } from '../../client/poll.ts';
-import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { type Execution, exec } from '../cluster/containers/exec.ts';
-
-/** `part` is PROCESS or PROCESS.N; without it, `web` or the first process. Ready instances come first. */
-export function instanceOf(app: AppView, part: string | undefined, host: string | undefined): InstanceView {
-  const lasting = app.processes.filter(({ once }) => once === undefined);
-  const wanted = part ?? (lasting.find(({ name }) => name === 'web') ?? lasting[0])?.name ?? 'web';
-  const all = [...app.processes.flatMap(({ instances }) => instances), ...app.runs].filter(
-    ({ state }) => state !== 'lost' && state !== 'finished',
-  );
-  const matching = all.filter((each) => `${each.name}.`.startsWith(`${wanted}.`) && each.host === (host ?? each.host));
-  const found = matching.find(({ state, isAgentDown }) => state === 'ready' && !isAgentDown) ?? matching[0];
-  if (found !== undefined) return found;
-  if (app.stopped && all.length === 0)
-    throw new Error(
-      elsewhereText(app.name, app.standby) ??
-        `${app.name} is stopped; use stellwerk run, or start it: stellwerk apps start ${app.name}`,
-    );
-  const others = all.map((each) => `${each.name} on ${each.host}`).join(', ');
-  const way = lasting.some(({ lacksVolume }) => lacksVolume) ? `see stellwerk status ${app.name}` : 'use stellwerk run';
-  throw new Error(
-    `${app.name}/${wanted} does not run on ${host ?? 'any host'}; ${others === '' ? way : `there are: ${others}`}`,
-  );
-}
-
-const startMs = 90_000;
-/** The scheduler ends the container after two minutes without a renewal. */
-export const renewMs = 30_000;
 
 /** Runs a program in a new container of the app. Returns its exit code. */
 export async function runOnce(
@@ -94,29 +64,4 @@ async function stopCause(
   return moved
     ? `its volume "${moved.name}" moves to ${moved.moving?.to}`
     : 'the cluster has ended it, for example for a drain, a restore or "stellwerk jobs cancel"';
-}
-
-/** Waits for the container of a run that the leader has ordered at `revision`. Throws if it does not start. */
-export async function untilRunning(
-  cluster: Pick<Cluster, 'get' | 'clock'>,
-  app: string,
-  { container, host, revision }: Pick<InstanceView, 'container' | 'host'> & { readonly revision: number },
-  isInterrupted: () => boolean,
-): Promise<void> {
-  /** Null if the container runs. */
-  const obstacle = async (): Promise<string | null> => {
-    const reply = await patiently(clockOf(cluster), () =>
-      cluster.get(`/v1/restart/${container}?${new URLSearchParams({ host })}`),
-    );
-    if ((accepted(reply) as { readonly container: ContainerStatus | null }).container?.phase === 'running') return null;
-    const view = await appView(cluster, app);
-    const run = view?.runs.find((each) => each.container === container);
-    const isOver = (view?.revision ?? revision) >= revision && run?.state !== 'starting' && run?.state !== 'ready';
-    if (isOver)
-      throw new Error(`the container on ${host} has not started: ${run?.detail ?? `see stellwerk logs ${app}/run`}`);
-    return run?.detail ?? 'the host has not applied the schedule';
-  };
-  const reason = await poll(clockOf(cluster), startMs, obstacle, (found) => found === null || isInterrupted());
-  if (reason !== null && !isInterrupted())
-    throw new Error(`the container on ${host} has not started within ${startMs / 1000} s: ${reason}`);
 }

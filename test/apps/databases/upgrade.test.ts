@@ -4,6 +4,8 @@ import { factsOfImage, startsServer } from '../../../src/apps/databases/engines.
 import { databasesOf } from '../../../src/apps/databases/of-release.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
 import {
+  copiedVolumes,
+  copiesOf,
   isUpgradeOf,
   partialCopies,
   spaceShortage,
@@ -158,7 +160,8 @@ it('an upgrade waits for the reachable copies that lack a part of the import', (
     { host: 'lost', state: 'lost', upTo: 50 },
   ];
   const storage = ['db-17', 'db-18'].map((name) => ({ name, copies })) as never;
-  const awaited = (each: Release) => partialCopies(storage, each, databasesOf(each)[0]!, 100);
+  const awaited = (each: Release) =>
+    partialCopies(copiesOf({ storage }, copiedVolumes(each, databasesOf(each)[0]!)), 100);
   expect(awaited(release)).toEqual(['partial', 'empty']);
   expect(awaited({ ...release, storage: { 'db-18': { copies: 0 } } })).toEqual([]);
 });

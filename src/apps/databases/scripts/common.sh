@@ -14,6 +14,11 @@ fail() {
   exit 1
 }
 
+skip() {
+  printf '%s\n' "$1" >&2
+  exit 5
+}
+
 # Prints the first of these variables that is set. Like the entry points, it also reads the file in NAME_FILE.
 setting() {
   for name; do
@@ -29,7 +34,7 @@ program() {
   for name; do
     ! command -v "$name" || return 0
   done
-  fail "the image has no program $*"
+  skip "the image has no program $*"
 }
 
 # Each part of a pipeline reports its success on descriptor 3. Some shells clear the option -e within $(...).
@@ -45,15 +50,73 @@ piped() {
   [ "${#successes}" = 3 ]
 }
 
-# Runs a verb in a session of its own, which continues if the connection is lost, and ends with its exit code.
-detached() {
-  said=/dev/shm/stellwerk-$$ code=0
+# A job is a function that continues if the connection is lost. It runs once for each token, and keeps its process id,
+# output and exit code in files that last as long as the container. The arguments are the function and the token.
+jobs=/dev/shm/stellwerk
+
+# A new shell, because the option -e has no effect in a function whose result is tested.
+# shellcheck disable=SC2016
+apart() { script=$script sh -c 'eval "$script"' "$0" "$port" "$database" "$@"; }
+
+# It always ends with 0, because process 1 may be PostgreSQL.
+job() {
+  record=$jobs-$2.$1 code=0
+  ln -s "/proc/$$/exe" "$record.process" || return 0
+  apart "$@" > "$record.out" 2> "$record.errors" || code=$?
+  echo "$code" > "$record.code" || :
+}
+
+# The image of MySQL lacks setsid. Its shell is bash, whose job control also makes a process group.
+start_job() {
+  [ -w "${jobs%/*}" ] || fail "the container cannot write to ${jobs%/*}"
+  setsid=$(command -v setsid) || set -m
   # shellcheck disable=SC2016
-  script=$script $(command -v setsid || :) sh -c 'eval "$script"' "$0" "$port" "$database" "$@" > "$said" 2>&1 &
-  wait $! || code=$?
-  cat "$said" >&2
-  rm -f "$said"
+  { script=$script $setsid sh -c 'eval "$script"' "$0" "$port" "$database" job "$@" <&3 3<&- > /dev/null 2>&1 & } 3<&0
+  set +m
+  await $! has_begun "$@" || has_begun "$@" || fail "${jobs%/*} is full"
+}
+
+has_begun() { [ -L "$jobs-$2.$1.process" ]; }
+is_running() { [ -e "$jobs-$2.$1.process" ] && [ ! -s "$jobs-$2.$1.code" ]; }
+
+# Waits for a job, and ends as it has.
+join_job() {
+  while is_running "$@"; do sleep 0.1; done
+  record=$jobs-$2.$1
+  [ -s "$record.code" ] || skip 'the load was killed, or the database has restarted during it'
+  cat "$record.out"
+  read -r code < "$record.code"
+  [ "$code" = 0 ] || tail -c 8000 "$record.errors" >&2
   return "$code"
+}
+
+# The script of the engine defines fill, swap and drop.
+staging() {
+  apart fill "$@" && return
+  drop "$1" 2> /dev/null
+  return 1
+}
+
+do_stage() {
+  for earlier in "$jobs"-*.swap.code; do rm -f "${earlier%.swap.code}".*; done
+  cat 2> /dev/null | start_job staging "$@"
+}
+
+do_staged() { join_job staging "$1"; }
+
+do_commit() {
+  do_staged "$1" > /dev/null
+  start_job swap "$1" < /dev/null
+  join_job swap "$1"
+}
+
+do_discard() {
+  while is_running staging "$1"; do
+    drop "$1" 2> /dev/null || :
+    sleep 0.2
+  done
+  drop "$1"
+  rm -f "$jobs-$1".*
 }
 
 # Repeats a command for up to half an hour until it succeeds. It gives up as soon as the process $1 has ended.
@@ -81,11 +144,6 @@ do_stamp() {
   sleep 1
   touch "$folder"
   echo "$((now + 1))"
-}
-
-skip() {
-  printf '%s\n' "$1" >&2
-  exit 5
 }
 
 untar() {

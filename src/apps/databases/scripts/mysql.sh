@@ -46,7 +46,7 @@ do_dump() {
   piped dump pack
 }
 
-do_discard() {
+drop() {
   sql -e "SELECT CONCAT('KILL ', id, ';') FROM information_schema.processlist WHERE user = 'stellwerk_load_$1'" | sql -f || :
   sql -e "DROP USER IF EXISTS stellwerk_load_$1@localhost; DROP DATABASE IF EXISTS stellwerk_load_$1; DROP DATABASE IF EXISTS stellwerk_old_$1"
 }
@@ -55,13 +55,13 @@ do_discard() {
 sweep() {
   tokens=$(sql -e "SELECT DISTINCT SUBSTRING_INDEX(schema_name, '_', -1) FROM information_schema.schemata
     WHERE schema_name REGEXP '^stellwerk_(load|old)_[0-9a-f]+$' AND schema_name NOT IN (SELECT user FROM information_schema.processlist)")
-  for token in $tokens; do do_discard "$token"; done
+  for token in $tokens; do drop "$token"; done
 }
 
 restore() { sql "$new" > /dev/null; }
 
 # A dump can name any database, so it is loaded by an account that can change only the new one.
-do_stage() {
+fill() {
   needs_database
   new=stellwerk_load_$1
   traits=$(sql "$database" -e "SELECT CONCAT('COLLATE ', @@collation_database)")
@@ -94,9 +94,7 @@ drop_programs() {
   printf '%s\n' "$drops" | sql "$1"
 }
 
-do_commit() { detached swap "$1"; }
-
-do_swap() {
+swap() {
   new=stellwerk_load_$1 old=stellwerk_old_$1
   definer='`root`@`localhost`'
   [ -z "$user" ] || definer="\`$user\`@\`%\`"
@@ -118,7 +116,7 @@ do_swap() {
     exit 1
   fi
   printf '%s\n' "$after" | sql "$database"
-  do_discard "$1" || :
+  drop "$1" || :
 }
 
 # Accounts come before the views that name them, and their rights after the tables that these name.

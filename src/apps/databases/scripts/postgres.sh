@@ -43,7 +43,7 @@ restore() {
   esac
 }
 
-do_stage() {
+fill() {
   format=$2
   owner=$(sql -c 'SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = current_database()')
   sweep
@@ -58,7 +58,7 @@ SQL
 }
 
 # Waits up to 5 s for the sessions of the old database. New ones wait for its lock.
-swap() {
+rename() {
   aside -v new="stellwerk_load_$1" -v old="stellwerk_old_$1" << 'SQL'
 BEGIN;
 SELECT format('REVOKE ALL ON DATABASE %I FROM PUBLIC', :'new') FROM pg_database WHERE datname = :'live' AND datacl IS NOT NULL \gexec
@@ -72,9 +72,9 @@ COMMIT;
 SQL
 }
 
-do_commit() {
+swap() {
   old=$(sql -c 'SELECT oid FROM pg_database WHERE datname = current_database()') || exit 1
-  swap "$1" &
+  rename "$1" &
   while kill -0 $! 2> /dev/null; do
     aside -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datid = $old" -c 'SELECT pg_sleep(0.1)' > /dev/null || break
   done
@@ -83,7 +83,7 @@ do_commit() {
   aside -c "DROP DATABASE stellwerk_old_$1" || :
 }
 
-do_discard() {
+drop() {
   aside -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'stellwerk_load_$1'" \
     -c "DROP DATABASE IF EXISTS stellwerk_load_$1" > /dev/null
 }

@@ -7,7 +7,7 @@ password=$(setting REDISCLI_AUTH VALKEY_PASSWORD REDIS_PASSWORD)
 ask() {
   answer=$("$client" -p "$port" "$@" | tr -d '\r')
   case $answer in
-    NOAUTH*) fail 'the server needs a password; give it to its process as the variable REDISCLI_AUTH' ;;
+    NOAUTH*) skip 'the server needs a password; give it to its process as the variable REDISCLI_AUTH' ;;
     '' | ERR* | LOADING* | NOPERM* | READONLY* | MISCONF*) fail "${answer:-the server does not answer}" ;;
   esac
   printf '%s\n' "$answer"
@@ -29,12 +29,12 @@ do_dump() {
   pack < "$file"
 }
 
-do_discard() {
+drop() {
   folder=$(config dir)
   rm -f "$folder/stellwerk-load-$1.rdb"
 }
 
-do_stage() {
+fill() {
   folder=$(config dir)
   file=$folder/stellwerk-load-$1.rdb
   rm -f "$folder"/stellwerk-load-*.rdb
@@ -56,7 +56,7 @@ is_synced() { [ "$(info replication master_link_status)" = up ]; }
 is_logged() { [ "$(ask info persistence | grep -c -e '^aof_rewrite_in_progress:0' -e '^aof_rewrite_scheduled:0')" = 2 ]; }
 
 # A running server reads a dump only from another server. It keeps its data until all of the dump has arrived.
-do_swap() {
+swap() {
   folder=$(config dir) other=$((port + 1)) file=stellwerk-swap-$1.rdb server=$(program valkey-server redis-server)
   ! (is_other_ready) 2> /dev/null || fail 'another load is under way'
   touch -c "$folder/stellwerk-load-$1.rdb" 2> /dev/null || :
@@ -73,13 +73,11 @@ do_swap() {
   exit "$code"
 }
 
-do_commit() { detached swap "$1"; }
-
 do_exportable() { :; }
 do_export() { do_dump; }
 do_import() {
-  do_stage 0
-  do_commit 0
+  fill 0
+  swap 0
 }
 
 # Keys with an expiry may be gone by the second count.

@@ -55,7 +55,10 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const expanded = withDatabases(project);
   const { processes, jobs } = expanded.manifest;
   const hasDatabases = expanded !== project;
-  const keepsImages = hasDatabases || (!pull && [...processes, ...jobs].some(({ keys }) => keys.pull === 'missing'));
+  const keepsImages =
+    hasDatabases ||
+    upgraded !== undefined ||
+    (!pull && [...processes, ...jobs].some(({ keys }) => keys.pull === 'missing'));
   const asked = Promise.all([
     secretsOf(session),
     hostsForBuild(session, keepsImages),

@@ -6,13 +6,13 @@ import { type RemoteOptions, withCluster, withRemoteOptions } from '../../remote
 import { inSession, onCluster } from '../../remote/session.ts';
 import { collect } from '../arguments.ts';
 import { exitStatus } from '../commands.ts';
-import { withIdentity } from '../deploy/release-options.ts';
+import { builderOption, withIdentity } from '../deploy/release-options.ts';
 import { withStage } from '../stage-option.ts';
-import type { UpgradeOptions } from './change.ts';
 import { dump } from './dump.ts';
 import { type DatabaseOption, list, openConsole, url } from './inspect.ts';
 import { load } from './load.ts';
 import { databaseAndFile, databaseAndWords } from './select.ts';
+import type { UpgradeOptions } from './upgrade.ts';
 
 type Options = RemoteOptions & DatabaseOption;
 type Word = string | undefined;
@@ -104,6 +104,7 @@ function loadCommand(): Command {
     text: [
       "It reads SQL, PostgreSQL's custom and tar formats, and RDB files, each also compressed with gzip or zstd. Owners and rights in the dump are left out.",
       'The dump is loaded beside the present data, and replaces it only when it is complete. The command prints how to undo the load, which is possible for a week.',
+      'After the upload, the cluster continues if the connection is lost. Ctrl-C before the replacement cancels the load.',
     ],
     exitStatus: exitStatus(
       'the database has the data of the dump',
@@ -120,6 +121,7 @@ function upgradeCommand(): Command {
   const command = new Command('upgrade')
     .description('Bring a database with its data to the version that the project names')
     .argument('[name]', oneDatabase)
+    .addOption(builderOption())
     .option('--undo', 'return to the version and the data from before the upgrade', false)
     .option('-f, --file <file>', 'use this Compose file; repeat it to merge several', collect)
     .option('--env-file <file>', 'take the variables of the Compose files from this file instead of .env', collect)
@@ -129,7 +131,8 @@ function upgradeCommand(): Command {
   return withNotes(withIdentity(withRemoteOptions(command)), {
     text: [
       'Write the new version in the project first, and run this in its folder. Other changes of the project are not deployed. With the same major version, the database restarts with the newest image of its tag.',
-      'For a new major version, the app is stopped while the data is copied to a new volume and compared. If anything fails or this command ends before the switch, the app starts again with the old version. The old volume is kept for a week.',
+      'For a new major version, the app is stopped while the data is copied to a new volume and compared. If anything fails before the switch, the app starts again with the old version. The old volume is kept for a week.',
+      'The cluster does the work, and continues if the connection is lost. Ctrl-C before the switch cancels it.',
     ],
     exitStatus: exitStatus(
       'the database has the new version',

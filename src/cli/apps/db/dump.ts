@@ -4,16 +4,17 @@ import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
+import { outputOf, through } from '../../../agent/databases/server.ts';
 import { formatFor } from '../../../apps/databases/dumps/format.ts';
+import { partTitle } from '../../../apps/databases/select.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { createWhole } from '../create-whole.ts';
 import type { DatabaseOption } from './inspect.ts';
-import { partTitle, requireSeparable, select } from './select.ts';
-import { outputOf, serverOf } from './server.ts';
-import { Meter, through } from './streams.ts';
+import { Meter } from './meter.ts';
+import { requireSeparable, select, serverIn } from './select.ts';
 
 export async function dump(
   session: Session,
@@ -30,7 +31,7 @@ export async function dump(
   requireSeparable(selected, database);
   const { app, name, engine } = selected;
   const title = partTitle(selected, database);
-  const server = serverOf(session.cluster, selected, database);
+  const server = serverIn(session.cluster, selected, database);
   const format = formatFor(engine, file);
   const meter = new Meter(`Dumping ${title}`);
   const write = async (output: Writable): Promise<void> => {

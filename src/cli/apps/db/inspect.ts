@@ -1,4 +1,6 @@
 // `db list`, `db url` and `db console`.
+
+import { ask } from '../../../agent/databases/server.ts';
 import { urlOf } from '../../../apps/databases/engine.ts';
 import { titleOf } from '../../../apps/databases/engines.ts';
 import { databasesOf } from '../../../apps/databases/of-release.ts';
@@ -13,8 +15,7 @@ import { plainText } from '../../../terminal/plain.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { exec } from '../../cluster/containers/exec.ts';
 import type { Session } from '../../remote/session.ts';
-import { select } from './select.ts';
-import { ask, serverOf } from './server.ts';
+import { select, serverIn } from './select.ts';
 
 export interface DatabaseOption {
   readonly database?: string;
@@ -49,7 +50,7 @@ export async function list({ cluster, print }: Session, app: string | null): Pro
 
 export async function url(session: Session, word: string | undefined, options: DatabaseOption): Promise<number> {
   const selected = await select(session, word);
-  const server = serverOf(session.cluster, selected, options.database);
+  const server = serverIn(session.cluster, selected, options.database);
   const [user = '', password = '', database = ''] = (await ask(server, 'login')).split('\0').map(encodeURIComponent);
   const { app, name, engine, title } = selected;
   const text = urlOf({ ...engine, port: server.port }, name, { user, password, database });
@@ -67,7 +68,7 @@ export async function openConsole(
   [name, ...words]: readonly [string | undefined, ...string[]],
   options: DatabaseOption,
 ): Promise<number> {
-  const server = serverOf(session.cluster, await select(session, name), options.database);
+  const server = serverIn(session.cluster, await select(session, name), options.database);
   return exec(session.cluster, {
     container: server.container,
     host: server.host,

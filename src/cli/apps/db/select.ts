@@ -1,53 +1,13 @@
-// Finds the databases of an app, and the one that the user means.
-import { type Database, databasesOf } from '../../../apps/databases/of-release.ts';
-import { keptRelease, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
+// Finds the database that the user means.
+import { type Server, serverOf } from '../../../agent/databases/server.ts';
+import type { OperationSummary } from '../../../agent/operations/api.ts';
+import type { Database } from '../../../apps/databases/of-release.ts';
+import { type Selected, selectIn } from '../../../apps/databases/select.ts';
 import { appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
-import type { AppView } from '../../../apps/model/api.ts';
-import type { Release } from '../../../apps/model/release.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
-import { suggestion } from '../../../config/suggest.ts';
+import { startProgram } from '../../cluster/containers/cp/program.ts';
 import type { Session } from '../../remote/session.ts';
-
-export interface Selected extends Database {
-  readonly view: AppView;
-  /** The one that serves. */
-  readonly release: Release;
-}
-
-/** Without a name, the only one. A cache does not count beside an SQL database. */
-export function databaseIn(release: Release, name: string | undefined): Database {
-  const all = databasesOf(release);
-  const withSql = all.filter(({ engine }) => engine.family !== 'redis');
-  const [found, other] =
-    name !== undefined ? all.filter((each) => each.name === name) : withSql.length > 0 ? withSql : all;
-  if (found !== undefined && other === undefined) return found;
-  if (found !== undefined) throw new UsageError(`name one of ${all.map(({ title }) => title).join(', ')}`);
-  if (name !== undefined && Object.hasOwn(release.processes, name))
-    throw new Error(
-      `${release.app}/${name} is not a known database with a volume. To run a program in it:  stellwerk exec ${release.app}/${name} PROGRAM`,
-    );
-  if (name === undefined || all.length === 0)
-    throw new Error(
-      `${release.app} has no database. Add one to stellwerk.yaml, and deploy:  databases: {db: postgres:17}`,
-    );
-  throw new Error(
-    `${release.app} has no database "${name}"${suggestion(
-      name,
-      all.map((each) => each.name),
-    )}`,
-  );
-}
-
-export async function selectIn(
-  cluster: Pick<Cluster, 'get'>,
-  app: string,
-  name: string | undefined,
-): Promise<Selected> {
-  const view = appNamed(await appsView(cluster, app), app);
-  const release = await keptRelease(cluster, app, releaseIn(view).number);
-  return { ...databaseIn(release, name), view, release };
-}
 
 /** `word` is APP/NAME or APP. In a project folder, it may be NAME or absent, and a process comes before an app. */
 export async function select(session: Session, word: string | undefined): Promise<Selected> {
@@ -86,7 +46,10 @@ export function requireSeparable({ engine, title }: Database, database: string |
     throw new UsageError(`a dump of ${engine.title} covers all numbered databases of ${title}; omit --database`);
 }
 
-/** `database` is the value of --database. */
-export function partTitle({ title }: Database, database: string | undefined): string {
-  return database === undefined ? title : `${title} (${database})`;
+export function serverIn(cluster: Cluster, selected: Selected, database?: string): Server {
+  return serverOf((place, argv) => startProgram(cluster, place, argv), selected, database);
+}
+
+export function busyError({ id, title, by }: OperationSummary): Error {
+  return new Error(`${by} has started "${title}", which has not ended. See:  stellwerk operations follow ${id}`);
 }

@@ -8,7 +8,7 @@ import { nameOf } from '../../program/noun.ts';
 import { collect, releaseNumber } from '../arguments.ts';
 import { stageName } from '../stage-option.ts';
 import type { DeployOptions } from './deploy.ts';
-import { releaseNotes, withRelease } from './release-options.ts';
+import { builderOption, releaseNotes, withRelease } from './release-options.ts';
 import type { ReleaseOptions } from './session.ts';
 
 export function deployCommand(): Command {
@@ -29,12 +29,7 @@ export function deployCommand(): Command {
     .option('--env-file <file>', 'take the variables of the Compose files from this file instead of .env', collect)
     .option('--profile <name>', 'also deploy the services of this Compose profile', collect)
     .option('--without <service>', 'leave this service of the Compose files out', collect)
-    .addOption(
-      new Option('--builder <name>', 'what builds Dockerfiles; docker and podman also serve other architectures')
-        .choices(['vagga', 'docker', 'podman'])
-        .default('vagga')
-        .env('STELLWERK_BUILDER'),
-    )
+    .addOption(builderOption())
     .option('--pull', 'take the present image of each tag, also with pull: missing', false)
     .option('--no-cache', 'run all steps of a Dockerfile, also those that have not changed')
     .option('--verbose', 'print the output of all steps of a Dockerfile', false)

@@ -1,5 +1,5 @@
 // What the command lines that create a release have in common.
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { CommandNotes } from '../../../base/command-notes.ts';
 import { withRemoteOptions } from '../../remote/options.ts';
 
@@ -26,4 +26,11 @@ export function withRelease(command: Command): Command {
     '--no-wait',
     'end as soon as the cluster has accepted the release',
   );
+}
+
+export function builderOption(): Option {
+  return new Option('--builder <name>', 'what builds Dockerfiles; docker and podman also serve other architectures')
+    .choices(['vagga', 'docker', 'podman'])
+    .default('vagga')
+    .env('STELLWERK_BUILDER');
 }

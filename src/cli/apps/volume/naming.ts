@@ -1,5 +1,6 @@
 // Renames and removes volumes. The command sends an action, and follows the order that the scheduler gives to the hosts.
 
+import { followOrder } from '../../../apps/deployment/cluster/orders.ts';
 import { ActionRefused, appView, Ignored, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import type { VolumeOrder } from '../../../apps/storage/model/orders.ts';
@@ -13,7 +14,6 @@ import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
-import { followOrder } from './orders.ts';
 import { oneVolume, unlistedText, volumeName, volumeNamed, warn } from './requests.ts';
 import type { ReplaceOptions } from './restore.ts';
 import { homeLast, walk } from './walk.ts';
@@ -58,7 +58,7 @@ export async function rename(session: Session, word: string, next: string, optio
   const answer = await sendAction(cluster, app, { action: 'rename-volume', volume: name, to });
   const { host: home, revision } = answer;
   failIfAny(
-    (await followOrder(cluster, app, answer, options.deadline)) ??
+    (await followOrder(cluster, app, answer, options.deadline, warn)) ??
       (await walk(
         cluster,
         homeLast((await lookUp(session, app, name))?.hosts ?? [], home),
@@ -98,7 +98,7 @@ export async function remove(session: Session, word: string, { yes, deadline }: 
     throw new Error(`${home}: ${view.silent[home]}`);
   if (!yes && canAsk()) await confirm(`Remove ${titleOf(volume)} with its snapshots and copies?`);
   const answer = await sendAction(cluster, app, { action: 'remove-volume', volume: name }).catch(ignoreUnknown);
-  const refusals = await followOrder(cluster, app, answer, deadline);
+  const refusals = await followOrder(cluster, app, answer, deadline, warn);
   failIfAny(refusals ?? (await walk(cluster, hosts, [app, name, 'remove'], {}, deadline)));
   if (refusals === null)
     for (const [host, reason] of Object.entries(view.silent)) warn(`any copy on ${host} stays: ${reason}`);
@@ -147,7 +147,7 @@ export async function unremove(session: Session, word: string, { yes, deadline }
   }
   const action = { action: 'unremove-volume', volume: name } as const;
   const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnanswered) : null;
-  const refusals = await followOrder(cluster, app, answer, deadline);
+  const refusals = await followOrder(cluster, app, answer, deadline, warn);
   failIfAny(refusals ?? (await walk(cluster, hosts, [app, name, 'unremove'], {}, deadline)));
   const after = await volumesOn(cluster, app);
   const { host, generation, state: reached } = volumeNamed(after, volume);
@@ -198,7 +198,7 @@ export async function discard(
   const action = { action: 'discard-snapshot', volume: name, snapshot: id } as const;
   const answer = await sendAction(cluster, app, action).catch(ignoreUnanswered);
   const errors =
-    (await followOrder(cluster, app, answer, deadline)) ??
+    (await followOrder(cluster, app, answer, deadline, warn)) ??
     (await walk(cluster, snapshot.hosts, [app, name, 'discard'], { snapshot: id }));
   if (errors.length >= snapshot.hosts.length) throw new Error(errors.join('\n'));
   failIfAny(errors);

@@ -126,9 +126,10 @@ async function execute(
   argv: readonly string[],
   { host, release, terminal = false, detach }: ProgramOptions,
 ): Promise<number> {
-  const [{ exec }, { instanceOf, runOnce }] = await Promise.all([
+  const [{ exec }, { runOnce }, { instanceOf }] = await Promise.all([
     import('./exec.ts'),
     import('../../apps/programs.ts'),
+    import('../../../apps/deployment/cluster/runs.ts'),
   ]);
   const { cluster } = session;
   const [head = '', part] = name.split('/');

@@ -1,6 +1,7 @@
 import { containerOf } from '../../../../apps/changes/contents.ts';
 import { keptRelease } from '../../../../apps/deployment/cluster/kept-release.ts';
 import { imageReader } from '../../../../apps/deployment/cluster/planned-changes.ts';
+import { instanceOf } from '../../../../apps/deployment/cluster/runs.ts';
 import type { InstanceView } from '../../../../apps/model/api.ts';
 import { programIn } from '../../../../apps/model/programs.ts';
 import { counted, formatBytes } from '../../../../base/quantities.ts';
@@ -9,7 +10,6 @@ import { exits, PartlyDone } from '../../../../client/exits.ts';
 import { plainText } from '../../../../terminal/plain.ts';
 import { progressLine } from '../../../../terminal/progress-line.ts';
 import { programNamed } from '../../../apps/program-name.ts';
-import { instanceOf } from '../../../apps/programs.ts';
 import type { RemoteOptions } from '../../../remote/options.ts';
 import type { Session } from '../../../remote/session.ts';
 import { alternativeText, type Mounts, volumesText, warningsOf } from './notes.ts';

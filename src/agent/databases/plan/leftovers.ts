@@ -3,15 +3,16 @@ import { upgradeNote } from '../../../apps/databases/upgrade.ts';
 import { allowOption } from '../../../apps/databases/versions.ts';
 import { storedRelease } from '../../../apps/deployment/session.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
-import { type Change, volumesOnlyOf } from './change.ts';
+import { volumesOnlyOf } from '../change.ts';
+import type { Plan } from './plan.ts';
 
 /** The volumes that the upgrade removes first. Throws if one may have data that exists nowhere else. */
-export async function leftovers(change: Change): Promise<readonly VolumeView[]> {
-  const { session, from, to } = change;
+export async function leftovers(plan: Plan): Promise<readonly VolumeView[]> {
+  const { session, from, to } = plan;
   const { app, report } = session;
-  const named = await volumesOnlyOf(session, to, from);
+  const named = await volumesOnlyOf(session, to.process, from.process);
   const taken = named.filter(({ host }) => host !== null);
-  const isLeftover = named.length > 0 && (await wasOnlyImported(change));
+  const isLeftover = named.length > 0 && (await wasOnlyImported(plan));
   for (const { name } of isLeftover ? [] : named.filter(({ state }) => state === 'removed'))
     report.warn(
       `A removed volume "${name}" is kept. The upgrade reuses its name, and then only "stellwerk volumes export --at" reaches its files.`,
@@ -29,7 +30,7 @@ export async function leftovers(change: Change): Promise<readonly VolumeView[]> 
 }
 
 /** Whether the last release with the new volume is that of an upgrade that has never switched. */
-async function wasOnlyImported({ session, from, to }: Change): Promise<boolean> {
+async function wasOnlyImported({ session, from, to }: Plan): Promise<boolean> {
   const { releases } = from.view;
   for (const [index, { number, state, note }] of releases.entries()) {
     // A release that is no longer kept may have served with it.

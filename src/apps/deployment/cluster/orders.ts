@@ -1,14 +1,13 @@
 // Follows an order of the scheduler until the hosts that answer have carried it out.
 
-import type { ActionResult } from '../../../apps/deployment/cluster/requests.ts';
-import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
-import type { OrderedHost } from '../../../apps/storage/model/orders.ts';
-import type { VolumesView } from '../../../apps/storage/model/view.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import { warn } from './requests.ts';
+import type { OrderedHost } from '../../storage/model/orders.ts';
+import type { VolumesView } from '../../storage/model/view.ts';
+import type { ActionResult } from './requests.ts';
+import { volumesOn } from './volumes.ts';
 
 /** Returns the refusals of the keepers. Null: there is no order, or the agent is too old to show it. */
 export async function followOrder(
@@ -16,6 +15,7 @@ export async function followOrder(
   app: string,
   answer: ActionResult | null,
   deadline: number,
+  warn: (text: string) => void,
 ): Promise<readonly string[] | null> {
   if (answer?.order === undefined) return null;
   const remaining = ({ ordered }: VolumesView): readonly OrderedHost[] | null =>

@@ -1,18 +1,18 @@
 // Runs the verbs of an engine's script in the container of its server.
 
+import { pipeline, type Transform } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { RemoteProgram } from '../../../agent/exec/program.ts';
-import { portOf } from '../../../apps/databases/of-release.ts';
-import { type ScriptTarget, scriptCall, type Verb } from '../../../apps/databases/scripts.ts';
-import type { InstanceView } from '../../../apps/model/api.ts';
-import { elsewhereText } from '../../../apps/model/standby-view.ts';
-import type { Cluster } from '../../../client/cluster.ts';
-import { startProgram } from '../../cluster/containers/cp/program.ts';
-import { instanceOf } from '../programs.ts';
-import type { Selected } from './select.ts';
+import { portOf } from '../../apps/databases/of-release.ts';
+import { type ScriptTarget, scriptCall, type Verb } from '../../apps/databases/scripts.ts';
+import type { Selected } from '../../apps/databases/select.ts';
+import { instanceOf } from '../../apps/deployment/cluster/runs.ts';
+import type { InstanceView } from '../../apps/model/api.ts';
+import { elsewhereText } from '../../apps/model/standby-view.ts';
+import type { RemoteProgram } from '../exec/program.ts';
+import type { OperationContext } from '../operations/kind.ts';
 
 export interface Server extends ScriptTarget, Pick<InstanceView, 'container' | 'host'> {
-  readonly cluster: Pick<Cluster, 'link'>;
+  readonly exec: OperationContext['exec'];
   /** Ends its programs. */
   readonly signal?: AbortSignal;
 }
@@ -30,7 +30,7 @@ export class ToolFailure extends Error {
 const maxErrorLines = 8;
 const maxLineLength = 300;
 
-export function serverOf(cluster: Cluster, selected: Selected, database?: string): Server {
+export function serverOf(exec: Server['exec'], selected: Selected, database?: string): Server {
   const { view, name, engine, title } = selected;
   const hasInstances = view.processes.some(
     (each) => each.name === name && each.instances.some(({ state }) => state !== 'lost'),
@@ -42,16 +42,17 @@ export function serverOf(cluster: Cluster, selected: Selected, database?: string
     );
   if (!hasInstances) throw new Error(`${title} does not run. See:  stellwerk status ${view.name}`);
   const { container, host } = instanceOf(view, name, undefined);
-  return { cluster, container, host, engine, port: portOf(selected), database };
+  return { exec, container, host, engine, port: portOf(selected), database };
 }
 
 async function start(server: Server, verb: Verb, words: readonly string[]): Promise<RemoteProgram> {
-  const { cluster, signal } = server;
+  const { exec, container, host, signal } = server;
   signal?.throwIfAborted();
-  const program = await startProgram(cluster, server, scriptCall(server, verb, words));
+  const program = await exec({ container, host }, scriptCall(server, verb, words));
   const forget = (): void => signal?.removeEventListener('abort', program.close);
   signal?.addEventListener('abort', program.close);
   program.ended.then(forget, forget);
+  if (signal?.aborted) program.close();
   return program;
 }
 
@@ -101,4 +102,9 @@ export async function* outputOf(server: Server, verb: Verb, words: readonly stri
   } finally {
     program.close();
   }
+}
+
+/** The reader gets the errors of both. */
+export function through(source: AsyncIterable<Buffer>, transform: Transform): AsyncIterable<Buffer> {
+  return pipeline(source, transform, () => {});
 }

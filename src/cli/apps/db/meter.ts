@@ -1,15 +1,8 @@
-// Streams of dumps, and their progress.
-import { pipeline, type Transform } from 'node:stream';
 import { formatBytes } from '../../../base/quantities.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 
 const [redrawMs, reminderMs] = [200, 10_000];
-
-/** The reader gets the errors of both. */
-export function through(source: AsyncIterable<Buffer>, transform: Transform): AsyncIterable<Buffer> {
-  return pipeline(source, transform, () => {});
-}
 
 /** Counts the bytes of a stream, and shows them on standard error until `end`. */
 export class Meter {

@@ -1,0 +1,138 @@
+// Servers that no program can reach, and the stop of their app. The scheduler ends both if nobody renews them.
+
+import type { Engine } from '../../apps/databases/engine.ts';
+import { engineNamed } from '../../apps/databases/engines.ts';
+import { scriptExits } from '../../apps/databases/scripts.ts';
+import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
+import { untilRunning } from '../../apps/deployment/cluster/runs.ts';
+import { spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
+import { remaining } from '../../apps/model/progress.ts';
+import { renewMs } from '../../apps/storage/replication/lease.ts';
+import { clockOf } from '../../client/clock.ts';
+import { poll } from '../../client/poll.ts';
+import type { OperationContext } from '../operations/kind.ts';
+import type { Change, Side } from './change.ts';
+import { ask, type Server, ToolFailure } from './server.ts';
+
+type Owner = Change & Pick<OperationContext, 'id' | 'cluster' | 'signal' | 'exec'> & { readonly host: string };
+
+/** The scheduler waits a minute longer than a program may take to stop. */
+const stopMs = 300_000;
+const cleanupMs = 10_000;
+
+export class Isolation {
+  /** That of the stop. An attempt stops the app only once, so the switch can tell that the app has not run since. */
+  readonly token: string;
+  readonly #owner: Owner;
+  readonly #abort = new AbortController();
+  readonly #containers = new Set<string>();
+  #isStopped = false;
+
+  constructor(owner: Owner, attempt: number) {
+    this.#owner = owner;
+    this.token = `${owner.id}-${attempt}`;
+  }
+
+  /** The operation is cancelled, or a lease has ended. */
+  get signal(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  /** Renews the leases while the work runs. */
+  async during(work: (isolation: Isolation) => Promise<void>): Promise<void> {
+    const { signal } = this.#owner;
+    const interrupt = (): void => this.#abort.abort(new Error('interrupted'));
+    const renewal = setInterval(() => this.#renew(), renewMs);
+    signal.addEventListener('abort', interrupt);
+    if (signal.aborted) interrupt();
+    try {
+      await work(this);
+      this.signal.throwIfAborted();
+    } finally {
+      clearInterval(renewal);
+      signal.removeEventListener('abort', interrupt);
+    }
+  }
+
+  async #renew(): Promise<void> {
+    const { cluster, app } = this.#owner;
+    const actions = [
+      ...[...this.#containers].map((container) => ({ action: 'keep-run', container }) as const),
+      ...(this.#isStopped ? [{ action: 'keep-stopped', token: this.token } as const] : []),
+    ];
+    const why = 'somebody has ended its stop or its servers, or they were not renewed for two minutes';
+    const lapsed = (error: Error): void => {
+      if (error instanceof ActionRefused) this.#abort.abort(new Error(`${why}: ${error.message}`));
+    };
+    await Promise.all(actions.map((action) => sendAction(cluster, app, action, renewMs).catch(lapsed)));
+  }
+
+  /** Returns when the server takes connections. `release` is an id or a number. */
+  async startServer({ engine, port, readyWithinMs }: Side, release: string | number): Promise<Server> {
+    const [{ cluster, app, name, host, exec }, { signal }] = [this.#owner, this];
+    signal.throwIfAborted();
+    const token = `${this.token}-${this.#containers.size}`;
+    const action = { action: 'run-isolated', release, process: name, host, token } as const;
+    const { container = '', revision } = await sendAction(cluster, app, action, stopMs);
+    this.#containers.add(container);
+    await untilRunning(cluster, app, { container, host, revision }, () => signal.aborted);
+    const server: Server = { exec, container, host, engine: engineNamed(engine) as Engine, port, signal };
+    const look = (): Promise<Error | string> => ask(server, 'ready').catch((error: Error) => error);
+    // The clients have no exit code for a refused login.
+    const isStarting = (result: unknown): boolean =>
+      result instanceof ToolFailure &&
+      result.code !== scriptExits.unable &&
+      !/Access denied|authentication failed/.test(result.message);
+    const result = await poll(clockOf(cluster), readyWithinMs, look, (each) => !isStarting(each));
+    signal.throwIfAborted();
+    if (typeof result === 'string') return server;
+    throw new Error(`the server has not started: ${result.message}\nSee:  stellwerk logs ${app}/run`);
+  }
+
+  /** Returns when no program of the app runs, other than these servers. */
+  async stopApp(reason: string): Promise<void> {
+    const { cluster, app } = this.#owner;
+    this.signal.throwIfAborted();
+    const { answer } = await spreadAction(cluster, app, { action: 'stop', token: this.token, reason });
+    this.#isStopped = true;
+    const look = async (): Promise<readonly string[]> => {
+      const view = await appView(cluster, app);
+      this.signal.throwIfAborted();
+      if (view === null || view.revision < answer.revision) return [app];
+      if (!view.stopped) throw new Error(`somebody has started ${app} in the meantime`);
+      return remaining(view).flatMap(({ name, host, container }) =>
+        this.#containers.has(container) ? [] : `${name} on ${host}`,
+      );
+    };
+    const left = await poll(clockOf(cluster), stopMs, look, (all) => all.length === 0);
+    if (left.length > 0) throw new Error(`${left.join(', ')} has not stopped`);
+  }
+
+  /** Continues the stop of a former leader. */
+  takeOverStop(): Promise<void> {
+    this.#isStopped = true;
+    return this.#renew();
+  }
+
+  /** It finds them in the schedule, because a former leader may have started them. */
+  async endServers(): Promise<void> {
+    const { cluster, app, from, to } = this.#owner;
+    const own = [...from.volumes, ...to.volumes];
+    const runs = (await appView(cluster, app))?.runs ?? [];
+    const found = runs.filter(
+      ({ by, attached, name, volumes = [] }) =>
+        !by && !attached && name.startsWith('run.') && volumes.some((each) => own.includes(each)),
+    );
+    const containers = new Set([...this.#containers, ...found.map(({ container }) => container)]);
+    this.#containers.clear();
+    await Promise.allSettled(
+      [...containers].map((container) => sendAction(cluster, app, { action: 'end-run', container }, cleanupMs)),
+    );
+  }
+
+  /** Ends the servers, and the stop unless somebody has taken it over. Returns the revision. */
+  async end(): Promise<number> {
+    await this.endServers();
+    return (await sendAction(this.#owner.cluster, this.#owner.app, { action: 'start', token: this.token })).revision;
+  }
+}

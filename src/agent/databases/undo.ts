@@ -1,0 +1,93 @@
+// The operation of `stellwerk db upgrade --undo`.
+
+import { titleOf } from '../../apps/databases/engines.ts';
+import { checked, list, whole } from '../../base/checks.ts';
+import { clockOf } from '../../client/clock.ts';
+import { exits, PartlyDone } from '../../client/exits.ts';
+import { poll } from '../../client/poll.ts';
+import type { OperationKind } from '../operations/kind.ts';
+import {
+  type Change,
+  changeChecks,
+  commandOf,
+  isName,
+  order,
+  reportOf,
+  requireUnchanged,
+  retire,
+  switchOver,
+  volumeDeadlineMs,
+  volumesOnlyOf,
+  type Work,
+} from './change.ts';
+
+export interface Undo extends Change {
+  /** The volumes of the former version that are removed and still kept. */
+  readonly removed: readonly string[];
+  /** The time of the upgrade. 0: it is unknown. */
+  readonly sinceMs: number;
+}
+
+export type UndoCheckpoint =
+  | { readonly step: 'restore' | 'switch' | 'retire' }
+  | { readonly step: 'undo'; readonly reason: string };
+
+export const undo: OperationKind<Undo, UndoCheckpoint> = {
+  name: 'db-undo',
+  read: (given) => checked<Undo>(given, { ...changeChecks, removed: list(isName), sinceMs: whole(0) }),
+  subject: ({ app }) => ({ app }),
+  title: (input) => commandOf(input, true),
+  async run(context, input) {
+    const { cluster, saved, signal } = context;
+    const work = { ...input, cluster, report: reportOf(context, input) };
+    const { app, name, report, from, to } = work;
+    const enter = (checkpoint: UndoCheckpoint): Promise<void> => context.step(checkpoint.step, checkpoint);
+    const giveUp = async (reason: string): Promise<never> => {
+      await enter({ step: 'undo', reason });
+      for (const volume of input.removed)
+        await order(work, 'remove-volume', volume).catch(({ message }: Error) => report.warn(message));
+      throw new Error(`${reason}\n${app}/${name} still has ${titleOf(from)} and all its data.`);
+    };
+
+    if (saved?.step === 'undo') return giveUp(saved.reason);
+    if (saved === null) await requireUnchanged(work);
+    if (saved === null || saved.step === 'restore') {
+      await enter({ step: 'restore' });
+      for (const volume of to.volumes) await bringBack(work, volume);
+      if (signal.aborted) return giveUp('interrupted');
+      await enter({ step: 'switch' });
+    }
+    if (saved?.step !== 'retire') {
+      const result = await switchOver(work);
+      if (result instanceof Error) return giveUp(result.message);
+      if (result !== exits.fine) return result;
+      await enter({ step: 'retire' });
+    }
+    if (signal.aborted) report.note('The switch had begun, so it could not be cancelled.');
+    report.print({ kind: 'undone', app, name, givenUpSince: input.sinceMs || null }, [
+      `${app}/${name} has ${titleOf(to)} again. Write that version in the project before the next deployment.`,
+      ...(await retire(work, ' It has the writes that were given up.')),
+    ]);
+    return exits.fine;
+  },
+};
+
+async function bringBack(work: Work, name: string): Promise<void> {
+  const { app, cluster } = work;
+  const look = async () => (await volumesOnlyOf(work, { volumes: [name] }, work.from))[0];
+  const isListed = async (): Promise<boolean> => (await look())?.generation != null;
+  // The order of a former leader may complete at any moment, and the scheduler then refuses another.
+  if (!(await isListed()))
+    await order(work, 'unremove-volume', name).catch(
+      async (error: Error) => (await isListed()) || Promise.reject(error),
+    );
+  const { host = null, generation = null } = (await look()) ?? {};
+  if (host === null)
+    throw new PartlyDone(
+      `no host that answers has the folder of "${name}". If its host is lost, first run:  stellwerk volumes restore ${app}/${name} --at now`,
+    );
+  if (generation === null)
+    throw new PartlyDone(`the folder of ${app}/${name} on ${host} is not its last one, and may lack writes`);
+  if ((await poll(clockOf(cluster), volumeDeadlineMs, look, (each) => each?.state === 'ready'))?.state !== 'ready')
+    throw new PartlyDone(`the scheduler has not confirmed ${app}/${name} yet; see: stellwerk status ${app}`);
+}

@@ -1,0 +1,261 @@
+// The operation of `stellwerk db upgrade`. Until the switch, the old volume is only read, and its release still serves.
+
+import { countDifferences, countsIn, countsText } from '../../apps/databases/counts.ts';
+import { titleOf } from '../../apps/databases/engines.ts';
+import { copiesOf, partialCopies, withoutCopies } from '../../apps/databases/upgrade.ts';
+import { appView } from '../../apps/deployment/cluster/requests.ts';
+import type { AppView } from '../../apps/model/api.ts';
+import { hasSettled, isStuck } from '../../apps/model/progress.ts';
+import { checked, list, oneOf } from '../../base/checks.ts';
+import { formatDuration } from '../../base/durations.ts';
+import { errorText } from '../../base/error-text.ts';
+import { formatBytes } from '../../base/quantities.ts';
+import { clockOf } from '../../client/clock.ts';
+import { exits, PartlyDone } from '../../client/exits.ts';
+import { poll } from '../../client/poll.ts';
+import type { OperationContext, OperationKind } from '../operations/kind.ts';
+import type { Work } from './change.ts';
+import {
+  type Change,
+  changeChecks,
+  commandOf,
+  isName,
+  order,
+  reportOf,
+  requireUnchanged,
+  retire,
+  switchOver,
+  volumeDeadlineMs,
+  volumesOnlyOf,
+} from './change.ts';
+import { Isolation } from './isolation.ts';
+import { ask, outputOf } from './server.ts';
+
+export interface Upgrade extends Change {
+  /** That of the old volume. */
+  readonly host: string;
+  /** The new volumes that an interrupted upgrade has left. */
+  readonly leftovers: readonly string[];
+  /** The new volumes that get copies on other hosts. */
+  readonly copied: readonly string[];
+  /** Another host has a copy of the old volume. */
+  readonly isProtected: boolean;
+}
+
+export type UpgradeCheckpoint = { readonly attempt: number } & (
+  | { readonly step: 'start' | 'stop' | 'copy' | 'compare' | 'switch' | 'retire' }
+  | { readonly step: 'protect'; readonly filledMs: number; readonly withinMs: number }
+  | { readonly step: 'undo'; readonly reason: string }
+);
+
+type Upgrading = Upgrade & Work & OperationContext<UpgradeCheckpoint>;
+
+/** The app is stopped during each, and the copy itself may be what ends a leader. */
+const maxAttempts = 2;
+const maxReasonLength = 3000;
+
+export const upgrade: OperationKind<Upgrade, UpgradeCheckpoint> = {
+  name: 'db-upgrade',
+  read: (given) =>
+    checked<Upgrade>(given, {
+      ...changeChecks,
+      host: isName,
+      leftovers: list(isName),
+      copied: list(isName),
+      isProtected: oneOf(true, false),
+    }),
+  subject: ({ app }) => ({ app }),
+  title: (input) => commandOf(input),
+  async run(context, input) {
+    const work = { ...input, ...context, report: reportOf(context, input) };
+    if (context.saved === null) await requireUnchanged(work);
+    return context.saved === null ? begin(work, 1) : resume(work, context.saved);
+  },
+};
+
+function enter<T extends UpgradeCheckpoint>(work: Upgrading, checkpoint: T): Promise<T> {
+  return work.step(checkpoint.step, checkpoint).then(() => checkpoint);
+}
+
+async function begin(work: Upgrading, attempt: number): Promise<number> {
+  const taken = (await volumesOnlyOf(work, work.to, work.from)).filter(({ host }) => host !== null);
+  const foreign = attempt === 1 && taken.find(({ name }) => !work.leftovers.includes(name));
+  if (foreign) throw new Error(`the volume "${foreign.name}" has appeared in the meantime.\nNothing was changed.`);
+  await enter(work, { step: 'start', attempt });
+  return switchAfter(work, attempt, async (isolation) => {
+    for (const { name } of taken) await order(work, 'remove-volume', name);
+    const filled = await copy(work, isolation, attempt);
+    await protect(work, isolation, await enter(work, { step: 'protect', attempt, ...filled }));
+  });
+}
+
+async function resume(work: Upgrading, saved: UpgradeCheckpoint): Promise<number> {
+  const { attempt } = saved;
+  if (saved.step === 'retire') return finish(work);
+  if (saved.step === 'switch') return switchAndFinish(work, attempt);
+  if (saved.step === 'undo') throw failure(work, saved.reason, await returnToOld(work, attempt, saved.reason));
+  if (saved.step === 'protect')
+    return switchAfter(work, attempt, async (isolation) => {
+      await isolation.takeOverStop();
+      await protect(work, isolation, saved);
+    });
+  // The stream has ended with its leader, and has left a part of the data.
+  const reason = 'the leader has changed during the copy';
+  if (work.signal.aborted || attempt >= maxAttempts)
+    return giveUp(work, attempt, work.signal.aborted ? 'interrupted' : reason);
+  work.report.note(`The leader has changed. ${work.app} returns to ${titleOf(work.from)}, and the copy begins again.`);
+  if (await returnToOld(work, attempt, reason)) return begin(work, attempt + 1);
+  throw failure(work, reason, false);
+}
+
+async function switchAfter(
+  work: Upgrading,
+  attempt: number,
+  fill: (isolation: Isolation) => Promise<void>,
+): Promise<number> {
+  try {
+    await new Isolation(work, attempt).during(fill);
+  } catch (error) {
+    return giveUp(work, attempt, errorText(error));
+  }
+  await enter(work, { step: 'switch', attempt });
+  return switchAndFinish(work, attempt);
+}
+
+interface Filled {
+  /** When the new volume was complete, by the clock of its host. */
+  readonly filledMs: number;
+  /** The time for its copies. */
+  readonly withinMs: number;
+}
+
+async function copy(work: Upgrading, isolation: Isolation, attempt: number): Promise<Filled> {
+  const { app, name, report, from, to, host } = work;
+  const clock = clockOf(work.cluster);
+  const startMs = clock.nowMs();
+  report.progress('start', titleOf(to));
+  const target = await isolation.startServer(to, work.release);
+  report.step('start', `${titleOf(to)} on ${host}, with the new volume "${to.volumes[0]}"`);
+
+  await enter(work, { step: 'stop', attempt });
+  report.progress('stop', app);
+  await isolation.stopApp(`the upgrade of ${name}`);
+  const source = await isolation.startServer(from, work.serving);
+  report.step('stop', `no program of ${app} runs, and nothing else reaches ${titleOf(from)}`);
+
+  await enter(work, { step: 'copy', attempt });
+  let bytes = 0;
+  async function* shown(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      bytes += chunk.length;
+      report.progress('copy', `${formatBytes(bytes)} compressed`);
+      yield chunk;
+    }
+  }
+  await ask(target, 'import', [], shown(outputOf(source, 'export'))).catch((error: Error) =>
+    Promise.reject(isolation.signal.aborted ? error : new Error(`the copy has failed: ${error.message}`)),
+  );
+  report.step('copy', `${formatBytes(bytes)} compressed`);
+
+  await enter(work, { step: 'compare', attempt });
+  report.progress('compare', 'counting rows');
+  const [old, copied] = await Promise.all([ask(source, 'counts').then(countsIn), ask(target, 'counts').then(countsIn)]);
+  const differences = countDifferences(old, copied);
+  if (differences.length > 0) throw new Error(['the copy differs:', ...differences.slice(0, 10)].join('\n  '));
+  report.step('compare', `both have ${countsText(source.engine, old)}`);
+  const filledMs = Number(await ask(target, 'stamp')) * 1000;
+  return { filledMs, withinMs: Math.max(volumeDeadlineMs, clock.nowMs() - startMs) };
+}
+
+/** After the switch, a failover would otherwise start the app on a snapshot from the middle of the import. */
+async function protect(work: Upgrading, isolation: Isolation, { filledMs, withinMs }: Filled): Promise<void> {
+  const { app, cluster, report, copied } = work;
+  await isolation.endServers();
+  let hasWaited = false;
+  let problems: readonly string[] = [];
+  const look = async (): Promise<readonly string[]> => {
+    const copies = copiesOf(await appView(cluster, app), copied);
+    const hosts = partialCopies(copies, filledMs);
+    problems = copies.flatMap(({ problem }) => problem ?? []);
+    isolation.signal.throwIfAborted();
+    hasWaited ||= hosts.length > 0;
+    if (hosts.length > 0) report.progress('protect', `copying the new volume to ${hosts.join(', ')}`);
+    return hosts;
+  };
+  const late = await poll(clockOf(cluster), withinMs, look, (hosts) => hosts.length === 0);
+  if (late.length > 0)
+    throw new Error(
+      `the new data has not reached ${late.join(', ')} within ${formatDuration(withinMs)}${problems.map((each) => `: ${each}`).join('')}. ${withoutCopies}`,
+    );
+  if (hasWaited) report.step('protect', 'the copy of the new volume is complete');
+}
+
+async function switchAndFinish(work: Upgrading, attempt: number): Promise<number> {
+  const { app, name, from, to } = work;
+  const result = await switchOver(work, new Isolation(work, attempt).token);
+  if (result instanceof Error) return giveUp(work, attempt, result.message);
+  if (result !== exits.fine)
+    throw new PartlyDone(
+      `${app}/${name} has switched to ${titleOf(to)}, but ${app} is not ready. To return to ${titleOf(from)}:  ${undoCommand(work)}`,
+    );
+  await enter(work, { step: 'retire', attempt });
+  return finish(work);
+}
+
+function undoCommand({ app, name }: Change): string {
+  return `stellwerk db upgrade ${app}/${name} --undo`;
+}
+
+/** The old volume is removed only when the new one serves, and has the copies that protect it. */
+async function finish(work: Upgrading): Promise<number> {
+  const { app, name, cluster, report, from, to } = work;
+  const hasCopies = copiesOf(await appView(cluster, app), to.volumes).some(({ state }) => state === 'current');
+  const stays = `No other host has the new data yet, so the volume "${from.volumes[0]}" stays until you remove it. See:  stellwerk volumes list ${app}`;
+  const lines = work.isProtected && !hasCopies ? [stays] : await retire(work);
+  if (work.signal.aborted) report.note('The switch had begun, so the upgrade could not be cancelled.');
+  report.print({ kind: 'upgraded', app, name, undo: undoCommand(work) }, [
+    `${app}/${name} has ${titleOf(to)}.`,
+    ...lines,
+    `To return to ${titleOf(from)}, and give up all writes from now on:  ${undoCommand(work)}`,
+  ]);
+  return exits.fine;
+}
+
+async function giveUp(work: Upgrading, attempt: number, reason: string): Promise<never> {
+  work.report.note('The upgrade is given up.');
+  await enter(work, { step: 'undo', attempt, reason: reason.slice(0, maxReasonLength) });
+  throw failure(work, reason, await returnToOld(work, attempt, reason));
+}
+
+function keptText({ app, name, from }: Change): string {
+  return `${app}/${name} still has ${titleOf(from)} and all its data.`;
+}
+
+function failure(work: Upgrading, reason: string, runs: boolean): Error {
+  return new Error(`${reason}\n${keptText(work)} ${runs ? `${work.app} runs.` : `See:  stellwerk status ${work.app}`}`);
+}
+
+/** Returns whether the app runs as before. */
+async function returnToOld(work: Upgrading, attempt: number, reason: string): Promise<boolean> {
+  const { app, cluster, report, from, to, serving } = work;
+  report.progress('undo', `${app} returns to ${titleOf(from)}, with all its data`);
+  const revision = await new Isolation(work, attempt).end().catch(({ message }: Error) => {
+    throw new PartlyDone(
+      `${reason}\n${keptText(work)} ${app} starts within two minutes after the cluster has a leader: ${message}`,
+    );
+  });
+  const unready = ({ processes }: AppView) =>
+    processes.filter((each) => each.once === undefined && !hasSettled(each, () => false));
+  const view = await poll(
+    clockOf(cluster),
+    volumeDeadlineMs,
+    () => appView(cluster, app),
+    (now) =>
+      now === null || (now.revision >= revision && (!now.starting || unready(now).every((each) => isStuck(each, now)))),
+  );
+  // Another deployment may have served with the new volume.
+  if (view?.release !== serving) return false;
+  // Another attempt removes the volume if this fails.
+  for (const { name } of await volumesOnlyOf(work, to, from)) await order(work, 'remove-volume', name).catch(() => {});
+  return !view.stopped && unready(view).length === 0;
+}

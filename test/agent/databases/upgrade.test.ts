@@ -1,0 +1,186 @@
+import { describe, expect, it } from 'vitest';
+import { undo } from '../../../src/agent/databases/undo.ts';
+import { type Upgrade, upgrade } from '../../../src/agent/databases/upgrade.ts';
+import { type Faults, Model, withVersion } from './model.ts';
+
+const [old, upgraded] = ['pg17 web; db-17', 'pg18 web; db-18'];
+const copying = ['step start', 'run-isolated', 'step stop', 'stop', 'step copy', 'exec import', 'step compare'];
+const complete = ['step protect', 'end-run'];
+const switching = ['step switch', 'switch', 'step retire', 'remove-volume'];
+const kept = 'shop/db still has PostgreSQL 17 and all its data.';
+
+async function start(web?: string) {
+  const model = await Model.serving('17');
+  const host = model.home('db-17')!.name;
+  const input: Upgrade = { ...model.change('17', '18', web), host, leftovers: [], copied: [], isProtected: false };
+  const run = async (faults?: Faults, more?: Partial<Upgrade>) => ({
+    ...(await model.operate(upgrade, { ...input, ...more }, faults)),
+    outcome: await model.outcome(),
+  });
+  const count = (effect: string): number => model.effects.filter((each) => each === effect).length;
+  return { model, run, count };
+}
+
+describe('an upgrade', () => {
+  it.each([...copying, ...complete, ...switching])(
+    'is completed by a leader that takes over after %s',
+    async (effect) => {
+      const { run, count } = await start();
+      expect(await run([[effect, 'depose']])).toEqual({
+        code: 0,
+        outcome: upgraded,
+        output: expect.stringContaining('shop/db-17 is kept for a week'),
+      });
+      expect(count('step start')).toBe(copying.includes(effect) ? 2 : 1);
+    },
+  );
+
+  it('copies into a new volume in its second attempt, and makes no third', async () => {
+    const { model, run } = await start();
+    const ids = new Set<string>();
+    model.scripts.import = () => `${ids.add(model.app!.identities!['db-18']!.id)}`;
+    expect(
+      await run([
+        ['exec import', 'depose'],
+        ['step compare', 'depose'],
+      ]),
+    ).toMatchObject({ code: 1, outcome: old });
+    expect(ids.size).toBe(2);
+  });
+
+  it.each([...copying, ...complete])('is undone if it is cancelled after %s', async (effect) => {
+    const { run } = await start();
+    expect(await run([[effect, 'cancel']])).toEqual({
+      code: 1,
+      outcome: old,
+      output: expect.stringContaining(`interrupted\n${kept} shop runs.`),
+    });
+  });
+
+  it.each(['step copy', 'step protect', 'step switch'])(
+    'follows a cancellation without a leader only before the switch: %s',
+    async (effect) => {
+      const { run } = await start();
+      expect(
+        await run([
+          [effect, 'depose'],
+          [effect, 'cancel'],
+        ]),
+      ).toMatchObject(effect === 'step switch' ? { code: 0, outcome: upgraded } : { code: 1, outcome: old });
+    },
+  );
+
+  it.each(['step undo', 'start', 'remove-volume'])(
+    'is undone if the copy differs, also by a leader that takes over after %s',
+    async (effect) => {
+      const { model, run } = await start();
+      model.scripts.counts = (container) => `orders\t${container.includes('-r1-') ? 5 : 4}\n`;
+      expect(await run([[effect, 'depose']])).toEqual({
+        code: 1,
+        outcome: old,
+        output: expect.stringContaining(`4 rows in the copy\n${kept} shop runs.`),
+      });
+    },
+  );
+
+  it.each(['step protect', 'step switch'])(
+    'does not switch to a copy if the app has run since, after %s',
+    async (effect) => {
+      const { model, run } = await start();
+      const lapse = () => {
+        model.nowMs += 121_000;
+        return model.pass(10);
+      };
+      expect(
+        await run([
+          [effect, 'depose'],
+          [effect, lapse],
+        ]),
+      ).toMatchObject({ code: 1, outcome: old });
+    },
+  );
+
+  it('leaves an app stopped that somebody else has stopped too', async () => {
+    const { model, run } = await start();
+    expect(
+      await run([
+        ['step copy', () => model.round({ action: 'stop' })],
+        ['step copy', 'depose'],
+      ]),
+    ).toEqual({
+      code: 1,
+      outcome: '; db-17',
+      output: expect.stringContaining(`${kept} See:  stellwerk status shop`),
+    });
+  });
+
+  it('recognises its switch after a later deployment', async () => {
+    const { model, run } = await start();
+    const deploy = async () => {
+      await model.pass(15);
+      await model.round(model.upload(withVersion('18', 'web2')));
+      await model.pass(15);
+    };
+    expect(
+      await run([
+        ['switch', 'depose'],
+        ['switch', deploy],
+      ]),
+    ).toMatchObject({ code: 0, outcome: 'pg18 web2; db-18' });
+  });
+
+  it('keeps both volumes if the app fails after the switch', async () => {
+    const { model, run } = await start('bad');
+    expect(
+      await run([
+        ['switch', 'depose'],
+        ['switch', () => model.pass(20)],
+      ]),
+    ).toEqual({
+      code: 4,
+      outcome: expect.stringMatching(/pg18.*; db-17 db-18/),
+      output: expect.stringContaining('stellwerk db upgrade shop/db --undo'),
+    });
+  });
+
+  it('keeps the old volume while only that has a copy', async () => {
+    const { run } = await start();
+    expect(await run([], { isProtected: true })).toMatchObject({ code: 0, outcome: 'pg18 web; db-17 db-18' });
+  });
+
+  it('changes nothing after a deployment that has come first', async () => {
+    const { model, run } = await start();
+    await model.round(model.upload(withVersion('17', 'web2')));
+    await model.pass(15);
+    expect([(await run()).code, model.effects]).toEqual([1, []]);
+  });
+
+  it('names a wrong field of its input', () => {
+    expect(() => upgrade.read({ app: '../other' })).toThrow('"app"');
+  });
+});
+
+describe('the return from an upgrade', () => {
+  async function run(faults: Faults) {
+    const { model, run } = await start();
+    await run();
+    const { code } = await model.operate(undo, { ...model.change('18', '17'), removed: ['db-17'], sinceMs: 0 }, faults);
+    return [code, await model.outcome()];
+  }
+
+  it.each(['step restore', 'unremove-volume', ...switching])(
+    'is completed by a leader that takes over after %s',
+    async (effect) => {
+      expect(await run([[effect, 'depose']])).toEqual([0, old]);
+    },
+  );
+
+  it('is undone if it is cancelled before the switch', async () => {
+    expect(
+      await run([
+        ['unremove-volume', 'cancel'],
+        ['step undo', 'depose'],
+      ]),
+    ).toEqual([1, upgraded]);
+  });
+});
