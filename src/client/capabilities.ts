@@ -1,5 +1,6 @@
 import { type Capability, capabilities, lackOf } from '../base/host-capabilities.ts';
 import { isObject } from '../base/json.ts';
+import { isUnknownPath } from '../base/older-hosts.ts';
 import { accepted, type ClientReply } from './agent.ts';
 
 const otherHost = 'You can ask another host with --to';
@@ -23,9 +24,11 @@ export function lackIn(reply: ClientReply, capability: Capability): string | nul
   return `the agent does not offer ${capabilities[capability].what}: ${reason}`;
 }
 
-/** A route has its own 404 for a thing that does not exist. All versions use the same words for an unknown path. */
+/** A route has its own 404 for a thing that does not exist. */
 function isAnswerOfRoute({ status, value }: ClientReply): boolean {
-  return status === 404 && isObject(value) && typeof value.error === 'string' && !value.error.startsWith('nothing at ');
+  return (
+    status === 404 && isObject(value) && typeof value.error === 'string' && !isUnknownPath(value.error, value.code)
+  );
 }
 
 /**

@@ -9,6 +9,8 @@ export interface ShortAnswer {
   readonly text: string;
 }
 
+export class AnswerTimeout extends Error {}
+
 const maxLength = 256 * 1024;
 
 /** One request, by default on a connection of its own. `timeoutMs` limits the whole exchange. Follows no redirects. */
@@ -19,7 +21,7 @@ export async function shortRequest(
   const request = url.startsWith('https:') ? (await import('node:https')).request : clearRequest;
   allowSlowHandshakes();
   const sent = request(url, { agent: false, ...options });
-  const timer = setTimeout(() => sent.destroy(new Error(`no answer within ${timeoutMs / 1000} s`)), timeoutMs);
+  const timer = setTimeout(() => sent.destroy(new AnswerTimeout(`no answer within ${timeoutMs / 1000} s`)), timeoutMs);
   try {
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {
       sent.on('close', () => reject(new Error('the connection was closed')));

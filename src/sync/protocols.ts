@@ -112,6 +112,8 @@ export interface Submission {
 export interface SyncRefusal {
   readonly kind: 'refused';
   readonly error: string;
+  /** Another key could avoid it. */
+  readonly code?: 'key';
   /** The path belongs to an upload that no node has completed. The uploader may remove it and try again. */
   readonly isUnfinished?: boolean;
 }

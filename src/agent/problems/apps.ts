@@ -3,6 +3,7 @@ import { reasonsText } from '../../apps/model/process-text.ts';
 import { type AppState, type AppsState, appsOf, identityOf, isStopped, volumesOf } from '../../apps/model/state.ts';
 import { appWarnings } from '../../apps/model/view.ts';
 import { storageWarnings } from '../../apps/storage/model/copy-view.ts';
+import { hostsWithObstacle } from '../../base/older-hosts.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import { killedJobFindings } from './out-of-memory.ts';
@@ -101,7 +102,6 @@ function ofApp(app: AppState, hosts: AppsState['hosts'] | undefined): readonly F
 /** The lost hosts that have instances or volumes of a process or job, or that could have taken an instance. */
 function lostHostsOf(app: AppState, name: string): readonly string[] {
   const { release = app.release ?? 0 } = app.processes[name] ?? {};
-  const unplaced = (app.processes[name] ?? app.jobs[name])?.unplaced ?? {};
   // A stopped app has no processes, so its problems name the volume.
   const names = isStopped(app) && !app.processes[name] ? [name] : volumesOf(app, { process: name, release });
   const volumes = names.flatMap((volume) => identityOf(app, volume) ?? []);
@@ -109,9 +109,7 @@ function lostHostsOf(app: AppState, name: string): readonly string[] {
     ...volumes.flatMap(({ away, host }) => (away ? host : [])),
     ...Object.values(app.instances).flatMap(({ process, lost, host }) => (process === name && lost ? host : [])),
     // Another host cannot replace that of a volume.
-    ...Object.keys(unplaced).filter(
-      (host) => ['lost', 'its agent is down'].includes(unplaced[host] ?? '') && volumes.length === 0,
-    ),
+    ...(volumes.length > 0 ? [] : hostsWithObstacle(app.processes[name] ?? app.jobs[name] ?? {}, 'lost')),
   ];
   return [...new Set(hosts)];
 }

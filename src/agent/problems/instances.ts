@@ -1,4 +1,4 @@
-import { endText as appEndText } from '../../apps/host/instance-facts.ts';
+import { endText as appEndText, endCause } from '../../apps/host/instance-facts.ts';
 import { hintsFor } from '../../apps/model/hints.ts';
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { appContainerOf, programIn } from '../../apps/model/programs.ts';
@@ -151,6 +151,7 @@ function appHints(
     app,
     name,
     end: appEndText(lastEnd, program?.memoryLimit),
+    cause: endCause(lastEnd),
     output: lastOutput,
     program,
     processes,

@@ -1,9 +1,11 @@
 // Programs that the kernel has killed for lack of memory.
+
 import { hintsFor } from '../../apps/model/hints.ts';
 import { memoryLimitOf } from '../../apps/model/process-text.ts';
 import { programIn } from '../../apps/model/programs.ts';
 import type { Program } from '../../apps/model/release.ts';
 import { type AppState, specOf } from '../../apps/model/state.ts';
+import { causeIn } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ContainerFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
@@ -31,14 +33,16 @@ export function shortageText(program: Program | undefined): string {
 
 /** Name the key of stellwerk.yaml to raise. */
 export function shortageHints(app: string | null, name: string, program: Program | undefined): readonly string[] {
-  return app === null ? [] : hintsFor({ app, name, end: 'at its memory limit', output: [], program, processes: [] });
+  return app === null
+    ? []
+    : hintsFor({ app, name, end: '', cause: { code: 'out-of-memory' }, output: [], program, processes: [] });
 }
 
 export function killedJobFindings(app: AppState, nowMs: number): readonly Finding[] {
   return Object.entries(app.halt ? {} : app.jobs).flatMap(([name, { last, queued }]): readonly Finding[] => {
     if (last === undefined || last.ok || queued || nowMs - last.end >= listedMs) return [];
     // A new release may have another limit.
-    if (last.end < (app.since ?? 0) || !/at its memory limit|ran out of memory/.test(last.text)) return [];
+    if (last.end < (app.since ?? 0) || causeIn(last)?.code !== 'out-of-memory') return [];
     const program = programIn(specOf(app, app.release), name);
     return [
       {

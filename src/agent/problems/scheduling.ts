@@ -1,5 +1,5 @@
+import { exceededLimit } from '../../base/older-hosts.ts';
 import { droppedText } from '../../verwalter/decide/guard.ts';
-import { isTimeLimitError } from '../../verwalter/scheduler/time-limit.ts';
 import type { ErrorKind } from '../../verwalter/verwalter.ts';
 import type { NodeFacts } from './facts.ts';
 import { type Declared, declared } from './kinds/all.ts';
@@ -70,7 +70,7 @@ export function errorFindings({ verwalter: { errors } }: Pick<NodeFacts, 'verwal
   return Object.entries(errors).flatMap(([part, message]) => {
     const about = errorKinds[part as ErrorKind] ?? null;
     if (about === null) return [];
-    const isLate = about.kind === 'scheduler-error' && isTimeLimitError(message);
+    const isLate = about.kind === 'scheduler-error' && exceededLimit(message) === 'time';
     return [{ ...(isLate ? declared('scheduler-error', { step: 'time' }) : about), subject: part, message }];
   });
 }

@@ -6,6 +6,7 @@ import { utcText } from '../../base/time-text.ts';
 import type { CertificateView } from '../model/api.ts';
 import type { Site } from '../model/sites.ts';
 import { wildcardsOf } from '../router/names.ts';
+import { noAuthority } from './authority.ts';
 import type { Catalog, Entry, Issued, Source } from './catalog.ts';
 import { type Provider, wildcardFor } from './settings.ts';
 
@@ -96,5 +97,11 @@ export function viewOf({ domain, source, entry }: Choice, obstacle: string | nul
   else if (lifeLeft(issued, nowMs) < left.warn) {
     problems.unshift(`it expires in ${formatDuration(issued.notAfter - nowMs)}`);
   }
-  return { domain, source, notAfter: issued?.notAfter ?? null, problem: problems.join('; ') || null };
+  return {
+    domain,
+    source,
+    notAfter: issued?.notAfter ?? null,
+    problem: problems.join('; ') || null,
+    ...(problems[0] === noAuthority && { code: 'acme-off' }),
+  };
 }

@@ -1,11 +1,12 @@
 // Authorities limit failed validations, so the cluster first tries the challenge itself, by the rules of Let's Encrypt.
+
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { isIP, isIPv6 } from 'node:net';
 import { joinAddr } from '../../base/address.ts';
 import { shortened } from '../../base/shortened.ts';
 import { version } from '../../base/version.ts';
-import { shortRequest } from '../../http/short-request.ts';
+import { AnswerTimeout, shortRequest } from '../../http/short-request.ts';
 import { mayFollow, redirectProblem, scopeOf } from './check-rules.ts';
 
 export interface SelfCheck {
@@ -88,7 +89,7 @@ async function visit(
     timeoutMs: Math.min(timeoutMs, endMs - performance.now()),
   }).catch((error: NodeJS.ErrnoException) => error);
   if (answer instanceof Error) {
-    if (answer.syscall === 'connect' || answer.message.startsWith('no answer'))
+    if (answer.syscall === 'connect' || answer instanceof AnswerTimeout)
       return { kind: 'silent', steps: [`nothing answers on port ${port}`] };
     return { kind: 'unclear', steps: [`the request to port ${port} fails (${answer.code ?? answer.message})`] };
   }

@@ -1,13 +1,18 @@
 // Reads the head of an answer in HTTP/1 by the rules of nginx, which are more lenient than those of Node.js.
 import type { HttpAnswer } from './check-series.ts';
 
-export const notHttp = 'does not answer in HTTP/1';
 const maxLocationLength = 200;
 const maxQuoteLength = 40;
 
 export interface AnswerHead extends HttpAnswer {
   /** The next request of a browser differs from the former one only by `location`: it has no query and no new cookie. */
   readonly isPlainRedirect?: boolean;
+}
+
+export interface NoAnswer {
+  readonly problem: string;
+  /** `broken`: the connection was reset, or the answer was unreadable. */
+  readonly code?: 'other-protocol' | 'broken' | 'timeout';
 }
 
 /** Omits the query of a redirect, which may hold a token. */
@@ -22,8 +27,8 @@ function printable(text: string): string {
 }
 
 /** `text` is the beginning of the answer. Null: the head of the final answer is incomplete. */
-export function readHead(text: string): AnswerHead | { readonly problem: string } | null {
-  if (!'HTTP/1.'.startsWith(text.slice(0, 7))) return { problem: notHttp };
+export function readHead(text: string): AnswerHead | NoAnswer | null {
+  if (!'HTTP/1.'.startsWith(text.slice(0, 7))) return { problem: 'does not answer in HTTP/1', code: 'other-protocol' };
   const end = /\n\r*\n/.exec(text);
   if (end === null) return null;
   const [first = '', ...lines] = text.slice(0, end.index).split('\n');

@@ -1,5 +1,7 @@
 // Judges the results of the checks of one instance, and decides when the next ones are due.
+
 import { stripVTControlCharacters } from 'node:util';
+import type { Cause } from '../../base/codes.ts';
 import { redactCredentials } from '../../base/credentials.ts';
 import type { CheckCommand } from '../model/release.ts';
 import type { CommandEnd } from './run-command.ts';
@@ -11,6 +13,7 @@ export type Outcome =
   | {
       readonly kind: 'failed' | 'unknown';
       readonly problem: string;
+      readonly cause?: Cause | undefined;
       readonly isRefusal?: boolean;
       readonly httpPort?: number;
     };
@@ -27,6 +30,7 @@ export interface Series {
   /** In a row. */
   readonly failures: number;
   readonly problem: string | null;
+  readonly cause?: Cause | undefined;
   /** The duration of the last check. */
   readonly ms: number;
   /** Of the last check, if that has passed. */
@@ -63,12 +67,14 @@ export function newSeries(hasPassed: boolean): Series {
 
 export function nextSeries(before: Series, outcome: Outcome, ms: number): Series {
   if (outcome.kind === 'passed') return { ...newSeries(true), ms: outcome.ms ?? ms, answer: outcome.answer };
-  if (outcome.kind === 'unknown') return before.hasPassed ? before : { ...before, problem: outcome.problem };
+  if (outcome.kind === 'unknown')
+    return before.hasPassed ? before : { ...before, problem: outcome.problem, cause: outcome.cause };
   const refusals = outcome.isRefusal ? (before.refusals ?? 0) + 1 : 0;
   return {
     hasPassed: before.hasPassed,
     failures: before.failures + 1,
     problem: outcome.problem,
+    cause: outcome.cause,
     ms,
     refusals,
     httpPort: outcome.httpPort,
@@ -102,10 +108,12 @@ export function commandPauseAfter(series: Series, { intervalMs, retries }: Check
 export function resultOf(port: Series, command: Series, commandRetries: number): CheckResult {
   const hasPassed = port.hasPassed && command.hasPassed;
   const isCommandFailing = command.failures >= commandRetries;
+  const { problem, cause } = port.problem !== null || (command.hasPassed && !isCommandFailing) ? port : command;
   return {
     hasPassed,
     isFailing: hasPassed && (port.failures >= portRetries || isCommandFailing),
-    problem: port.problem ?? (command.hasPassed && !isCommandFailing ? null : command.problem),
+    problem,
+    cause,
     ms: port.ms + command.ms,
     answer: port.answer,
     httpPort: port.httpPort,
@@ -133,16 +141,21 @@ export function withoutOutput(series: Series): Series {
 
 export function commandOutcome(end: CommandEnd, { timeoutMs, ofImage }: CheckCommand): Outcome {
   const subject = ofImage ? 'the HEALTHCHECK of the image' : 'the command';
-  if (end.kind === 'no-session') return { kind: 'unknown', problem: `${subject} cannot run: ${end.reason}` };
+  const cause: Cause | undefined = ofImage
+    ? { code: 'image-check' }
+    : end.kind === 'timeout'
+      ? { code: 'command-timeout' }
+      : undefined;
+  if (end.kind === 'no-session') return { kind: 'unknown', problem: `${subject} cannot run: ${end.reason}`, cause };
   if (ofImage && lacksProgram(end)) return { kind: 'passed' };
-  if (end.kind === 'not-started') return { kind: 'failed', problem: `${subject} cannot start: ${end.reason}` };
+  if (end.kind === 'not-started') return { kind: 'failed', problem: `${subject} cannot start: ${end.reason}`, cause };
   if (end.kind === 'ended' && end.code === 0) return { kind: 'passed' };
   const how =
     end.kind === 'timeout'
       ? `did not end within ${timeoutMs / 1000} s (limit: check.timeout)`
       : `ended ${end.code === null ? `by signal ${end.signal}` : `with code ${end.code}`}`;
   const output = outputLine(end.output);
-  return { kind: 'failed', problem: `${subject} ${how}${output === '' ? '' : `: ${output}`}` };
+  return { kind: 'failed', problem: `${subject} ${how}${output === '' ? '' : `: ${output}`}`, cause };
 }
 
 /** `deploy` leaves out a HEALTHCHECK whose program is missing, but it does not see what a script needs. */

@@ -1,5 +1,6 @@
 // `input.hosts[HOSTNAME]` of the scheduler. Absent fields are nil in Lua.
 
+import type { Cause } from '../../base/codes.ts';
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
@@ -100,6 +101,7 @@ export interface TunnelFacts {
 export interface KeeperFacts {
   /** Why the host can neither take nor receive snapshots. */
   readonly obstacle?: string | undefined;
+  readonly unmounted?: true | undefined;
   /** By `APP/VOLUME`. */
   readonly volumes: Table<StoredFacts>;
   /** It answers the `inspection` of a volume. */
@@ -176,6 +178,7 @@ export interface InstanceFacts {
   readonly ports?: readonly string[];
   /** What is wrong, as the rest of a sentence about the instance. */
   readonly detail?: string | undefined;
+  readonly cause?: Cause | undefined;
   /** It was ready, and has failed three checks in a row. */
   readonly failing?: true | undefined;
   /** Waiting does not help. */
@@ -186,6 +189,8 @@ export interface InstanceFacts {
   readonly run?: number;
   readonly ends?: number;
   readonly last_end?: string;
+  /** Of `last_end`, or of a `result` that is a failure. */
+  readonly end_cause?: Cause | undefined;
   /** Of a job that has ended. */
   readonly result?: { readonly ok: boolean; readonly text: string };
 }

@@ -1,5 +1,5 @@
 // Finds the port that speaks HTTP, if a process names several.
-import { type AnswerHead, notHttp } from './answer-head.ts';
+import type { AnswerHead, NoAnswer } from './answer-head.ts';
 import type { Outcome } from './check-series.ts';
 
 interface Ports {
@@ -14,7 +14,7 @@ interface Ports {
  */
 export async function judgePorts<Target extends Ports>(
   target: Target,
-  ask: (target: Target) => Promise<AnswerHead | { readonly problem: string }>,
+  ask: (target: Target) => Promise<AnswerHead | NoAnswer>,
 ): Promise<Outcome | null> {
   const { port, otherPorts = [], check } = target;
   const askAt = (each: number): ReturnType<typeof ask> =>
@@ -25,7 +25,7 @@ export async function judgePorts<Target extends Ports>(
   const httpPort = otherPorts[answers.findIndex((answer) => !('problem' in answer))];
   const problem = `port ${port} ${own.problem}`;
   if (httpPort === undefined) return { kind: 'failed', problem };
-  if (own.problem === notHttp) return { kind: 'failed', problem, httpPort };
+  if (own.code === 'other-protocol') return { kind: 'failed', problem, httpPort };
   return {
     kind: 'failed',
     problem: `${problem}, but ${httpPort} answers in HTTP. If that is the one for visitors, set port: ${httpPort}`,

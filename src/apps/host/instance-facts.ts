@@ -1,4 +1,5 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
+import type { Cause } from '../../base/codes.ts';
 import { awaitsKeeper, type ContainerEnd, type ContainerStatus, interruptedText } from '../../lithos/tree/status.ts';
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './check-series.ts';
@@ -77,11 +78,13 @@ export function instanceFacts(
   if (phase === 'ended' && process !== undefined) return { ready: true, finished: true };
   if (phase === 'waiting' && awaitsKeeper(lastEnd)) return { detail: 'waits until its volume is released' };
   const end = endText(lastEnd, memoryLimit);
-  if (phase === 'ended') return { result: { ok: lastEnd?.exitCode === 0, text: `ended ${end}` } };
-  const ends = lastEnd === null ? {} : { ends: restarts + Number(phase === 'waiting'), last_end: end };
+  const [cause, ok] = [endCause(lastEnd), lastEnd?.exitCode === 0];
+  if (phase === 'ended') return { result: { ok, text: `ended ${end}` }, end_cause: ok ? undefined : cause };
+  const ends =
+    lastEnd === null ? {} : { ends: restarts + Number(phase === 'waiting'), last_end: end, end_cause: cause };
   if (phase === 'starting' && container.knotPid === null && process?.volumes.length)
     return { ...ends, detail: 'waits while its volume gets the files of the image or another owner' };
-  if (phase !== 'running') return { ...ends, detail: lastEnd === null ? undefined : `has ended ${end}` };
+  if (phase !== 'running') return lastEnd === null ? {} : { ...ends, detail: `has ended ${end}`, cause };
   if (process === undefined) return { ready: true };
 
   const target = check?.httpPort === undefined ? targetOf(container, process) : { target: check.httpPort };
@@ -104,6 +107,7 @@ function whileRunning(
   }
   const checked: InstanceFacts = {
     detail: check?.problem ? `fails its check: ${check.problem}` : undefined,
+    cause: check?.cause,
     failing: check?.isFailing || undefined,
     fatal: check?.isRefusing || undefined,
     status: check?.answer?.status,
@@ -119,7 +123,7 @@ function whileRunning(
   const problem = portProblem(process, network?.listens ?? []);
   if (problem !== null) return problem;
   if (!hasCommand || check?.hasPassed) return { ready: true, ...checked };
-  return { detail: checked.detail ?? 'waits for the command of its check' };
+  return { detail: checked.detail ?? 'waits for the command of its check', cause: checked.cause };
 }
 
 /** After a slow start, this can be the reason that a failed update gives. */
@@ -136,18 +140,28 @@ function portProblem(process: CheckedProcess, listens: readonly string[]): Insta
   const ports = reachablePorts(listens);
   // Without routes, this happens only under a tree of version 0.2.0. Later ones choose the lowest port.
   if (port === 'find' && ports.length > 1) {
-    return { fatal: true, detail: `listens on ports ${ports.join(' and ')}: set port in stellwerk.yaml` };
+    return {
+      fatal: true,
+      detail: `listens on ports ${ports.join(' and ')}: set port in stellwerk.yaml`,
+      cause: { code: 'explained' },
+    };
   }
   if (needsNoPort(process)) return null;
-  if (listens.length === 0) return { detail: 'does not listen on any port' };
+  if (listens.length === 0) return { detail: 'does not listen on any port', cause: { code: 'no-port' } };
   return {
     detail: `listens only on ${listens.join(', ')}, and must listen on 0.0.0.0${port === 'find' ? '' : `:${port}`}`,
+    cause: ports.length === 0 ? { code: 'loopback-only' } : port === 'find' ? undefined : { code: 'wrong-port' },
   };
 }
 
 function reachablePorts(listens: readonly string[]): readonly number[] {
   const reachable = listens.flatMap((text) => splitAddr(text) ?? []).filter(({ host }) => !isLoopback(host));
   return [...new Set(reachable.map((addr) => addr.port))].sort((a, b) => a - b);
+}
+
+export function endCause(end: ContainerEnd | null): Cause {
+  if (end?.failure) return { code: end.failure.message === interruptedText ? 'crashed' : 'not-started' };
+  return { code: end?.oomKilled ? 'out-of-memory' : end?.exitCode === 0 ? 'exited' : 'crashed' };
 }
 
 /** The rest of a sentence that begins with "has ended". */

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { get, type OutgoingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
+import type { Cause } from '../../base/codes.ts';
 import { doorAddress } from '../../lithos/doors/api.ts';
-import { type AnswerHead, answerOf, readHead } from './answer-head.ts';
+import { type AnswerHead, answerOf, type NoAnswer, readHead } from './answer-head.ts';
 import type { HttpAnswer, Outcome } from './check-series.ts';
 import { judgePorts } from './http-port.ts';
 import { askHttp2, grpcOutcome, type Http2Request, isGrpc } from './probe-http2.ts';
@@ -30,7 +31,7 @@ export interface Probe {
 }
 
 /** `mayBeGrpc`: a server that speaks only gRPC would answer like this. */
-export type Answer = (AnswerHead | { readonly problem: string }) & {
+export type Answer = (AnswerHead | NoAnswer) & {
   readonly mayBeGrpc?: boolean;
   /** Set if the check has waited for others, which does not count. */
   readonly ms?: number;
@@ -58,10 +59,17 @@ export async function probe(target: Probe, askFirst: typeof ask = ask): Promise<
     if (typeof outcome === 'object') return outcome;
     if (outcome === 'no-grpc' && !target.http2) {
       const problem = `${subject} fails, because the program speaks only HTTP/2. Set protocol: http2 in stellwerk.yaml`;
-      return { kind: 'failed', problem };
+      return { kind: 'failed', problem, cause: { code: 'explained' } };
     }
   }
-  if ('problem' in answer) return { kind: 'failed', problem: `${subject} ${answer.problem}` };
+  if ('problem' in answer) {
+    const cause: Cause = answer.code === 'timeout' ? { code: 'check-timeout', subject: check } : { code: 'not-http' };
+    return {
+      kind: 'failed',
+      problem: `${subject} ${answer.problem}`,
+      ...(answer.code && check.startsWith('/') && { cause }),
+    };
+  }
   const { status, location, ms } = answer;
   if (!check.startsWith('/')) return { kind: 'passed', ms };
   const passed: Outcome = { kind: 'passed', answer: { status, location }, ms };
@@ -69,9 +77,13 @@ export async function probe(target: Probe, askFirst: typeof ask = ask): Promise<
   if (statuses !== undefined) {
     return statuses.includes(`${status}`) || statuses.includes(`${Math.floor(status / 100)}xx`)
       ? passed
-      : { kind: 'failed', problem: `${text}, but check.status requires ${statuses.join(' or ')}` };
+      : {
+          kind: 'failed',
+          problem: `${text}, but check.status requires ${statuses.join(' or ')}`,
+          cause: { code: status === 400 ? 'bad-request' : 'wrong-status' },
+        };
   }
-  if (status >= 500) return { kind: 'failed', problem: text };
+  if (status >= 500) return { kind: 'failed', problem: text, cause: { code: 'server-error' } };
   if (target.isNew && redirectsToItself(target, answer) && former?.location !== location)
     return { kind: 'failed', problem: `${text}, which is the same address. ${loopAdvice}`, isRefusal: true };
   if (former === undefined || status < 400) return passed;
@@ -80,10 +92,12 @@ export async function probe(target: Probe, askFirst: typeof ask = ask): Promise<
     const plain = await ask({ ...target, visit: undefined });
     if ('status' in plain && plain.status < 400) return passed;
   }
-  const change = `${text} for ${visit?.host ?? target.domain}, but r${former.release} answered ${former.status}`;
+  const domain = visit?.host ?? target.domain;
+  const change = `${text} for ${domain}, but r${former.release} answered ${former.status}`;
   return {
     kind: 'failed',
     problem: `${change}. If this is intended, set check: {path: ${yamlText(check)}, status: ${status}} in stellwerk.yaml`,
+    cause: [400, 403, 421].includes(status) ? { code: 'domain-refused', subject: domain } : { code: 'explained' },
     isRefusal: !passingStatuses.includes(status),
   };
 }
@@ -117,14 +131,17 @@ function http2RequestOf(target: Probe): Http2Request {
   return { address, port, timeoutMs, headers: { ...headers, ':authority': host, ':path': check } };
 }
 
-export function lateText(timeoutMs: number, isHttp: boolean): string {
-  return `does not answer within ${timeoutMs / 1000} s${isHttp ? ' (limit: check.timeout)' : ''}`;
+export function lateAnswer(timeoutMs: number, isHttp: boolean): NoAnswer {
+  return {
+    problem: `does not answer within ${timeoutMs / 1000} s${isHttp ? ' (limit: check.timeout)' : ''}`,
+    code: 'timeout',
+  };
 }
 
 async function askInHttp2(request: Http2Request): Promise<Answer> {
   const answer = await askHttp2(request);
   if ('problem' in answer) {
-    if (answer.problem === 'timeout') return { problem: lateText(request.timeoutMs, true) };
+    if (answer.problem === 'timeout') return lateAnswer(request.timeoutMs, true);
     return { problem: `fails in HTTP/2 with ${answer.problem}`, mayBeGrpc: true };
   }
   const status = Number(answer.headers[':status']);
@@ -151,7 +168,7 @@ export function ask(target: Probe): Promise<Answer> {
           connection.destroy();
         });
     const timer = setTimeout(() => {
-      resolve({ problem: lateText(timeoutMs, isHttp) });
+      resolve(lateAnswer(timeoutMs, isHttp));
       connection.destroy();
     }, timeoutMs).unref();
     connection.on('error', ({ code, message }: NodeJS.ErrnoException) => {
@@ -176,7 +193,7 @@ function askLeniently({ address, port, timeoutMs = usualTimeoutMs }: Probe, requ
       else if (text.length > maxHeadBytes) resolve({ problem: 'answers with more than 16 KiB of headers' });
     });
     socket.on('error', ({ code, message }: NodeJS.ErrnoException) =>
-      resolve(code === 'ABORT_ERR' ? { problem: lateText(timeoutMs, true) } : failureOf(code ?? message, true)),
+      resolve(code === 'ABORT_ERR' ? lateAnswer(timeoutMs, true) : failureOf(code ?? message, true)),
     );
     socket.on('close', () => resolve(failureOf('ECONNRESET', true)));
   });
@@ -192,5 +209,6 @@ export function plainRequest(target: Probe): string | null {
 }
 
 export function failureOf(code: string, isHttp: boolean): Answer {
-  return { problem: `fails with ${code}`, mayBeGrpc: isHttp && /^HPE_|^ECONNRESET/.test(code) };
+  const mayBeGrpc = isHttp && /^HPE_|^ECONNRESET/.test(code);
+  return { problem: `fails with ${code}`, mayBeGrpc, ...(mayBeGrpc && { code: 'broken' }) };
 }

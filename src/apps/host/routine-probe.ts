@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net';
 import type { ExchangeRequest, ExchangeResult } from '../../native/exchanges.ts';
 import { readHead } from './answer-head.ts';
 import type { Outcome } from './check-series.ts';
-import { type Answer, ask, failureOf, lateText, type Probe, plainRequest, probe, usualTimeoutMs } from './probe.ts';
+import { type Answer, ask, failureOf, lateAnswer, type Probe, plainRequest, probe, usualTimeoutMs } from './probe.ts';
 
 /** A busy host can make any server look as if it kept its connections open. */
 const unsuitedMs = 60_000;
@@ -21,8 +21,7 @@ export function routineProbe(
     const text = isHttp ? plainRequest(target) : '';
     if (text === null || !isIPv4(address) || unsuited.has(`${address}:${port}`)) return ask(target);
     const { error, head, ms, lingers } = await exchange({ address, port, text, timeoutMs });
-    if (error !== null)
-      return error === 'ETIMEDOUT' ? { problem: lateText(timeoutMs, isHttp) } : failureOf(error, isHttp);
+    if (error !== null) return error === 'ETIMEDOUT' ? lateAnswer(timeoutMs, isHttp) : failureOf(error, isHttp);
     if (!isHttp) return { status: 0, ms };
     const answer = readHead(head);
     const isUsable = answer !== null && 'status' in answer;

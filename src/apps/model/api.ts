@@ -1,5 +1,6 @@
 // The HTTP API of apps. Times are milliseconds since the epoch.
 
+import type { Cause, ObstacleCode, RefusalCode } from '../../base/codes.ts';
 import type { AppSites } from './app-sites.ts';
 import type { ScalingView } from './autoscale.ts';
 import type { EndedRun, JobState, QueuedRun, RunOutcome } from './job-state.ts';
@@ -182,7 +183,12 @@ export type HostsAction =
 
 export type ActionAnswer =
   /** `retry`: the leader lacks something that is on its way, such as the release. */
-  | { readonly error: string; readonly retry?: boolean; readonly unused?: readonly string[] }
+  | {
+      readonly error: string;
+      readonly code?: RefusalCode;
+      readonly retry?: boolean;
+      readonly unused?: readonly string[];
+    }
   | {
       /** Views with at least this revision include the action. */
       readonly revision: number;
@@ -376,6 +382,8 @@ export interface ProcessView {
   readonly instances: readonly InstanceView[];
   /** If an instance has no place: the reason of each host. */
   readonly unplaced: Readonly<Record<string, string>> | null;
+  /** The codes of `unplaced`. */
+  readonly obstacles?: Readonly<Record<string, readonly ObstacleCode[]>>;
   /** Present if it has `min: 0`. */
   readonly sleep?: SleepView;
   /** It waits for a lost volume. The warnings of the app say why. */
@@ -411,6 +419,7 @@ export interface InstanceView {
   readonly isAgentDown?: true;
   /** Why it is not ready. */
   readonly detail: string | null;
+  readonly cause?: Cause;
   /** Why it is on this host. */
   readonly reason: string;
   readonly port: number | null;
@@ -444,6 +453,8 @@ export interface JobView {
 
 /** Its log is that of `APP/JOB.RUN` on its host. */
 export interface JobRunView extends Omit<EndedRun, 'end' | 'outcome'> {
+  /** It is out of reach, or waits for its volume. */
+  readonly isHindered?: true;
   /** `run` for a detached run. */
   readonly job: string;
   /** Null while it is under way. Missed starts in a row have one entry, which ends at the last of them. */
@@ -513,7 +524,12 @@ export interface UpdateView {
   readonly outcome: 'running' | 'done' | 'failed' | 'superseded';
   readonly steps: readonly UpdateStep[];
   /** `container` and `host` name the log that explains it. */
-  readonly failure: { readonly text: string; readonly container?: string; readonly host?: string } | null;
+  readonly failure: {
+    readonly text: string;
+    readonly cause?: Cause;
+    readonly container?: string;
+    readonly host?: string;
+  } | null;
   readonly successor: { readonly release: number; readonly by: string } | null;
 }
 
@@ -543,7 +559,7 @@ export interface PlanAnswer {
   /** The number that it would get. */
   readonly release: number;
   readonly urls: readonly string[];
-  readonly processes: readonly (Pick<ProcessView, 'name' | 'wanted' | 'memory' | 'cpu' | 'unplaced'> & {
+  readonly processes: readonly (Pick<ProcessView, 'name' | 'wanted' | 'memory' | 'cpu' | 'unplaced' | 'obstacles'> & {
     readonly hosts: Readonly<Record<string, number>>;
     /** The maximum of a range. `wanted` is then its minimum. */
     readonly most?: number;
@@ -608,4 +624,5 @@ export interface CertificateView {
   readonly notAfter: number | null;
   /** Why it is missing or was not renewed. */
   readonly problem: string | null;
+  readonly code?: 'acme-off';
 }

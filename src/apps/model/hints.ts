@@ -1,6 +1,9 @@
 // Derives from a failed start the keys of stellwerk.yaml that may fix it.
+
 import { stripVTControlCharacters } from 'node:util';
 import { type AdvisedCommand, adviceText, stellwerk } from '../../base/advice.ts';
+import type { Cause } from '../../base/codes.ts';
+import { causeIn } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { memoryLimitOf } from './process-text.ts';
 
@@ -18,6 +21,7 @@ export interface FailedStart {
   readonly name: string;
   /** What the host or the scheduler says about the instance: `has ended 3 times with code 1`. */
   readonly end: string;
+  readonly cause?: Cause | undefined;
   /** The last lines of the program. */
   readonly output: readonly string[];
   /** Undefined: the release is not available. */
@@ -106,74 +110,49 @@ const outputRules: readonly Rule[] = [
 export const unknownHostHint =
   'The program may not accept its domain. Add it to its list of host names, such as ALLOWED_HOSTS of Django.';
 
-const outOfMemoryEnd = /at its memory limit|because its host ran out of memory/;
-
-const endRules: readonly Rule[] = [
-  [outOfMemoryEnd, outOfMemory],
-  [
-    /listens only on (?:(?:127\.[\d.]+|\[::1\]):\d+, )+and/,
-    () =>
+const causeHints: { readonly [Code in Cause['code']]?: string | ((failed: FailedStart, subject?: string) => string) } =
+  {
+    'out-of-memory': outOfMemory,
+    'loopback-only':
       'Nothing outside the container can reach localhost. Make the program listen on 0.0.0.0, usually with args or environ.',
-  ],
-  [/listens only on .*0\.0\.0\.0:\d+$/, () => 'Set port to the port on which the program listens.'],
-  [
-    /does not listen on any port/,
-    () =>
+    'wrong-port': 'Set port to the port on which the program listens.',
+    'no-port':
       'If the program is no server, set http: none and remove port. If it needs more time, raise update.ready-within.',
-  ],
-  [
-    /GET \S+ (?:fails with (?:HPE_|ECONNRESET)|does not answer in HTTP)/,
-    () => 'The program does not answer in HTTP on this port. Set http: none, or set port to its HTTP port.',
-  ],
-  [
-    /GET (\S+) does not answer within/,
-    (_, [, path]) => `If the answer needs more time, set check: {path: ${path}, timeout: 30s}.`,
-  ],
-  [
-    /GET \S+ answers 400\b.*, but check.status/,
-    () => `${unknownHostHint} If this answer is correct, add it to check.status.`,
-  ],
-  [/GET \S+ answers \d+.*, but check.status/, () => 'If this answer is correct, add it to check.status.'],
-  [/GET \S+ answers 5/, () => 'If this path is expected to fail, set check to another path or to tcp.'],
-  [
-    /the HEALTHCHECK of the image/,
-    () => 'Set check to replace the HEALTHCHECK, or raise update.ready-within if the program needs more time.',
-  ],
-  [/its check: the command did not end/, () => 'If the command needs more time, raise check.timeout.'],
-  [
-    /times with code 0$/,
-    () =>
+    'not-http': 'The program does not answer in HTTP on this port. Set http: none, or set port to its HTTP port.',
+    'check-timeout': (_, path) => `If the answer needs more time, set check: {path: ${path}, timeout: 30s}.`,
+    'bad-request': `${unknownHostHint} If this answer is correct, add it to check.status.`,
+    'wrong-status': 'If this answer is correct, add it to check.status.',
+    'server-error': 'If this path is expected to fail, set check to another path or to tcp.',
+    'domain-refused': (_, domain) =>
+      `The program may not accept the name ${domain}. Check its list of host names, such as ALLOWED_HOSTS.`,
+    'image-check': 'Set check to replace the HEALTHCHECK, or raise update.ready-within if the program needs more time.',
+    'command-timeout': 'If the command needs more time, raise check.timeout.',
+    exited:
       'A process must keep running in the foreground. Turn off its daemon mode with args or run, or make it a job. If it is meant to end, set once: true.',
-  ],
-  [
-    /has not ended within [\d.]+ s$/,
-    ({ name }) =>
+    overdue: ({ name }) =>
       name === 'prepare'
         ? 'If prepare needs more time, raise prepare-within.'
         : 'If the one-off needs more time, raise update.ready-within. If it is meant to keep running, remove once.',
-  ],
-];
+  };
 
 /** Complete sentences, the most likely cause first. */
 export function hintsFor(failed: FailedStart): readonly string[] {
-  const [, domain] = /answers (?:400|403|421) for ([^\s,]+), but r/.exec(failed.end) ?? [];
-  if (domain !== undefined)
-    return [`The program may not accept the name ${domain}. Check its list of host names, such as ALLOWED_HOSTS.`];
-  // The end already names its fix, and the errors in the output did not cause it.
-  if (failed.end.includes('in stellwerk.yaml')) return [];
-  const apply = (rules: readonly Rule[], text: string): readonly string[] => {
-    for (const [pattern, hint] of rules) {
-      const match = pattern.exec(stripVTControlCharacters(text.slice(0, maxLineLength)).trimEnd());
-      if (match !== null) return [hint(failed, match) ?? []].flat();
+  const { code, subject } = causeIn({ text: failed.end, cause: failed.cause }) ?? {};
+  const known = code && causeHints[code];
+  const ofEnd = known === undefined ? [] : [typeof known === 'string' ? known : known(failed, subject)];
+  // The errors in the output did not cause these.
+  if (code === 'domain-refused' || code === 'explained') return ofEnd;
+  // The errors of a check are not those of the program, but the error of a start is.
+  const lines = code === 'not-started' ? [failed.end] : failed.output.toReversed();
+  const hints = lines.flatMap((line) => {
+    for (const [pattern, hint] of outputRules) {
+      const match = pattern.exec(stripVTControlCharacters(line.slice(0, maxLineLength)).trimEnd());
+      if (match !== null) return hint(failed, match) ?? [];
     }
     return [];
-  };
-  // The errors of a check are not those of the program, but the error of a start is.
-  const lines = failed.end.includes('before its start') ? [failed.end] : failed.output.toReversed();
-  const hints = lines.flatMap((line) => apply(outputRules, line));
-  const ofEnd = apply(endRules, failed.end.replace(/ \(limit: [^)]*\)$/, ''));
+  });
   // The kernel's verdict is certain. Otherwise the output usually has the reason for the end.
-  const all = outOfMemoryEnd.test(failed.end) ? [...ofEnd, ...hints] : [...hints, ...ofEnd];
+  const all = code === 'out-of-memory' ? [...ofEnd, ...hints] : [...hints, ...ofEnd];
   return [...new Set(all)].slice(0, maxHints);
 }
 

@@ -1,5 +1,6 @@
 // What the scheduler stores about jobs and their runs. A detached run counts as a run of the job `run`.
 
+import type { Cause, ObstacleCode } from '../../base/codes.ts';
 import type { Mark } from './mark.ts';
 
 export const detachedJob = 'run';
@@ -7,12 +8,20 @@ export const detachedJob = 'run';
 export interface JobState {
   /** `offset` is that of the job's time zone at the time `next`. While the job is switched off, it has only `at`. */
   readonly timer: { readonly at: string; readonly next?: number; readonly offset?: number };
-  readonly last?: { readonly start: number; readonly end: number; readonly ok: boolean; readonly text: string };
+  readonly last?: {
+    readonly start: number;
+    readonly end: number;
+    readonly ok: boolean;
+    readonly text: string;
+    readonly cause?: Cause;
+  };
   /** In a row. A run and its retries count once. */
   readonly failures?: number;
   /** When the first of these failures has ended. */
   readonly failing?: number;
   readonly unplaced?: Readonly<Record<string, string>>;
+  /** The codes of `unplaced`. */
+  readonly obstacles?: Readonly<Record<string, readonly ObstacleCode[]>>;
   /** Newest first. */
   readonly history?: readonly EndedRun[];
   readonly suspended?: { readonly by: string; readonly since: number };
@@ -71,6 +80,7 @@ export interface EndedRun extends Omit<RunOrigin, 'first'> {
   readonly outcome: RunOutcome;
   /** The rest of a sentence about the run. */
   readonly text: string;
+  readonly cause?: Cause;
   /** The first words of the program of a detached run. */
   readonly argv?: readonly string[];
 }

@@ -57,6 +57,8 @@ function activeRun(instance: InstanceState): JobRunView {
     end: null,
     outcome: was_ready ? 'running' : 'starting',
     text: activityOf(instance),
+    ...(instance.cause && { cause: instance.cause }),
+    ...((instance.lost !== undefined || instance.held) && { isHindered: true }),
     ...(attempt !== undefined && { attempt }),
     ...(by !== undefined && { by }),
     ...(token !== undefined && { token }),

@@ -1,5 +1,7 @@
 // What `status` and a deployment say about a process that lacks instances or has a doubtful check.
 
+import type { ObstacleCode } from '../../base/codes.ts';
+import { hostsWithObstacle } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ProcessView, UsageView } from './api.ts';
 import { unknownHostHint } from './hints.ts';
@@ -24,15 +26,22 @@ export function checkAnswerLines({ name, checkAnswer }: ProcessView): readonly s
 /** Why no host takes another instance. `peakBytes`: the most that one instance has used in the last hour. */
 export function unplacedLines(
   app: string,
-  { name, wanted, memory, cpu, unplaced }: Pick<ProcessView, 'name' | 'wanted' | 'memory' | 'cpu' | 'unplaced'>,
+  {
+    name,
+    wanted,
+    memory,
+    cpu,
+    unplaced,
+    obstacles,
+  }: Pick<ProcessView, 'name' | 'wanted' | 'memory' | 'cpu' | 'unplaced' | 'obstacles'>,
   placed: number,
   peakBytes: number | null,
 ): readonly string[] {
   if (unplaced === null) return [];
+  const has = (...codes: ObstacleCode[]): boolean => hostsWithObstacle({ unplaced, obstacles }, ...codes).length > 0;
   const [reason, ...others] = new Set(Object.values(unplaced));
-  if (others.length === 0 && reason?.startsWith('the volume'))
-    return [`${app}/${name}: ${placed} of ${wanted}, because ${reason}.`];
-  const heading = Object.values(unplaced).some((each) => /(B|cores) free/.test(each))
+  if (others.length === 0 && has('volume')) return [`${app}/${name}: ${placed} of ${wanted}, because ${reason}.`];
+  const heading = has('memory', 'cpu')
     ? `No host has room for one more (${reservationText(formatBytes(memory), cpu)})`
     : 'No host can take one more';
   const width = Math.max(...Object.keys(unplaced).map((host) => host.length));
@@ -42,7 +51,7 @@ export function unplacedLines(
       .sort(([a], [b]) => a.localeCompare(b))
       .map(([host, text]) => `  ${host.padEnd(width)}   ${text}`),
   ];
-  if (peakBytes === null || !Object.values(unplaced).some((reason) => /B free/.test(reason))) return lines;
+  if (peakBytes === null || !has('memory')) return lines;
   // The value is usually also the limit, so leave a quarter for peaks between two measurements.
   const enough = Math.max(32, 2 ** Math.ceil(Math.log2((1.25 * peakBytes) / mebibyte)));
   if (enough * mebibyte >= memory) return lines;

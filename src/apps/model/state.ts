@@ -1,6 +1,7 @@
 // What the Lua module stellwerk/apps stores in the schedule, with all fields. The model tests validate each round against it.
 // `npm run generate` makes the classes for the Lua modules from these types.
 
+import type { Cause, ObstacleCode } from '../../base/codes.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Removal, VolumeOrder } from '../storage/model/orders.ts';
 import type { BackupStop, VolumeState } from '../storage/model/state.ts';
@@ -380,6 +381,7 @@ export interface InstanceState extends ActiveRun {
   /** The port to which its door is fixed, because it listens on several and this one is in PORT or speaks HTTP. */
   readonly target?: number;
   readonly detail?: string;
+  readonly cause?: Cause;
   readonly failing?: number;
   /** Since when it fails its check while others pass. */
   readonly shut?: number;
@@ -399,13 +401,15 @@ export interface InstanceState extends ActiveRun {
   /** When the container of `stellwerk run` ends, unless `keep-run` arrives. */
   readonly expires?: number;
   /** Of a job or `prepare` that has ended. */
-  readonly result?: { readonly ok: boolean; readonly text: string };
+  readonly result?: { readonly ok: boolean; readonly text: string; readonly cause?: Cause };
 }
 
 export interface ProcessState {
   readonly release: number;
   readonly wanted: number;
   readonly unplaced?: Table<string>;
+  /** The codes of `unplaced`. */
+  readonly obstacles?: Readonly<Record<string, readonly ObstacleCode[]>>;
   readonly lacks_image?: true;
   readonly busy?: true;
   /** Some of its instances on living hosts are still to be replaced. */

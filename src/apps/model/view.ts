@@ -139,6 +139,7 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
         state: stateOf(instance),
         ...(instance.asleep !== undefined && { asleep: instance.asleep }),
         detail: instance.waits_for === undefined ? detail : `waits for ${instance.waits_for}`,
+        ...(instance.cause && instance.waits_for === undefined && { cause: instance.cause }),
         reason,
         port,
         since,
@@ -170,7 +171,7 @@ function processViews(
         : instance;
     return mayRun(hosts[instance.host]) ? { ...seen, isAgentDown: true } : seen;
   }
-  return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null, answer }]) => {
+  return Object.entries(app.processes).map(([name, { release, wanted, unplaced = null, obstacles, answer }]) => {
     const settings = specOf(app, release)?.processes[name];
     const { memory = 0, memoryLimit, cpu = 0, volumes = [] } = settings ?? {};
     const instances = instanceViews(app, ({ process, kind }) => process === name && !kind).map((each) =>
@@ -195,6 +196,7 @@ function processViews(
       }),
       instances,
       unplaced,
+      ...(obstacles && { obstacles }),
       ...(!app.halt && sleepView(app, name)),
       ...(answer &&
         answer.status >= 300 &&

@@ -68,7 +68,7 @@ function withStoppedInstances(schedule: JsonObject): JsonObject {
   const apps = { ...objectAt(schedule, 'state', key, 'apps') };
   for (const { name, app } of stopped) {
     const instances = Object.entries(objectAt(app, 'instances') ?? {}).map(([id, instance]) => {
-      const { ready: _ready, asleep: _asleep, ...rest } = objectAt(instance) ?? {};
+      const { ready: _ready, asleep: _asleep, cause: _cause, ...rest } = objectAt(instance) ?? {};
       return [id, { ...rest, detail: 'was stopped, because the scheduler does not run this app' }];
     });
     apps[name] = { ...app, instances: Object.fromEntries(instances) };

@@ -5,6 +5,7 @@ import autoscale from './apps/autoscale.lua';
 import avoid from './apps/avoid.lua';
 import backups from './apps/backups.lua';
 import capabilities from './apps/capabilities.lua';
+import codes from './apps/codes.lua';
 import connections from './apps/connections.lua';
 import controls from './apps/controls.lua';
 import copies from './apps/copies.lua';
@@ -84,6 +85,7 @@ const steps = {
   avoid,
   backups,
   capabilities,
+  codes,
   connections,
   controls,
   copies,

@@ -79,11 +79,6 @@ function concernsAll(before: AppsState, after: AppsState, admitted: string | und
   return !isDeepStrictEqual(commonState(before), commonState(after)) || Object.values(after.apps).some(isUnexpected);
 }
 
-/** The last digit of this text of place.lua depends on the order in which the reservations were added. */
-function namesFreeCores(result: unknown): boolean {
-  return JSON.stringify(result).includes(' cores free');
-}
-
 /** Beside the roles of another scheduler, a host without a router gets its id only together with an app. */
 function lacksMachineId(parent: Json, { nodes }: JsonObject): boolean {
   return Object.entries(objectOf(nodes)).some(([name, node]) => {
@@ -130,7 +125,7 @@ export function narrowRound(last: JsonObject, input: JsonObject): Narrowed | nul
     widen(output, answers) {
       const state = appsStateOf(output);
       if (state === null || concernsAll(now.state, state, admission?.app)) return null;
-      if (namesFreeCores([state, answers]) || lacksMachineId(parent, output)) return null;
+      if (lacksMachineId(parent, output)) return null;
       return inSchedule.reduce((all, place) => objectOf(restored(all, parent, place)), output);
     },
   };

@@ -201,7 +201,13 @@ export class HostStorage {
       return [volume, facts];
     });
     const orders = this.#orders.reports(state(), { volumes });
-    return { obstacle: pool.obstacle ?? undefined, volumes: Object.fromEntries(entries), verifies: true, orders };
+    return {
+      obstacle: pool.obstacle ?? undefined,
+      unmounted: pool.unmounted,
+      volumes: Object.fromEntries(entries),
+      verifies: true,
+      orders,
+    };
   }
 }
 

@@ -126,7 +126,7 @@ async function survey({ cluster }: Session, app: string): Promise<boolean> {
     await sendAction(cluster, app, { action: 'survey' });
     return true;
   } catch (error) {
-    if (error instanceof ActionRefused && error.message.includes('has no action')) return false;
+    if (error instanceof ActionRefused && error.code === 'no-action') return false;
     throw error;
   }
 }

@@ -1,4 +1,3 @@
-import { isAcmeOff } from '../../apps/certificates/authority.ts';
 import type { MeasuredApp } from '../../apps/deployment/cluster/requests.ts';
 import type { AppView, CertificateView, IdleVolumeView, ProcessUsage, ProcessView } from '../../apps/model/api.ts';
 import { idleVolumeLabels } from '../../apps/model/api.ts';
@@ -11,6 +10,7 @@ import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { isKeptStopped, isNotable, standbyText } from '../../apps/model/standby-view.ts';
 import { roughDuration } from '../../base/durations.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { isAcmeOff } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { timeText } from '../../base/time-text.ts';
 import { aligned } from '../../terminal/table.ts';
@@ -91,7 +91,7 @@ export function notesOf(app: AppView, now: number): readonly string[] {
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
     update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
     ...app.certificates
-      .filter(({ notAfter, problem }) => (notAfter === null ? !isAcmeOff(problem) : problem !== null))
+      .filter(({ notAfter, problem, code }) => (notAfter === null ? !isAcmeOff({ problem, code }) : problem !== null))
       .map(certificateText),
     ...app.warnings.flatMap((warning) => warning.split('\n').map((line, index) => (index === 0 ? line : `  ${line}`))),
     ...processes.flatMap(checkAnswerLines),
@@ -165,10 +165,10 @@ export function certificateText(certificate: CertificateView): string {
   return `${certificate.domain}: ${certificateState(certificate)}`;
 }
 
-export function certificateState({ source, notAfter, problem }: CertificateView): string {
+export function certificateState({ source, notAfter, problem, code }: CertificateView): string {
   const state =
     notAfter === null
-      ? `no certificate${isAcmeOff(problem) ? '' : ' yet'}`
+      ? `no certificate${isAcmeOff({ problem, code }) ? '' : ' yet'}`
       : `${source === 'own' ? 'own ' : ''}certificate until ${dateText(notAfter)}`;
   return `${state}${problem === null ? '' : `; ${problem}`}`;
 }

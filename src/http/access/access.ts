@@ -74,6 +74,7 @@ export type Decision =
       readonly kind: 'refused';
       readonly status: 401 | 403 | 429 | 503;
       readonly error: string;
+      readonly waitS?: number;
       /** The sender of the request, if known. */
       readonly principal: string | null;
     };
@@ -127,7 +128,8 @@ export function accessControl(options: AccessOptions): AccessControl {
   const holderOf = (secret: string, address: string, nowMs: number): KeptToken | Refusal => {
     const digest = digestOf(secret);
     const waitS = guesses.waitS(address, digest, nowMs);
-    if (waitS > 0) return refused(429, `too many wrong tokens came from ${address}: try again in ${waitS} s`);
+    if (waitS > 0)
+      return { ...refused(429, `too many wrong tokens came from ${address}: try again in ${waitS} s`), waitS };
     const found = tokens.find(digest);
     guesses.note(address, digest, found !== null, nowMs);
     return found ?? refused(401, 'this agent does not know the token');
@@ -269,8 +271,8 @@ export function missingRight(
 }
 
 /** Headers of a refusal. */
-export function retryAfter({ status, error }: Refusal): Readonly<Record<string, string>> {
-  return status === 429 ? { 'retry-after': /(\d+) s$/.exec(error)?.[1] ?? '5' } : {};
+export function retryAfter({ waitS }: Refusal): Readonly<Record<string, string>> {
+  return waitS === undefined ? {} : { 'retry-after': String(waitS) };
 }
 
 function bearer(authorization: string): string | null {

@@ -6,7 +6,7 @@ import { setCookie } from '../access/session.ts';
 import { type Body, isCbor, parseBody } from '../body.ts';
 import { fileAnswer, heldBytes } from '../files/file-answer.ts';
 import { encodingsAccepted, pageHeaders, type StaticFiles } from '../files/static-files.ts';
-import { type HttpReply, type HttpRequest, problem, type Route, type WantedForm } from '../route.ts';
+import { type HttpReply, type HttpRequest, json, problem, type Route, type WantedForm } from '../route.ts';
 import type { Router } from '../router.ts';
 import { contentTypeOf, formatAccepted, written } from './format.ts';
 import type { Format } from './format-name.ts';
@@ -137,9 +137,9 @@ export function answerer({ access, router, files, audit, recent }: Parts) {
       const tookMs = Math.round(performance.now() - startMs);
       audit({ principal, address: incoming.remoteAddress, method, path, status, error, action, tookMs, ...button });
     };
-    const refuse = (status: number, error: string, headers: Answer['headers'] = []): Answer => {
+    const refuse = (status: number, error: string, headers: Answer['headers'] = [], code?: string): Answer => {
       note(status, error);
-      const reply = fromReply(problem(status, error), 'json');
+      const reply = fromReply(json({ error, ...(code && { code }) }, status), 'json');
       return { ...reply, headers: [...reply.headers, ...headers], close: mayHaveBody(incoming) };
     };
     /** A browser that opens a page gets the form to log in at the same address, and then the page. */
@@ -161,9 +161,9 @@ export function answerer({ access, router, files, audit, recent }: Parts) {
       return refuse(405, `${path} takes ${match.allow.join(' and ')}`, [['allow', allow.join(', ')]]);
     }
     if (match.kind === 'none') {
-      if (method !== 'GET' && method !== 'HEAD') return refuse(404, `nothing at ${path}`);
+      if (method !== 'GET' && method !== 'HEAD') return refuse(404, `nothing at ${path}`, [], 'no-route');
       const file = isApi(path) ? null : files?.serve(path, incoming);
-      if (!file) return refuse(404, `nothing at ${path}; all there is: GET /v1`);
+      if (!file) return refuse(404, `nothing at ${path}; all there is: GET /v1`, [], 'no-route');
       if ((access.openTo !== 'nobody' && !incoming.isPublished) || files?.isPublic(path) === true) return file;
       const decision = access.decide(askedOf(incoming, 'read', Buffer.alloc(0)), Date.now());
       return decision.kind === 'refused' ? refuseAccess(decision) : finished(file, decision, incoming);

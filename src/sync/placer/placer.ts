@@ -148,13 +148,20 @@ export class Placer {
     return problemOf(ticket, keeper.authority, this.#nowMs()) ?? ticket;
   }
 
+  #lacksRight(submission: Submission): boolean {
+    const ticket = readTicket(submission.ticket);
+    const authority = ticket && this.#builders.get(shareOf(ticket.path))?.keeper.authority;
+    return authority != null && signersOf(ticket as Ticket, authority).length === 0;
+  }
+
   #admit(submission: Submission): Accepted | SyncRefusal {
     const ticket = this.#verify(submission.ticket, uploaderProblem);
-    if (typeof ticket === 'string') return { kind: 'refused', error: ticket };
+    if (typeof ticket === 'string')
+      return { kind: 'refused', error: ticket, ...(this.#lacksRight(submission) && { code: 'key' }) };
     const builder = this.#builder(ticket);
     const { authority, store } = builder.keeper;
     if (submission.as !== null && !signersOf(ticket, authority).includes(submission.as)) {
-      return { kind: 'refused', error: `this connection accepts only the key of ${submission.as}` };
+      return { kind: 'refused', error: `this connection accepts only the key of ${submission.as}`, code: 'key' };
     }
     const refusal = uploadRefusal(ticket, store.ledger.paths.get(ticket.path)?.tickets ?? [], authority, this.#nowMs());
     if (refusal !== null) return refusal;

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isKeyRefused } from '../../base/older-hosts.ts';
 import { UsageError } from '../../client/exits.ts';
 import { type Failure, unreachableText } from '../../client/unreachable.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
@@ -47,9 +48,6 @@ interface Presented {
   readonly ticket: Ticket;
   readonly answer: Accepted | SyncRefusal;
 }
-
-/** The refusals that another key could avoid. Nodes of version 0.2.0 mark them only by their text. */
-const otherKey = /may not upload to|accepts only the key of/;
 
 /** With several targets, an upload that makes no progress tries the next one. */
 const stuckMs = 15_000;
@@ -137,8 +135,7 @@ class Upload {
       if (first === undefined) this.#made ??= { sign, ticket };
       const answer =
         error === null ? await gate.submit({ ticket: ticket.signed }) : ({ kind: 'refused', error } as const);
-      if (answer.kind === 'accepted' || (error === null && !otherKey.test(answer.error)))
-        return { sign, ticket, answer };
+      if (answer.kind === 'accepted' || (error === null && !isKeyRefused(answer))) return { sign, ticket, answer };
       first ??= { sign, ticket, answer };
     }
     if (first === undefined) throw failure;

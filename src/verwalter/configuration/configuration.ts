@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
+import { exceededLimit } from '../../base/older-hosts.ts';
 import type { Library } from '../scheduler/library.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import { readSources, type SchedulerSources } from '../scheduler/sources.ts';
-import { isTimeLimitError } from '../scheduler/time-limit.ts';
 import { type GoodValues, type Metadata, readMetadata } from './metadata.ts';
 import { watchFolders } from './watch.ts';
 import { problemText } from './yaml-text.ts';
@@ -60,7 +60,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
       const refusal = run.ok ? await refusalOf(read) : run.message;
       if (stopped || triedSources !== read.hash) return;
       const earlier = timeouts.hash === read.hash ? timeouts.count : 0;
-      timeouts = { hash: read.hash, count: isTimeLimitError(refusal ?? '') ? earlier + 1 : 0 };
+      timeouts = { hash: read.hash, count: exceededLimit(refusal) === 'time' ? earlier + 1 : 0 };
       if (timeouts.count > 0) {
         const pauseMs = backoffMs(retry, timeouts.count);
         retryAtMs = performance.now() + pauseMs;

@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../base/json.ts';
+import { exceededLimit } from '../../base/older-hosts.ts';
 import type { RecordedRound } from '../recording/recorded-round.ts';
 import { type InputResult, runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
@@ -80,7 +81,7 @@ function difference(round: RecordedRound, { outcome, log }: InputResult): Replay
 
 /** A scheduler's progress before it hits a limit does not depend only on its input. */
 function isLimit(error: string | null): boolean {
-  return error !== null && /(?:time|memory) limit of \d+ \w+ exceeded/.test(error);
+  return exceededLimit(error) !== undefined;
 }
 
 function sameJson(a: unknown, b: unknown): boolean {

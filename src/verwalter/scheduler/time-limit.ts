@@ -17,8 +17,3 @@ export function withTimeLimit<Result>(limitMs: number, work: () => Result): Resu
     globals[slot] = undefined;
   }
 }
-
-/** Matches the text, because that is all that a dry run or an older host reports. */
-export function isTimeLimitError(message: string): boolean {
-  return /\btime limit of \d+ ms exceeded/.test(message);
-}

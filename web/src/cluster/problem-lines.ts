@@ -1,5 +1,7 @@
 // The agent has put effects below their cause. This joins the causes that read alike, such as one for each image.
+
 import { groupBy } from '../../../src/base/group-by.ts';
+import { appOfImageProblem } from '../../../src/base/older-hosts.ts';
 import { bySeverity } from '../../../src/base/severity.ts';
 import { labelOf, type Reported } from './problem-text.ts';
 
@@ -31,8 +33,7 @@ export function problemLines<T extends Reported>(all: readonly T[]): readonly Pr
 }
 
 function subjectOf({ app, instance, role, host, message }: Reported): string {
-  const ofImage = /^The image \/(?:apps|releases)\/([^/]+)\//.exec(message)?.[1];
-  return app ?? ofImage ?? instance?.replace(/\.\d+$/, '') ?? role ?? host ?? 'Cluster';
+  return app ?? appOfImageProblem(message) ?? instance?.replace(/\.\d+$/, '') ?? role ?? host ?? 'Cluster';
 }
 
 /** "blog, shop, wiki and 7 more" */

@@ -1,3 +1,4 @@
+import { isKeyRefused } from '../../../src/base/older-hosts.ts';
 import { bySeverity } from '../../../src/base/severity.ts';
 import type { Problem } from '../client/api.ts';
 import { asText, member } from '../client/json.ts';
@@ -11,7 +12,7 @@ const maxLabelLength = 60;
 
 export function labelOf({ kind, message }: Reported): string {
   // Each host refuses each image of a removed key, and only the message has the reason.
-  const isOfKey = kind === 'image-refused' && message.includes(' may not upload to ');
+  const isOfKey = kind === 'image-refused' && isKeyRefused({ error: message });
   return asText(member(problemLabels, isOfKey ? 'image-key-revoked' : kind)) ?? message.split('\n')[0] ?? '';
 }
 

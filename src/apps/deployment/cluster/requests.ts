@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { workOn } from '../../../base/at-once.ts';
 import { backoffMs } from '../../../base/backoff.ts';
+import type { RefusalCode } from '../../../base/codes.ts';
+import { refusalCodeOf } from '../../../base/older-hosts.ts';
 import { accepted, type ClientReply, errorOf } from '../../../client/agent.ts';
 import { lackIn } from '../../../client/capabilities.ts';
 import { clockOf, type WaitClock } from '../../../client/clock.ts';
@@ -35,8 +37,11 @@ export class ActionRefused extends Error {
   /** The same action may succeed later. */
   readonly isPassing: boolean;
 
-  constructor({ error, unused, retry }: Extract<ActionAnswer, { readonly error: string }>) {
+  readonly code: RefusalCode | undefined;
+
+  constructor({ error, code, unused, retry }: Extract<ActionAnswer, { readonly error: string }>) {
     super(error);
+    this.code = refusalCodeOf(error, code);
     this.unused = unused;
     this.isPassing = retry === true;
   }

@@ -1,8 +1,9 @@
+import type { Cause } from '../../../base/codes.ts';
+import { isAcmeOff } from '../../../base/older-hosts.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
-import { isAcmeOff } from '../../certificates/authority.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../model/api.ts';
 import { hintsFor } from '../../model/hints.ts';
 import { type LogAnswer, type LogLine, maxLines } from '../../model/logs.ts';
@@ -127,7 +128,7 @@ export class UpdatePrinter {
 
   async #printHints(
     number: number,
-    failed: Container & { readonly text: string },
+    failed: Container & { readonly text: string; readonly cause?: Cause },
     lines: readonly LogLine[],
   ): Promise<void> {
     // Without the release, the hints are only less specific.
@@ -138,6 +139,7 @@ export class UpdatePrinter {
       app: this.#app,
       name,
       end: failed.text,
+      cause: failed.cause,
       output: lines.map(({ text }) => text),
       program: programIn(release, name),
       processes: Object.keys(release?.processes ?? {}),
@@ -164,7 +166,9 @@ function missingInstances({ name, processes }: AppView): readonly string[] {
 function remarkOn({ name, paused, certificates, releases }: AppView): string {
   if (paused !== null) return ` The app is paused; visitors reach it after: stellwerk apps resume ${name}`;
   const isFirst = (): boolean => !releases.some(({ state }) => state === 'served');
-  const missing = certificates.find(({ notAfter, problem }) => notAfter === null && (!isAcmeOff(problem) || isFirst()));
+  const missing = certificates.find(
+    ({ notAfter, problem, code }) => notAfter === null && (!isAcmeOff({ problem, code }) || isFirst()),
+  );
   if (missing === undefined) return '';
   if (missing.problem !== null) return ` ${missing.domain} has no certificate: ${missing.problem}`;
   return ' A certificate is ordered; https and the redirect follow by themselves.';

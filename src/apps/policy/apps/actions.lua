@@ -1,4 +1,5 @@
 --- Applies the buttons of apps and of the role `hosts`. A handler returns its answer; an `error` has changed nothing.
+local codes = require 'stellwerk/apps/codes'
 local connections = require 'stellwerk/apps/connections'
 local controls = require 'stellwerk/apps/controls'
 local domains = require 'stellwerk/apps/domains'
@@ -365,7 +366,7 @@ local function on_app(round, name, button, roles)
       local problem = entries.name_problem(round, name)
       if problem then return { error = problem } end
     elseif not of_removed_app[action or ''] or not round.apps[name] then
-      return of_app[action or ''] and refusal('There is no app %s.', name)
+      return of_app[action or ''] and { error = ('There is no app %s.'):format(name), code = codes.given(round, 'no-app') }
     end
   end
   -- It changes nothing in the app, which need not exist.
@@ -379,7 +380,7 @@ local function on_app(round, name, button, roles)
     if guarded then planned.refusal, planned.retry = guarded, nil end
     return planned
   end
-  if not of_app[action or ''] then return refusal('An app has no action %s.', tostring(action)) end
+  if not of_app[action or ''] then return { error = ('An app has no action %s.'):format(tostring(action)), code = codes.given(round, 'no-action') } end
   local former_sites = app.sites
   local answer = of_app[action](round, app, button, sender)
   if not answer.error then

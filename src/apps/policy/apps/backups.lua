@@ -42,7 +42,7 @@ function backups.observe(round, app)
     if host.alive and (not host.has_reported or request and request.token == stop.token) then stops[name] = stop end
     for _, instance in pairs(stops[name] and stop.granted and app.instances or {}) do
       local is_user = not instance.kind and volumes.shared(stop, instances.program(app, instance))[1]
-      if is_user and not instance.ready then instance.detail = 'is stopped for a backup' end
+      if is_user and not instance.ready then instance.detail, instance.cause = 'is stopped for a backup', nil end
     end
   end
   app.backup_stops = next(stops) and stops or nil

@@ -13,8 +13,9 @@ local fallback = {}
 ---@param app AppState
 ---@param group Group
 ---@param host Host
+---@param found string[]
 ---@return string?
-local function obstacle_at_home(app, group, host)
+local function obstacle_at_home(app, group, host, found)
   local held = { memory = 0, cpu = 0 }
   for _, instance in pairs(app.instances) do
     if instance.host == host.name and volumes.shared(instances.program(app, instance), group)[1] then
@@ -23,7 +24,7 @@ local function obstacle_at_home(app, group, host)
     end
   end
   place.reserve(host, held, -1)
-  local obstacle = place.obstacle({ name = app.name, volumes = app.volumes, identities = {} }, group, host)
+  local obstacle = place.obstacle({ name = app.name, volumes = app.volumes, identities = {} }, group, host, found)
   place.reserve(host, held, 1)
   return obstacle
 end
@@ -32,13 +33,14 @@ end
 ---@param name string
 ---@param group Group
 ---@param host Host
+---@param found string[] Gets the codes of the obstacle.
 ---@return string?
-local function obstacle_on(app, name, group, host)
+local function obstacle_on(app, name, group, host, found)
   local identity = app.identities[name]
-  if host.name == identity.host then return obstacle_at_home(app, group, host) end
+  if host.name == identity.host then return obstacle_at_home(app, group, host, found) end
   if stored.is_unmounted(host) then return 'its pool is not mounted' end
-  if (identity.copies or {})[host.name] then return promote.obstacle(app, group, host) end
-  return place.obstacle({ name = app.name, volumes = {}, identities = {} }, group, host)
+  if (identity.copies or {})[host.name] then return promote.obstacle(app, group, host, found) end
+  return place.obstacle({ name = app.name, volumes = {}, identities = {} }, group, host, found)
 end
 
 --- The schedule has a size limit, so it gets the obstacles only of the hosts that the advice can name.
@@ -52,8 +54,9 @@ local function survey(round, app, name)
   for _, host in ipairs(round.host_list) do
     local known = host.alive and round.state.hosts[host.name]
     if known then
-      local obstacle = obstacle_on(app, name, group, host)
-      if obstacle and obstacle:find 'B free of' then obstacle = ('%s; it needs %s'):format(obstacle, place.size(group.memory)) end
+      local found = {}
+      local obstacle = obstacle_on(app, name, group, host, found)
+      if func.filter(found, function(code) return code == 'memory' end)[1] then obstacle = ('%s; it needs %s'):format(obstacle, place.size(group.memory)) end
       local is_home = host.name == identity.host
       local has_data = (identity.copies or {})[host.name] or volumes.copy_on(host, app, name) or stored.on(host, app, name).snapshots ~= ''
       if is_home or has_data then obstacles[host.name] = obstacle end

@@ -1,5 +1,6 @@
 --- The life of one instance: it starts, becomes ready, leaves the doors of all hosts, drains and ends.
 local capabilities = require 'stellwerk/apps/capabilities'
+local codes = require 'stellwerk/apps/codes'
 local func = require 'stellwerk/func'
 local hostnames = require 'stellwerk/apps/hostnames'
 local place = require 'stellwerk/apps/place'
@@ -176,7 +177,7 @@ function instances.observe(round, app)
     local host = round:host(instance.host)
     local reported, is_gone = host.facts and host.facts.instances, false
     local is_kept = host.silent and silence.keeps(round, app, instance, place.home(app, instances.program(app, instance)) == host.name)
-    if is_kept then instance.ready, instance.detail = true, nil end
+    if is_kept then instance.ready, instance.detail, instance.cause = true, nil, nil end
     instance.lost = not (host.alive or is_kept or instance.finished) and (instance.lost or round.now) or nil
     if instance.finished then
       -- It has no container any more, so it does not depend on its host.
@@ -194,8 +195,8 @@ function instances.observe(round, app)
       local files = instance.files
       local is_former = files and files.run > 0 and facts.run ~= files.run and not facts.fatal and capabilities.has(host.facts, 'kept-files')
       if files and files.leaving or is_former then facts = { port = instance.port, detail = 'restarts' } end
-      instance.ready, instance.port, instance.detail = facts.ready, facts.port, facts.detail
-      if host.facts.shutting_down and not facts.ready then instance.detail = 'was stopped, because its host shuts down' end
+      instance.ready, instance.port, instance.detail, instance.cause = facts.ready, facts.port, facts.detail, codes.given(round, facts.cause)
+      if host.facts.shutting_down and not facts.ready then instance.detail, instance.cause = 'was stopped, because its host shuts down', nil end
       instance.asleep, instance.waking, instance.sleep_obstacle = facts.asleep, facts.waking, facts.sleep_obstacle
       -- An older leader would lead the door back to the port of the release.
       local may_switch = facts.target and (not instances.program(app, instance).otherPorts or capabilities.have_all(round.state.hosts, 'other-ports'))

@@ -1,4 +1,5 @@
 --- Runs programs once: scheduled jobs, `prepare`, one-offs, and the containers of `stellwerk run`.
+local codes = require 'stellwerk/apps/codes'
 local cron = require 'stellwerk/cron'
 local drill = require 'stellwerk/apps/drill'
 local func = require 'stellwerk/func'
@@ -14,7 +15,7 @@ local jobs = {}
 --- A program on a lost host may still run, so the next start waits this long for the host.
 local lost_ms = 60000
 
---- Returns the new instance, or nil and the results of place.choose. A job stays `pending` until all hosts know it.
+--- Returns the new instance, or nil and the results of place.choose and place.codes. A job stays `pending` until all hosts know it.
 -- Otherwise the leader could start it and fail, and the next leader would start it again.
 function jobs.start(round, app, kind, name, release, bare_of)
   local instance = { kind = kind, process = name, release = release, of = bare_of, bare = bare_of and true }
@@ -26,7 +27,7 @@ function jobs.start(round, app, kind, name, release, bare_of)
     -- Callers wait for room that is coming as they wait for an image.
     lacks_image = priority.make_room(round, priority.claim_of_job(app, name, releases.spec(app, release), demand), {}, 1) and 'room' or nil
   end
-  if not host then return nil, reason, lacks_image end
+  if not host then return nil, reason, lacks_image, place.codes(round, app, demand, reason) end
   instance.reason, instance.pending = reason, kind ~= 'run' and round:mark() or nil
   instance.on_leader = host.name == round.input.current_host or nil
   return instances.start(round, app, host, instance)
@@ -55,23 +56,25 @@ end
 local function result_of(round, app, instance)
   local facts = instances.facts(round, app, instance) or {}
   if not facts.result and instances.loses_volume(app, instance) then
-    return { ok = false, text = ('%s, because %s'):format(instance.held and 'has not started' or 'was stopped', volume_text(app, instance)) }
+    return { ok = false, text = ('%s, because %s'):format(instance.held and 'has not started' or 'was stopped', volume_text(app, instance)),
+      cause = not instance.held and { code = 'stopped' } or nil }
   end
   if instance.lost then
     local reason = round:host(instance.host).silent and 'the agent of its host was down' or 'its host was lost'
     local text = (instance.was_ready and 'has no result' or 'has no result and may not have started') .. ', because ' .. reason
-    return round:reached(instance.lost + lost_ms) and { ok = false, text = text } or nil
+    return round:reached(instance.lost + lost_ms) and { ok = false, text = text, cause = not instance.was_ready and { code = 'start-unknown' } or nil } or nil
   end
-  if round:host(instance.host).stopped then return { ok = false, text = 'was stopped by a drain' } end
-  if facts.fatal then return { ok = false, text = facts.detail } end
-  if instance.shut_down and facts.result and not facts.result.ok then return { ok = false, text = facts.result.text .. ' during a shutdown of its host' } end
-  return facts.result and { ok = facts.result.ok, text = facts.result.text }
+  if round:host(instance.host).stopped then return { ok = false, text = 'was stopped by a drain', cause = { code = 'stopped' } } end
+  if facts.fatal then return { ok = false, text = facts.detail, cause = facts.cause } end
+  if instance.shut_down and facts.result and not facts.result.ok then return { ok = false, text = facts.result.text .. ' during a shutdown of its host', cause = facts.end_cause } end
+  return facts.result and { ok = facts.result.ok, text = facts.result.text, cause = facts.end_cause }
 end
 
 --- The result of a one-off that has exceeded its time. The limit also applies after its update has been superseded.
 local function overdue(round, app, instance)
   local limit_ms = instance.kind == 'once' and not instance.pending and instances.program(app, instance).update.readyWithinMs
-  return limit_ms and round:reached(instance.since + limit_ms) and { ok = false, text = ('has not ended within %g s (limit: update.ready-within)'):format(limit_ms / 1000) } or nil
+  return limit_ms and round:reached(instance.since + limit_ms) and { ok = false, text = ('has not ended within %g s (limit: update.ready-within)'):format(limit_ms / 1000),
+    cause = { code = 'overdue' } } or nil
 end
 
 --- Whether a one-off has not started, and its update has failed or has been superseded.
@@ -98,6 +101,7 @@ local function follow(round, app, instance)
   -- The result may arrive only after the next boot.
   if (round:host(instance.host).facts or {}).shutting_down and instance.began then instance.shut_down = true end
   local result = result_of(round, app, instance) or overdue(round, app, instance)
+  if result then result.cause = codes.given(round, result.cause) end
   if runs.has_history(instance) then runs.follow(round, app, instance, result) else instance.result = result end
   local is_distrusted = (releases.find(app, instance.release) or {}).distrusted
   if instance.result or app.removing or is_distrusted or instance.expires and round:reached(instance.expires) then instances.retire(round, app, instance) end

@@ -1,5 +1,6 @@
 --- Chooses the host for one more instance, or gives the reason of each host that cannot take it.
 local capabilities = require 'stellwerk/apps/capabilities'
+local codes = require 'stellwerk/apps/codes'
 local images = require 'stellwerk/apps/images'
 local place = {}
 
@@ -38,41 +39,57 @@ function place.lost_volume(app, program)
   return nil
 end
 
---- Why the host cannot take an instance, or nil.
-function place.obstacle(app, program, host)
-  if not host.alive then return host.silent and 'its agent is down' or 'lost' end
-  if not host.has_reported then return 'has not reported to the leader' end
-  if not host.facts then return 'not set up for apps: run stellwerk setup there' end
+local function coded(list, code, text)
+  if list and text and list[#list] ~= code then list[#list + 1] = code end
+  return text
+end
+
+--- Why the host cannot take an instance, or nil. It adds the codes of the reasons to `list`, if that is given.
+function place.obstacle(app, program, host, list)
+  if not host.alive then return coded(list, 'lost', host.silent and 'its agent is down' or 'lost') end
+  if not host.has_reported then return coded(list, 'unreported', 'has not reported to the leader') end
+  if not host.facts then return coded(list, 'other', 'not set up for apps: run stellwerk setup there') end
   for _, volume in ipairs(program.volumes or {}) do
     local home = app.volumes[volume]
-    if home and home ~= host.name then return ('the volume "%s" is on %s'):format(volume, home) end
+    if home and home ~= host.name then return coded(list, 'volume', ('the volume "%s" is on %s'):format(volume, home)) end
     local renamed = not home and (app.renamed or {})[volume]
-    if renamed and app.volumes[renamed] then return ('the volume "%s" is now called "%s": deploy with that name'):format(volume, renamed) end
+    if renamed and app.volumes[renamed] then return coded(list, 'volume', ('the volume "%s" is now called "%s": deploy with that name'):format(volume, renamed)) end
   end
   local lost = place.lost_volume(app, program)
-  if lost then return ('the volume "%s" is lost: restore it, or see stellwerk volumes move --help'):format(lost) end
-  local found = { host.facts.problem }
+  if lost then return coded(list, 'volume', ('the volume "%s" is lost: restore it, or see stellwerk volumes move --help'):format(lost)) end
+  local found = { coded(list, 'other', host.facts.problem) }
   if host.stopped or host.drained and not place.home(app, program) then
-    found[#found + 1] = host.drained == '' and 'drained' or 'drained: ' .. host.drained
+    found[#found + 1] = coded(list, 'drained', host.drained == '' and 'drained' or 'drained: ' .. host.drained)
   end
   local needed, own = program.architecture, host.facts.architecture
   if needed and own and needed ~= own and needed ~= host.facts.emulated then
-    found[#found + 1] = ('its processor is %s, but the program is built for %s'):format(own, needed)
+    found[#found + 1] = coded(list, 'other', ('its processor is %s, but the program is built for %s'):format(own, needed))
   end
   if program.imageMode and (host.facts.strict or not capabilities.has(host.facts, 'image-mode')) then
-    found[#found + 1] = 'does not allow the image mode: run stellwerk setup --image-mode there'
+    found[#found + 1] = coded(list, 'other', 'does not allow the image mode: run stellwerk setup --image-mode there')
   end
   for label, value in pairs(program.labels) do
-    if host.labels[label] ~= value then found[#found + 1] = ('label %s is %s, not %s'):format(label, host.labels[label] or 'unset', value) end
+    if host.labels[label] ~= value then found[#found + 1] = coded(list, 'other', ('label %s is %s, not %s'):format(label, host.labels[label] or 'unset', value)) end
   end
-  if program.avoided and program.avoided[host.name] then found[#found + 1] = 'avoided for the answers of earlier instances' end
-  if host.free_memory < program.memory then found[#found + 1] = place.size(host.free_memory) .. ' free of ' .. place.size(host.memory) end
-  -- Sums of tenths are not exact.
+  if program.avoided and program.avoided[host.name] then found[#found + 1] = coded(list, 'other', 'avoided for the answers of earlier instances') end
+  if host.free_memory < program.memory then found[#found + 1] = coded(list, 'memory', place.size(host.free_memory) .. ' free of ' .. place.size(host.memory)) end
+  -- Sums of tenths are not exact. The text is rounded twice, so that the order of the reservations cannot change it.
   if program.cpu > 0 and host.free_cpu + 1e-6 < program.cpu then
-    found[#found + 1] = ('%.2f of %g cores free'):format(math.max(0, host.free_cpu), host.cpu)
+    found[#found + 1] = coded(list, 'cpu', ('%.2f of %g cores free'):format(math.floor(math.max(0, host.free_cpu) * 1e6 + 0.5) / 1e6, host.cpu))
   end
-  found[#found + 1] = host.facts.refused_images[app.name .. '/' .. program.image]
+  found[#found + 1] = coded(list, 'other', host.facts.refused_images[app.name .. '/' .. program.image])
   return found[1] and table.concat(found, '; ')
+end
+
+--- The codes of the reasons that `place.choose` has just returned, by host.
+function place.codes(round, app, program, reasons)
+  if not codes.given(round, reasons) then return nil end
+  local by_host = {}
+  for name in pairs(reasons) do
+    local list = {}
+    by_host[name] = place.obstacle(app, program, round:host(name), list) and list or { 'image-pending' }
+  end
+  return by_host
 end
 
 local function is_less(a, b)

@@ -102,7 +102,7 @@ local function predict(round, app, spec, processes)
     while #placed < entry.wanted do
       local host, reasons = place.choose(round, app, demand, placed, true)
       host = host or priority.predict(round, priority.claim(app, name, process, demand, #placed), taken)
-      if not host then entry.unplaced = reasons break end
+      if not host then entry.unplaced, entry.obstacles = reasons, place.codes(round, app, demand, reasons) break end
       place.reserve(host, process, 1)
       for _, volume in ipairs(process.volumes) do app.volumes[volume] = host.name end
       placed[#placed + 1], entry.hosts[host.name] = { host = host.name }, (entry.hosts[host.name] or 0) + 1

@@ -268,7 +268,7 @@ function priority.settle(round, app, goal, group, report)
   local is_content = count >= sizes.least(range) and (size.yields or not sizes.has_target(range))
   local has_no_room = size.resumes or report.unplaced and not report.lacks_image
   size.limit = (is_content and has_no_room or size.limit) and count or nil
-  if is_content and has_no_room then report.wanted, report.unplaced, report.busy = count, nil, nil end
+  if is_content and has_no_room then report.wanted, report.unplaced, report.obstacles, report.busy = count, nil, nil, nil end
 end
 
 return priority

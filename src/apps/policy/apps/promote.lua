@@ -32,9 +32,10 @@ end
 ---@param app AppState
 ---@param program Placeable
 ---@param host Host
+---@param found string[]? Gets the codes of `place.obstacle`.
 ---@return string?
-function promote.obstacle(app, program, host)
-  return place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host)
+function promote.obstacle(app, program, host, found)
+  return place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host, found)
     or not (host.facts and host.facts.volumes) and 'it does not report its volumes'
     or not stored.keeper(host) and 'its volume service does not run: see stellwerk doctor there' or nil
 end

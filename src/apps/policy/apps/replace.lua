@@ -80,7 +80,7 @@ local function fill(round, app, goal, list, count, report)
     if not host then
       if not lacks_image and priority.make_room(round, claim, list, count) then return false end
       if awaited then place.await_more(round, app, demand, list, awaited, count) end
-      report.unplaced, report.lacks_image = reason, lacks_image
+      report.unplaced, report.lacks_image, report.obstacles = reason, lacks_image, place.codes(round, app, demand, reason)
       return not lacks_image
     end
     if instances.rival(app, goal) then return false end
@@ -114,9 +114,10 @@ local function stop_first(round, app, goal, group, report)
       report.lacks_image = true
       return
     end
-    local host, reasons, lacks_image = place.choose(round, app, sharing.demand(app, goal.spec, goal.program), group.current)
+    local demand = sharing.demand(app, goal.spec, goal.program)
+    local host, reasons, lacks_image = place.choose(round, app, demand, group.current)
     if not host and #group.current < goal.count and not in_the_way(round, app, goal, group.outdated) then
-      report.unplaced, report.lacks_image = reasons, lacks_image
+      report.unplaced, report.lacks_image, report.obstacles = reasons, lacks_image, place.codes(round, app, demand, reasons)
       return
     end
     trim(round, app, group, group.outdated, 0)
@@ -207,7 +208,7 @@ local function usual_answer(round, app, goal, all, before)
   return answer or before and before.answer
 end
 
---- Sets `app.processes` to `{ release, wanted, [unplaced, lacks_image, outdated, busy, successor, listens, port, answer] }` by process.
+--- Sets `app.processes` to `{ release, wanted, [unplaced, obstacles, lacks_image, outdated, busy, successor, listens, port, answer] }` by process.
 function replace.step(round, app)
   priority.begin(round, app)
   local goals, by_process = wanted.goals(round, app), {}

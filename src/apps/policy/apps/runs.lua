@@ -1,4 +1,5 @@
 --- The end of a run of a job, or of a detached run: its outcome, its place in the history, and its retry.
+local codes = require 'stellwerk/apps/codes'
 local instances = require 'stellwerk/apps/instances'
 local json = require 'stellwerk/json'
 local time = require 'stellwerk/apps/time'
@@ -92,19 +93,20 @@ end
 ---@param instance InstanceState
 ---@param outcome RunOutcome
 ---@param text string
-local function finish(round, app, instance, outcome, text)
+---@param cause Cause?
+local function finish(round, app, instance, outcome, text, cause)
   instance.result, instance.cancel, instance.overdue = { ok = outcome == 'done', text = text }, nil, nil
   instance.interrupted = not (instances.facts(round, app, instance) or {}).result or nil
   ---@type EndedRun
   local entry = { run = instance.index, release = instance.release, host = instance.host, start = instance.began or instance.since,
-    ['end'] = round.now, outcome = outcome, text = text, attempt = instance.attempt, by = instance.by, token = instance.token }
+    ['end'] = round.now, outcome = outcome, text = text, cause = cause, attempt = instance.attempt, by = instance.by, token = instance.token }
   local job = app.jobs[instance.process]
   if instance.argv then
     entry.argv = first_words(instance.argv)
     app.detached = with_entry(app.detached, entry, kept_detached)
   elseif job then
     job.history = with_entry(job.history, entry, kept_of_job)
-    job.last = { start = entry.start, ['end'] = round.now, ok = outcome == 'done', text = text }
+    job.last = { start = entry.start, ['end'] = round.now, ok = outcome == 'done', text = text, cause = cause }
     count(round, app, job, instance, outcome)
   end
 end
@@ -129,7 +131,7 @@ function runs.follow(round, app, instance, result)
   if instance.cancel and not has_ended then
     finish(round, app, instance, 'cancelled', instance.cancel)
   elseif result then
-    finish(round, app, instance, result.ok and 'done' or instance.lost and 'unknown' or 'failed', result.text)
+    finish(round, app, instance, result.ok and 'done' or instance.lost and 'unknown' or 'failed', result.text, result.cause)
   elseif program.timeoutMs and instance.began and round:reached(instance.began + program.timeoutMs) then
     -- An earlier report would blame a run that has ended in time, and a retry would repeat its work.
     instance.overdue = instance.overdue or round:mark()
@@ -143,7 +145,7 @@ end
 ---@param app AppState
 ---@param instance InstanceState
 function runs.abort(round, app, instance)
-  finish(round, app, instance, instance.lost and 'unknown' or 'failed', 'was stopped together with its release')
+  finish(round, app, instance, instance.lost and 'unknown' or 'failed', 'was stopped together with its release', codes.given(round, { code = 'stopped' }))
 end
 
 --- The host of the run was lost before it could start it. A job tries again on another host.

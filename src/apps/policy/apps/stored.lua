@@ -1,4 +1,5 @@
 --- What the keepers of the hosts report about volumes, and what the release asks of them.
+local codes = require 'stellwerk/apps/codes'
 local releases = require 'stellwerk/apps/releases'
 local stored = {}
 
@@ -24,10 +25,13 @@ function stored.has_snapshot(host, app, name, snapshot)
   return (' ' .. stored.on(host, app, name).snapshots .. ' '):find(' ' .. snapshot .. ' ', 1, true) ~= nil
 end
 
---- Version 0.3.0 reports the same words, and nothing else about this.
+--- Versions before 0.5.0 report only the words.
 ---@param host Host
 ---@return boolean
-function stored.is_unmounted(host) return ((stored.keeper(host) or {}).obstacle or ''):find('^the pool of the volumes is not mounted') ~= nil end
+function stored.is_unmounted(host)
+  local keeper = stored.keeper(host) or {}
+  return keeper.unmounted or (keeper.obstacle or ''):find('^the pool of the volumes is not mounted') ~= nil
+end
 
 --- The release that is being deployed, or else the one that serves or was stopped.
 ---@param app AppState
@@ -86,7 +90,9 @@ end
 function stored.observe(round, app, name, identity)
   local home = round:host(identity.host)
   local keeper = stored.keeper(home)
-  if keeper and not identity.claim then identity.obstacle = keeper.obstacle or stored.on(home, app, name).obstacle end
+  if keeper and not identity.claim then
+    identity.obstacle, identity.unmounted = keeper.obstacle or stored.on(home, app, name).obstacle, codes.given(round, keeper.unmounted)
+  end
   local formers = {}
   -- A removed host can return with writes that exist nowhere else.
   for id, reason in pairs(identity.formers or {}) do formers[id] = reason == 'diverged' and reason or nil end

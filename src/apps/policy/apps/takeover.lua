@@ -1,4 +1,5 @@
 --- Makes a standby the active site, with the snapshots that the other site has handed over or with the newest copies.
+local codes = require 'stellwerk/apps/codes'
 local damage = require 'stellwerk/apps/damage'
 local entries = require 'stellwerk/apps/entries'
 local func = require 'stellwerk/func'
@@ -194,7 +195,8 @@ local function danger(round, app)
   if is_outdated or not partner.answers or partner.unpaired[app.name] == 'absent' then return nil, standby.epoch + 1 end
   local way = told and told.role == 'active' and ('To move the app without a loss: stellwerk sites switch %s %s --to %s')
     :format(app.name, (pairing.facts(round) or {}).here, standby.site) or 'To take over all the same, first switch its hosts off.'
-  return { error = ('The site %s still answers, so %s could run twice. %s'):format(standby.site, app.name, way), retry = true }
+  return { error = ('The site %s still answers, so %s could run twice. %s'):format(standby.site, app.name, way), retry = true,
+    code = codes.given(round, 'site-answers') }
 end
 
 --- Reverses the renames that the standby has not followed. A release with the new name would otherwise get an empty volume.

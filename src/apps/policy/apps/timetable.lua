@@ -41,8 +41,8 @@ end
 ---@param job JobState
 ---@return InstanceState?
 local function start(round, app, name, job)
-  local instance, reasons = jobs.start(round, app, 'job', name, app.release)
-  job.unplaced = not instance and reasons or nil
+  local instance, reasons, _, obstacles = jobs.start(round, app, 'job', name, app.release)
+  job.unplaced, job.obstacles = not instance and reasons or nil, obstacles
   return instance
 end
 
@@ -83,7 +83,7 @@ local function step(round, app, name, job, at)
   -- A regular start takes the place of the remaining retries.
   if job.queued and (app.halt or sites.of_jobs(app) or job.queued.attempt and (is_off or is_due)) then runs.give_up(job) end
   -- A leader of version 0.3.0 ends the failures, but leaves their time.
-  job.unplaced, job.upcoming, job.failing = nil, nil, job.failures and job.failing
+  job.unplaced, job.obstacles, job.upcoming, job.failing = nil, nil, nil, job.failures and job.failing
   -- After `apps start`, a job would not find its database yet.
   local may_start = not hindrance and not app.starting
   if job.queued then

@@ -1,5 +1,6 @@
 --- Takes an app from one release to another, or back. The phases are backing, prepare, once, first, switch, watch, rest
 -- and serve. This step only changes the phase. apps/wanted derives the instances from it.
+local codes = require 'stellwerk/apps/codes'
 local domains = require 'stellwerk/apps/domains'
 local former = require 'stellwerk/apps/former'
 local func = require 'stellwerk/func'
@@ -43,9 +44,10 @@ local function finish(round, app, update, outcome)
   return enter(round, update, nil)
 end
 
-local function fail(round, app, update, step, text, instance)
+local function fail(round, app, update, step, text, instance, cause)
   show(update, step, text)
-  update.failure = { text = text, container = instance and instances.container(app, instance), host = instance and instance.host }
+  update.failure = { text = text, container = instance and instances.container(app, instance), host = instance and instance.host,
+    cause = codes.given(round, cause or instance and instance.result and instance.result.cause) }
   return enter(round, update, 'back')
 end
 
@@ -56,7 +58,7 @@ local function after_prepare(update) return update.once and 'once' or after_one_
 --- Returns true when the new instances are ready. Otherwise the second result says whether the update has failed.
 local function await_start(round, app, update)
   local found = verdict.of_start(round, app, update)
-  if found.failure then return false, fail(round, app, update, 'start', found.failure, found.instance) end
+  if found.failure then return false, fail(round, app, update, 'start', found.failure, found.instance, found.cause) end
   if found.text ~= '' then show(update, 'start', found.text) end
   return found.is_done, false
 end
@@ -74,7 +76,7 @@ local phases = {}
 --- Returns the progress of the one-offs, or nil if the goals have changed.
 local function run_one_offs(round, app, update, step)
   local found = once.step(round, app, update, wanted.goals(round, app), wanted.one_offs(app, update))
-  if found.failure then fail(round, app, update, step, found.failure, found.instance) end
+  if found.failure then fail(round, app, update, step, found.failure, found.instance, found.cause) end
   -- The processes that have waited for a one-off get their full time to start.
   if found.has_advanced then update.entered = round.now end
   return not (found.failure or found.has_advanced) and found or nil
@@ -91,7 +93,7 @@ end
 
 function phases.once(round, app, update)
   local start = verdict.of_start(round, app, update)
-  if start.failure then return fail(round, app, update, 'once', start.failure, start.instance) end
+  if start.failure then return fail(round, app, update, 'once', start.failure, start.instance, start.cause) end
   local found = run_one_offs(round, app, update, 'once')
   if not found then return true end
   show(update, 'once', found.text)
@@ -112,7 +114,7 @@ function phases.prepare(round, app, update)
   local limit_ms = releases.spec(app, update.release).prepareWithinMs or usual_prepare_ms
   if round:reached(update.entered + limit_ms) and not (instance and instance.result) then
     if instance then instances.retire(round, app, instance) end
-    return fail(round, app, update, 'prepare', ('has not ended within %g s (limit: prepare-within)'):format(limit_ms / 1000), instance)
+    return fail(round, app, update, 'prepare', ('has not ended within %g s (limit: prepare-within)'):format(limit_ms / 1000), instance, { code = 'overdue' })
   end
   if not instance then
     if jobs.running(app, 'prepare') then return show(update, 'prepare', 'waits for that of an earlier release') end
@@ -143,7 +145,7 @@ phases.switch = phases.first
 
 function phases.watch(round, app, update)
   local found = verdict.of_watch(round, app, update)
-  if found.failure then return fail(round, app, update, 'watch', found.failure, found.instance) end
+  if found.failure then return fail(round, app, update, 'watch', found.failure, found.instance, found.cause) end
   if found.text then show(update, 'watch', found.text) end
   return found.is_done and enter(round, update, 'rest')
 end

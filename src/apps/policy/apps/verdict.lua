@@ -33,13 +33,13 @@ local function new_goals(round, app, update)
   return found
 end
 
-local function failure(instance, text) return { failure = ('%s on %s %s'):format(instance.process, instance.host, text), instance = instance } end
+local function failure(instance, text, cause) return { failure = ('%s on %s %s'):format(instance.process, instance.host, text), instance = instance, cause = cause } end
 
 local function ended(round, app, update, instance, most)
   local facts = instances.facts(round, app, instance) or {}
-  if facts.fatal then return failure(instance, facts.detail) end
+  if facts.fatal then return failure(instance, facts.detail, facts.cause) end
   if (facts.ends or 0) - (instance.excused_ends or 0) < most or instance.since < update.since then return nil end
-  return failure(instance, ('has ended %d times %s'):format(facts.ends, facts.last_end))
+  return failure(instance, ('has ended %d times %s'):format(facts.ends, facts.last_end), facts.end_cause)
 end
 
 --- The longest `stop-within` above the usual one, or 0. Any old instance can hold up a new one, by its volume or its room.
@@ -86,7 +86,7 @@ local function of_goal(round, app, update, goal, is_judged, starting)
       end
     elseif round:reached(since + limits.readyWithinMs) then
       local text = 'is not ready after %g s: it %s (limit: update.ready-within)'
-      return failure(instance, text:format(limits.readyWithinMs / 1000, instance.detail or 'has not started'))
+      return failure(instance, text:format(limits.readyWithinMs / 1000, instance.detail or 'has not started'), instance.cause)
     end
   end
   local is_complete = ready > 0 and goal.is_canary or (ready > 0 or goal.count == 0) and not report.busy and not goal.has_old
@@ -206,7 +206,7 @@ function verdict.of_watch(round, app, update)
         if failed then return failed end
         if instance.was_ready and (instance.detail or not instance.ready) then
           unready[name] = (update.unready or {})[name] or round.now
-          if round:reached(unready[name] + unready_ms) then return failure(instance, instance.detail or 'is no longer ready') end
+          if round:reached(unready[name] + unready_ms) then return failure(instance, instance.detail or 'is no longer ready', instance.cause) end
         end
       end
       local found = gets_requests(round, app, goal) and of_requests(round, app, update, goal) or { is_done = true }

@@ -44,6 +44,7 @@
 ---@field awaiting table<string, true> The apps that have waited for an image in this round.
 ---@field copy_load? table<string, integer> The number of copies on each host.
 ---@field host fun(self: Round, name: string): Host
+---@field has_codes? boolean Remembered by codes.lua.
 ---@field has_image fun(self: Round, host: Host, app: AppState, image: string): boolean
 ---@field hosts_with fun(self: Round, app: AppState, image: string): table<string, true>
 ---@field mark fun(self: Round): Mark
@@ -53,6 +54,7 @@
 
 --- The answer to an action.
 ---@class Answer
+---@field code? string `RefusalCode` of src/base/codes.ts.
 ---@field error? string
 ---@field retry? boolean The same action may succeed in a moment.
 ---@field note? string

@@ -68,11 +68,6 @@ export function errorsText(errors: ErrorCounts): string {
     .join(', ');
 }
 
-/** `obstacle` is that of a pool. Version 0.3.0 reports the same words, and nothing else about this. */
-export function isUnmounted(obstacle: string | null | undefined): boolean {
-  return obstacle?.startsWith('the pool of the volumes is not mounted') === true;
-}
-
 /** `source` is the pool file or the device. */
 export function repairAdvice(source: string): Advice {
   const [mount, rescue] = [stellwerk('pool', 'mount'), command('btrfs', 'rescue', 'super-recover', '-y', source)];

@@ -110,6 +110,8 @@ export interface VolumeState extends VolumeIdentity {
   readonly fallback?: Fallback;
   /** Why it cannot have snapshots. */
   readonly obstacle?: string;
+  /** The obstacle is that its pool is not mounted. */
+  readonly unmounted?: true;
   /** By the names of the hosts that are to keep a copy. */
   readonly copies?: Readonly<Record<string, CopyState>>;
   /** The hosts whose copy is damaged, with the time of that copy. It overrides `copies` of a lost volume. */

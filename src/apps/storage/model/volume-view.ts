@@ -1,6 +1,7 @@
 // What people are told about volumes: those that wait for the operator, and folders that no process uses.
 
 import { advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
+import { isUnmounted } from '../../../base/older-hosts.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
@@ -16,7 +17,6 @@ import {
   usedVolumes,
   volumesOf,
 } from '../../model/state.ts';
-import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
 import { type Evidence, groupOf, leadVolume, waysOut } from './ways-out.ts';
 import { waysAdvice } from './ways-text.ts';
@@ -133,11 +133,11 @@ function failoverTarget(app: AppState, volume: string, evidence: Evidence): stri
 
 function reasonOf(
   loss: NonNullable<VolumeState['lost']>,
-  { host, rival = 'HOST', obstacle, ahead }: VolumeState,
+  { host, rival = 'HOST', ahead, ...volume }: VolumeState,
 ): string {
   switch (loss) {
     case 'missing':
-      return isUnmounted(obstacle) ? `is in the pool of ${host}, which is not mounted` : `is missing on ${host}`;
+      return isUnmounted(volume) ? `is in the pool of ${host}, which is not mounted` : `is missing on ${host}`;
     case 'copy':
       return `has been replaced by a copy on ${host}`;
     case 'outdated':

@@ -1,9 +1,9 @@
 // Ranks the ways to continue a lost volume by the data that they lose. `status`, `forget` and `move` all show this list.
 import { type AdvisedCommand, stellwerk } from '../../../base/advice.ts';
+import { isUnmounted } from '../../../base/older-hosts.ts';
 import type { IdleVolumeView, StorageView } from '../../model/api.ts';
 import { type AppState, type AppsState, identityOf, isExcludedFromBackups, specOf } from '../../model/state.ts';
 import type { BackupsView } from '../backup/api.ts';
-import { isUnmounted } from './damage-view.ts';
 import type { VolumeState } from './state.ts';
 import type { VolumesView, VolumeView } from './view.ts';
 
@@ -112,7 +112,7 @@ function isAlive({ hosts }: Evidence, host: string): boolean {
 function situationOf(loss: Loss, evidence: Evidence): Situation {
   const { app, volume, isAway } = loss;
   const [home, identity] = [app.volumes[volume] ?? '', identityOf(app, volume)];
-  const mustLeave = isAway || isUnmounted(identity?.obstacle);
+  const mustLeave = isAway || isUnmounted(identity);
   const others = Object.keys(evidence.hosts ?? {}).filter((host) => host !== home && isAlive(evidence, host));
   const chosen = others.find((host) => host === identity?.fallback?.host);
   const other = chosen ?? others.sort().find((host) => evidence.hosts?.[host]?.pool) ?? others[0] ?? 'HOST';
@@ -157,7 +157,7 @@ function withUncopied(way: Way, { app, group, volume, subject }: Situation): Way
 
 function original({ isAway, home: host, hosts, identity, subject }: Situation): Way {
   const isRemoved = hosts !== undefined && !Object.hasOwn(hosts, host);
-  const { lost, rival = 'HOST', obstacle } = identity;
+  const { lost, rival = 'HOST' } = identity;
   if (isAway)
     return {
       kind: 'host',
@@ -167,7 +167,7 @@ function original({ isAway, home: host, hosts, identity, subject }: Situation): 
     };
   if (lost === 'newer')
     return { kind: 'rival', host: rival, upToMs: null, command: stellwerk('volumes', 'move', subject, rival) };
-  if (isUnmounted(obstacle)) return { kind: 'pool', host, upToMs: null, command: stellwerk('pool', 'mount') };
+  if (isUnmounted(identity)) return { kind: 'pool', host, upToMs: null, command: stellwerk('pool', 'mount') };
   return { kind: 'disk', host, upToMs: null, command: null };
 }
 
@@ -279,7 +279,7 @@ function inRepository(situation: Situation): readonly Way[] {
     return [{ kind: 'backup', host, upToMs, command: restore(), ...(upToMs === null && { isUncertain: true }) }];
   // A restore cannot take a volume to another host without the others, so all of them start empty first. That is too
   // much for a guess, or for a pool that may only need a repair.
-  if (upToMs === null || isUnmounted(identity.obstacle))
+  if (upToMs === null || isUnmounted(identity))
     return [{ kind: 'backup', host, upToMs: null, command: stellwerk('backups', 'list', app.name), isUncertain: true }];
   // The empty volumes may get a backup before the restore.
   const command = restore('--at', new Date(Math.max(...times)).toISOString().replace(/\.\d+/, ''));
@@ -290,7 +290,7 @@ function inRepository(situation: Situation): readonly Way[] {
 
 /** The data of a pool that is not mounted is usually intact, and a replaced folder still has some. */
 function empty({ isAway, identity, subject, target: host }: Situation): readonly Way[] {
-  const isGone = isAway || (identity.lost === 'missing' && !isUnmounted(identity.obstacle));
+  const isGone = isAway || (identity.lost === 'missing' && !isUnmounted(identity));
   return isGone
     ? [{ kind: 'empty', host, upToMs: null, command: stellwerk('volumes', 'move', subject, host, '--empty') }]
     : [];

@@ -127,6 +127,8 @@ export interface LiveFolder {
   readonly identity: VolumeIdentity | null;
   /** Why it cannot have snapshots, as a clause with the fix. Null: it can. */
   readonly obstacle: string | null;
+  /** `pool convert` would remove the obstacle. */
+  readonly isConvertible?: true;
   /** Up to a minute old. Null: not measured yet. */
   readonly bytes: number | null;
   /** What counts towards its limit, which can be more than `bytes`. Absent: no limit is enforced. */
@@ -153,6 +155,7 @@ export interface PoolState {
   readonly kind: 'file' | 'device' | 'btrfs' | 'none';
   /** Why this host can neither take nor receive snapshots, as a clause with the fix. Null: it can. */
   readonly obstacle: string | null;
+  readonly unmounted?: true;
   /** Of the file system with the volumes. */
   readonly bytes: number;
   readonly freeBytes: number;

@@ -13,7 +13,7 @@ import { run } from './programs.ts';
 import type { Scrubber } from './scrub.ts';
 import { growthUnit } from './space.ts';
 import { volumesBelow } from './store.ts';
-import { lastOf, obstacleOf, unchangedOf } from './take.ts';
+import { lastOf, obstacleOf, staysPlain, unchangedOf } from './take.ts';
 import type { Upkeep } from './upkeep.ts';
 
 const measureEveryMs = 60_000;
@@ -93,7 +93,17 @@ export function surveyor(
       const [last, changed] = [lastOf(context, volume)?.id ?? null, !unchanged.includes(volume)];
       const identity = id === undefined || generation === undefined ? null : { id, generation };
       const [bytes, chargedBytes = null] = [bytesOf(volume, changed ? null : last), charges.get(volume)?.bytes];
-      return { identity, obstacle, bytes, ...(chargedBytes !== null && { chargedBytes }), last, changed, checkedAtMs };
+      const isConvertible = obstacle !== null && !staysPlain(context.live(volume));
+      return {
+        identity,
+        obstacle,
+        ...(isConvertible && { isConvertible }),
+        bytes,
+        ...(chargedBytes !== null && { chargedBytes }),
+        last,
+        changed,
+        checkedAtMs,
+      };
     };
     const volumes: Record<string, KeptVolume> = {};
     for (const volume of new Set([...obstacles.keys(), ...volumesBelow(store.folder)])) {

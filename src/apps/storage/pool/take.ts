@@ -15,10 +15,14 @@ export function obstacleOf(context: Context, volume: string): string | null {
   const path = context.live(volume);
   const ofPool = poolObstacle(context.host.root);
   if (ofPool !== null || isSubvolume(path)) return ofPool;
-  const record = readVolumeRecord(path);
-  return existsSync(backingOf(path)) || (record !== 'unreadable' && record?.plain)
+  return staysPlain(path)
     ? 'it is a plain folder (snapshots: false)'
     : 'it is an ordinary folder; run "stellwerk pool convert" on its host';
+}
+
+export function staysPlain(path: string): boolean {
+  const record = readVolumeRecord(path);
+  return existsSync(backingOf(path)) || (record !== 'unreadable' && record?.plain === true);
 }
 
 /** Describes the present files of a folder with a record beside it. */

@@ -6,6 +6,7 @@ import { requireOfHosts, spreadAction } from '../../../apps/deployment/cluster/s
 import type { AppsView, AppView, JobAction, JobRunView } from '../../../apps/model/api.ts';
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { endText, isQueued, runName } from '../../../apps/model/job-view.ts';
+import { causeIn } from '../../../base/older-hosts.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
@@ -40,7 +41,7 @@ export async function runJob(session: Session, selection: Selection, { detach, j
   if (last === null) throw new Error(`the result is unknown, because ${app}/${job} has been removed`);
   if (json) session.print({ app, ...last }, endText(app, last));
   else note(endText(app, last));
-  const end = { app, name: job, end: last.text, output: [], program: undefined, processes: [] };
+  const end = { app, name: job, end: last.text, cause: last.cause, output: [], program: undefined, processes: [] };
   for (const hint of last.outcome === 'failed' ? hintsFor(end) : []) note(`hint: ${hint}`);
   return last.outcome === 'done' ? exits.fine : exits.notFine;
 }
@@ -58,7 +59,7 @@ export async function runDetached(
   { argv, release, complain }: DetachedProgram,
 ): Promise<number> {
   const run = await started(session, all, app, { action: 'run-detached', argv, ...(release && { release }) });
-  if (!run.text.includes('before its start')) return printStart(session, app, run);
+  if (causeIn(run)?.code !== 'not-started') return printStart(session, app, run);
   complain(`${app}/${runName(run)} ${run.text}`);
   return (await import('../../cluster/containers/exec.ts')).notStarted;
 }

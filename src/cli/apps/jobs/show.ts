@@ -3,6 +3,7 @@
 import { allApps, appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
 import { isFailure } from '../../../apps/model/job-state.ts';
 import { attachedRuns, endText, hasFailed, runName } from '../../../apps/model/job-view.ts';
+import { causeIn } from '../../../base/older-hosts.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Session } from '../../remote/session.ts';
@@ -78,8 +79,6 @@ export async function logs({ cluster }: Session, selection: Selection, options: 
   if (log.isEmpty() && run.end !== null)
     note(`${run.host ?? 'Its host'} has no log of it, or has deleted it to make room.`);
   const state = run.end === null ? `${app}/${runName(run)} ${run.text}.` : endText(app, run);
-  note(
-    `${state} It ${run.text.includes('may not have started') ? 'was to start' : 'started'} at ${timeText(run.start)}.`,
-  );
+  note(`${state} It ${causeIn(run)?.code === 'start-unknown' ? 'was to start' : 'started'} at ${timeText(run.start)}.`);
   return exits.fine;
 }

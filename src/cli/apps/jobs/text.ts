@@ -26,11 +26,13 @@ export function lastText({ jobRuns = [] }: AppView, { name, running, last }: Job
   return `last ${momentText(last.start, now)}, ${formatDuration(last.end - last.start)}, ${last.ok ? 'done' : last.text}`;
 }
 
-function activeText({ start, host, text, attempt }: JobRunView, now: number): string {
+function activeText({ start, host, text, attempt, outcome, isHindered }: JobRunView, now: number): string {
   // The start is the only time that is known, and a run may have been out of reach for less than that.
   const started = momentText(start, now);
   const state =
-    text === 'is running' ? `${text} since ${started} on ${host}` : `${text} on ${host}, started at ${started}`;
+    outcome === 'running' && !isHindered
+      ? `${text} since ${started} on ${host}`
+      : `${text} on ${host}, started at ${started}`;
   return `${state}${attempt === undefined ? '' : `, attempt ${attempt}`}`;
 }
 

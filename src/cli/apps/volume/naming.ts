@@ -24,7 +24,7 @@ function failIfAny(errors: readonly string[]): void {
 
 /** Hosts keep the folders of apps that the scheduler has never known, and a leader of version 0.3.0 lacks some actions. */
 function ignoreUnknown(error: unknown): null {
-  if (error instanceof ActionRefused && /^(?:There is no app|An app has no action) /.test(error.message)) return null;
+  if (error instanceof ActionRefused && (error.code === 'no-app' || error.code === 'no-action')) return null;
   throw error;
 }
 

@@ -152,9 +152,10 @@ export async function takeOver(
   const answer = await sendAction(cluster, name, action, 0).catch((error: unknown) => {
     if (!(error instanceof ActionRefused && error.isPassing)) throw error;
     isLost = true;
-    const reason = error.message.includes('still answers')
-      ? `The site ${standby?.site} has not been silent for long enough`
-      : error.message.split('. ')[0]?.replace(/\.$/, '');
+    const reason =
+      error.code === 'site-answers'
+        ? `The site ${standby?.site} has not been silent for long enough`
+        : error.message.split('. ')[0]?.replace(/\.$/, '');
     tell(`${reason}. Waiting up to ${formatDuration(silenceMs)} for that to change.`);
     return sendAction(cluster, name, action, silenceMs);
   });

@@ -5,6 +5,7 @@ import { continuingText } from '../../../apps/model/move-view.ts';
 import { appOfSandbox, routerSandbox } from '../../../apps/model/names.ts';
 import { ungrouped } from '../../../apps/model/ungrouped-problems.ts';
 import { groupBy } from '../../../base/group-by.ts';
+import { hostsWithObstacle } from '../../../base/older-hosts.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 
 /** The instances of one process of an app on a host, or one container of another sandbox. */
@@ -139,9 +140,9 @@ export function stallText(host: string, { problems, nodes }: Overview, apps: rea
 }
 
 /** After the end of a drain: an instance is about to run on the host. */
-export function isComingTo(host: string, { unplaced, instances }: ProcessView): boolean {
+export function isComingTo(host: string, { instances, ...process }: ProcessView): boolean {
   return (
-    /\bdrained\b|not arrived|not reported/.test(unplaced?.[host] ?? '') ||
+    hostsWithObstacle(process, 'drained', 'image-pending', 'unreported').includes(host) ||
     instances.some((each) => each.host === host && each.state === 'starting')
   );
 }

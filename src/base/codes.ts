@@ -1,0 +1,47 @@
+// The codes that accompany messages. Programs decide by these, so the wording of a message can change.
+
+/** Why a host cannot take an instance. */
+export type ObstacleCode = 'lost' | 'unreported' | 'volume' | 'drained' | 'memory' | 'cpu' | 'image-pending' | 'other';
+
+export interface Unplaced {
+  /** By host: the reason, for people. */
+  readonly unplaced?: Readonly<Record<string, string>> | null;
+  /** By host: the codes of that reason. */
+  readonly obstacles?: Readonly<Record<string, readonly ObstacleCode[]>> | undefined;
+}
+
+/** Why the scheduler refuses an action. A refusal gets a code when a program must tell it from others. */
+export type RefusalCode = 'no-app' | 'no-action' | 'site-answers';
+
+/** Why an instance is not ready, or has ended. */
+export interface Cause {
+  readonly code:
+    | 'not-started'
+    | 'out-of-memory'
+    | 'exited'
+    | 'crashed'
+    // Verdicts of the scheduler.
+    | 'stopped'
+    | 'start-unknown'
+    | 'overdue'
+    // Ports and checks.
+    | 'no-port'
+    | 'loopback-only'
+    | 'wrong-port'
+    | 'not-http'
+    | 'check-timeout'
+    | 'bad-request'
+    | 'wrong-status'
+    | 'server-error'
+    | 'domain-refused'
+    | 'image-check'
+    | 'command-timeout'
+    // The message names its fix.
+    | 'explained';
+  /** The path of `check-timeout`, or the domain of `domain-refused`. */
+  readonly subject?: string | undefined;
+}
+
+export function isProgramEnd(cause: Cause | undefined): boolean {
+  return cause !== undefined && ['not-started', 'out-of-memory', 'exited', 'crashed'].includes(cause.code);
+}

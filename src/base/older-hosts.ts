@@ -1,0 +1,117 @@
+// Hosts before version 0.5.0 send messages without codes. Only this module derives a code from our own words. Each
+// function prefers the code, and its patterns are those of the released versions, so they never change.
+import type { Cause, ObstacleCode, RefusalCode, Unplaced } from './codes.ts';
+
+type Patterns<Code> = readonly (readonly [Code, RegExp])[];
+
+const obstacles: Patterns<ObstacleCode> = [
+  ['lost', /^(?:lost|its agent is down)$/],
+  ['unreported', /^has not reported/],
+  ['volume', /^the volume/],
+  ['drained', /\bdrained\b/],
+  ['memory', /B free/],
+  ['cpu', /cores free/],
+  ['image-pending', /^the image has not arrived/],
+];
+
+/** The hosts that cannot take an instance for one of these reasons. */
+export function hostsWithObstacle(process: Unplaced, ...codes: readonly ObstacleCode[]): readonly string[] {
+  return Object.entries(process.unplaced ?? {}).flatMap(([host, text]) => {
+    const own = process.obstacles?.[host] ?? obstacles.flatMap(([code, pattern]) => (pattern.test(text) ? code : []));
+    return own.some((code) => codes.includes(code)) ? host : [];
+  });
+}
+
+const refusals: Patterns<RefusalCode> = [
+  ['no-app', /^There is no app /],
+  ['no-action', /^An app has no action /],
+  ['site-answers', /^The site \S+ still answers/],
+];
+
+export function refusalCodeOf(error: string, code: RefusalCode | undefined): RefusalCode | undefined {
+  return code ?? refusals.find(([, pattern]) => pattern.test(error))?.[0];
+}
+
+/** A group is the subject. */
+const causes: Patterns<Cause['code']> = [
+  ['domain-refused', /answers (?:400|403|421) for ([^\s,]+), but r/],
+  ['explained', /in stellwerk\.yaml/],
+  ['not-started', /before its start/],
+  ['out-of-memory', /at its memory limit|ran out of memory/],
+  ['loopback-only', /listens only on (?:(?:127\.[\d.]+|\[::1\]):\d+, )+and/],
+  ['wrong-port', /listens only on .*0\.0\.0\.0:\d/],
+  ['no-port', /does not listen on any port/],
+  ['not-http', /GET \S+ (?:fails with (?:HPE_|ECONNRESET)|does not answer in HTTP)/],
+  ['check-timeout', /GET (\S+) does not answer within/],
+  ['bad-request', /GET \S+ answers 400\b.*, but check.status/],
+  ['wrong-status', /GET \S+ answers \d+.*, but check.status/],
+  ['server-error', /GET \S+ answers 5/],
+  ['image-check', /the HEALTHCHECK of the image/],
+  ['command-timeout', /its check: the command did not end/],
+  ['exited', /times with code 0$/],
+  ['overdue', /has not ended within [\d.]+ s/],
+  ['crashed', /^has ended/],
+  ['stopped', /^was stopped/],
+  ['start-unknown', /may not have started/],
+];
+
+export function causeIn({
+  text,
+  cause,
+}: {
+  readonly text: string | null;
+  readonly cause?: Cause | undefined;
+}): Cause | undefined {
+  if (cause !== undefined || text === null) return cause;
+  const found = causes.find(([, pattern]) => pattern.test(text));
+  return found && { code: found[0], subject: found[1].exec(text)?.[1] };
+}
+
+/** The scheduler gets this as a generated constant. */
+export const unmountedPrefix = 'the pool of the volumes is not mounted';
+
+export function isUnmounted(volume: { readonly obstacle?: string; readonly unmounted?: true } | undefined): boolean {
+  return volume?.obstacle !== undefined && (volume.unmounted ?? volume.obstacle.startsWith(unmountedPrefix));
+}
+
+export function isConvertible(live: { readonly obstacle: string | null; readonly isConvertible?: true }): boolean {
+  return live.isConvertible ?? live.obstacle?.includes('convert') === true;
+}
+
+/** The operator has chosen this with --acme off, so commands say it only once. */
+export function isAcmeOff({
+  problem,
+  code,
+}: {
+  readonly problem: string | null;
+  readonly code?: string | undefined;
+}): boolean {
+  return code === 'acme-off' || problem?.startsWith('no certificate authority is configured') === true;
+}
+
+/** Whether another key could avoid this refusal of an image. */
+export function isKeyRefused({ error, code }: { readonly error: string; readonly code?: string | undefined }): boolean {
+  return code === 'key' || /may not upload to|accepts only the key of/.test(error);
+}
+
+/** Whether a status 404 means the path itself, and not a thing that its route lacks. */
+export function isUnknownPath(error: string, code: unknown): boolean {
+  return code === 'no-route' || error.startsWith('nothing at ');
+}
+
+// The released formats of the following texts have no field for a code, so all versions must keep these words.
+
+/** For the errors of recordings and of a host's status. */
+export function exceededLimit(error: string | null): 'time' | 'memory' | undefined {
+  return /\b(time|memory) limit of \d+ \w+ exceeded/.exec(error ?? '')?.[1] as 'time' | 'memory' | undefined;
+}
+
+/** For the stored end of a container. */
+export function lacksMemoryController(failure: string | undefined): boolean {
+  return failure?.includes('controller memory') === true;
+}
+
+/** For the message of an alert or a problem. */
+export function appOfImageProblem(message: string): string | undefined {
+  return /^The image \/(?:apps|releases)\/([^/]+)\//.exec(message)?.[1];
+}
