@@ -22,6 +22,7 @@ import {
   receiptTags,
   viewOf,
 } from '../../../src/apps/storage/backup/catalog.ts';
+import { chooseBackups, lastSaved } from '../../../src/apps/storage/backup/choose.ts';
 import { Comparisons, numberBackup } from '../../../src/apps/storage/backup/comparison.ts';
 import { confirmation } from '../../../src/apps/storage/backup/confirmation.ts';
 import { noteFetched } from '../../../src/apps/storage/backup/fetches.ts';
@@ -39,7 +40,6 @@ import { backupRoutes, backupsView } from '../../../src/apps/storage/backup/rout
 import { runNext } from '../../../src/apps/storage/backup/runner.ts';
 import { originOfNewSeries } from '../../../src/apps/storage/backup/setup.ts';
 import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
-import { chooseBackups, lastSaved } from '../../../src/cli/apps/backups/choose.ts';
 import { chooseState, olderStateLines } from '../../../src/cli/host/backup/choose-state.ts';
 import { wishesOf } from '../../../src/cli/host/backup/recover.ts';
 

@@ -4,6 +4,7 @@ import { appView, patiently, sendAction } from '../../../apps/deployment/cluster
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { type AppsState, appsStateOf, identityOf, specOf } from '../../../apps/model/state.ts';
 import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
+import { chooseBackups, lastSaved, requireSameVersions } from '../../../apps/storage/backup/choose.ts';
 import { setRulesOf } from '../../../apps/storage/backup/plan.ts';
 import { endedRunsLines } from '../../../apps/storage/model/restore-effects.ts';
 import { groupBy } from '../../../base/group-by.ts';
@@ -22,7 +23,6 @@ import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
 import { undoCommand } from '../volume/restore.ts';
 import { post } from './change.ts';
-import { chooseBackups, lastSaved, requireSameVersions } from './choose.ts';
 import { backupLines, backupsIn, backupsView } from './show.ts';
 
 export interface RestoreOptions extends WaitOptions {

@@ -1,17 +1,10 @@
 // Chooses the backups for `backups restore`.
 
-import { otherBackupText, otherVersions } from '../../../apps/databases/other-versions.ts';
-import type { Release } from '../../../apps/model/release.ts';
-import type { BackupView } from '../../../apps/storage/backup/api.ts';
-import {
-  type Chosen,
-  chooseSets,
-  isWithinPeriod,
-  type SetRules,
-  setOf,
-  withoutSuperseded,
-} from '../../../apps/storage/backup/sets.ts';
 import { utcText } from '../../../base/time-text.ts';
+import { otherBackupText, otherVersions } from '../../databases/other-versions.ts';
+import type { Release } from '../../model/release.ts';
+import type { BackupView } from './api.ts';
+import { type Chosen, chooseSets, isWithinPeriod, type SetRules, setOf, withoutSuperseded } from './sets.ts';
 
 export interface Wishes extends SetRules {
   /** The id of this cluster. */
