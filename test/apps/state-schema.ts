@@ -35,6 +35,7 @@ import type {
 import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/storage/model/orders.ts';
 import type { BackupStop, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
 import type { Branch } from '../../src/apps/storage/pool/lineage.ts';
+import type { Cause } from '../../src/base/codes.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import { endedPair, forkRecord, formerHosts, standby } from './standby-schema.ts';
 import {
@@ -56,6 +57,35 @@ type At<T, Name extends keyof T> = NonNullable<T[Name]>;
 type Each<T> = T[keyof T];
 
 const flag = optional(oneOf(true));
+const obstacles = optional(
+  table(list(oneOf('lost', 'unreported', 'volume', 'drained', 'memory', 'cpu', 'image-pending', 'other'))),
+);
+const cause = optional(
+  record<Cause>({
+    code: oneOf(
+      'not-started',
+      'out-of-memory',
+      'exited',
+      'crashed',
+      'stopped',
+      'start-unknown',
+      'overdue',
+      'no-port',
+      'loopback-only',
+      'wrong-port',
+      'not-http',
+      'check-timeout',
+      'bad-request',
+      'wrong-status',
+      'server-error',
+      'domain-refused',
+      'image-check',
+      'command-timeout',
+      'explained',
+    ),
+    subject: optional(text),
+  }),
+);
 
 const programFields: Fields<Program> = {
   image: text,
@@ -259,7 +289,9 @@ const update = record<UpdateState>({
   since: number,
   outcome,
   steps: list(step),
-  failure: optional(record<At<UpdateState, 'failure'>>({ text, container: optional(text), host: optional(text) })),
+  failure: optional(
+    record<At<UpdateState, 'failure'>>({ text, cause, container: optional(text), host: optional(text) }),
+  ),
   successor: optional(record<At<UpdateState, 'successor'>>({ release: number, by: text })),
   phase: optional(oneOf('backing', 'prepare', 'once', 'first', 'switch', 'watch', 'rest', 'serve', 'back')),
   entered: number,
@@ -296,6 +328,7 @@ const endedRun = record<EndedRun>({
   start: number,
   end: number,
   outcome: oneOf('done', 'failed', 'timeout', 'cancelled', 'unknown', 'missed'),
+  cause,
   text,
   argv: optional(list(text)),
 });
@@ -332,6 +365,7 @@ const instance = record<InstanceState>({
   ports: optional(list(text)),
   target: optional(number),
   detail: optional(text),
+  cause,
   failing: optional(number),
   shut: optional(number),
   lost: optional(number),
@@ -343,13 +377,14 @@ const instance = record<InstanceState>({
   pending: optional(mark),
   on_leader: flag,
   expires: optional(number),
-  result: optional(record<At<InstanceState, 'result'>>({ ok: boolean, text })),
+  result: optional(record<At<InstanceState, 'result'>>({ ok: boolean, text, cause })),
 });
 
 const process = record<ProcessState>({
   release: number,
   wanted: number,
   unplaced: optional(table(text)),
+  obstacles,
   lacks_image: flag,
   busy: flag,
   outdated: flag,
@@ -361,7 +396,7 @@ const process = record<ProcessState>({
 
 const job = record<JobState>({
   timer: record({ at: text, next: optional(number), offset: optional(number) }),
-  last: optional(record<At<JobState, 'last'>>({ start: number, end: number, ok: boolean, text })),
+  last: optional(record<At<JobState, 'last'>>({ start: number, end: number, ok: boolean, text, cause })),
   failures: optional(number),
   failing: optional(number),
   history: optional(list(endedRun)),
@@ -371,6 +406,7 @@ const job = record<JobState>({
   skipped: flag,
   missed: optional(record<At<JobState, 'missed'>>({ at: number, noticed: number, reason: text })),
   unplaced: optional(table(text)),
+  obstacles,
 });
 
 const volume = record<VolumeState>({
@@ -389,6 +425,7 @@ const volume = record<VolumeState>({
   rival: optional(text),
   away: flag,
   obstacle: optional(text),
+  unmounted: flag,
   copies: optional(table(oneOf('new', 'current', 'behind'))),
   damaged_copies: optional(table(number)),
   damaged: flag,

@@ -310,6 +310,12 @@
 ---@field id string
 ---@field from number
 
+--- Why an instance is not ready, or has ended.
+---@class Cause
+---@field code 'bad-request'|'check-timeout'|'command-timeout'|'crashed'|'domain-refused'|'exited'|'explained'|'image-check'|'loopback-only'|'no-port'|'not-http'|'not-started'|'out-of-memory'|'overdue'|'server-error'|'start-unknown'|'stopped'|'wrong-port'|'wrong-status'
+--- The path of `check-timeout`, or the domain of `domain-refused`.
+---@field subject? string
+
 ---@class CheckCommand
 ---@field words string[]
 ---@field intervalMs number
@@ -380,6 +386,7 @@
 ---@field outcome RunOutcome
 --- The rest of a sentence about the run.
 ---@field text string
+---@field cause? Cause
 --- The first words of the program of a detached run.
 ---@field argv? string[]
 --- Absent: 1.
@@ -532,6 +539,7 @@
 ---@field ports? string[]
 --- What is wrong, as the rest of a sentence about the instance.
 ---@field detail? string
+---@field cause? Cause
 --- It was ready, and has failed three checks in a row.
 ---@field failing? true
 --- Waiting does not help.
@@ -542,6 +550,8 @@
 ---@field run? number
 ---@field ends? number
 ---@field last_end? string
+--- Of `last_end`, or of a `result` that is a failure.
+---@field end_cause? Cause
 --- Of a job that has ended.
 ---@field result? InstanceFacts.result
 
@@ -584,6 +594,7 @@
 --- The port to which its door is fixed, because it listens on several and this one is in PORT or speaks HTTP.
 ---@field target? number
 ---@field detail? string
+---@field cause? Cause
 ---@field failing? number
 --- Since when it fails its check while others pass.
 ---@field shut? number
@@ -611,6 +622,7 @@
 ---@class InstanceState.result
 ---@field ok boolean
 ---@field text string
+---@field cause? Cause
 
 ---@class JobState
 --- `offset` is that of the job's time zone at the time `next`. While the job is switched off, it has only `at`.
@@ -621,6 +633,8 @@
 --- When the first of these failures has ended.
 ---@field failing? number
 ---@field unplaced? table<string, string>
+--- The codes of `unplaced`.
+---@field obstacles? table<string, ObstacleCode[]>
 --- Newest first.
 ---@field history? EndedRun[]
 ---@field suspended? JobState.suspended
@@ -637,6 +651,7 @@
 ---@field end number
 ---@field ok boolean
 ---@field text string
+---@field cause? Cause
 
 ---@class JobState.missed
 ---@field at number
@@ -655,6 +670,7 @@
 ---@class KeeperFacts
 --- Why the host can neither take nor receive snapshots.
 ---@field obstacle? string
+---@field unmounted? true
 --- By `APP/VOLUME`.
 ---@field volumes table<string, StoredFacts>
 --- It answers the `inspection` of a volume.
@@ -819,6 +835,9 @@
 --- Inclusive.
 ---@field last number
 
+--- Why a host cannot take an instance.
+---@alias ObstacleCode 'cpu'|'drained'|'image-pending'|'lost'|'memory'|'other'|'unreported'|'volume'
+
 ---@class OneOffState
 --- The instance.
 ---@field job? string
@@ -941,6 +960,8 @@
 ---@field release number
 ---@field wanted number
 ---@field unplaced? table<string, string>
+--- The codes of `unplaced`.
+---@field obstacles? table<string, ObstacleCode[]>
 ---@field lacks_image? true
 ---@field busy? true
 --- Some of its instances on living hosts are still to be replaced.
@@ -1557,6 +1578,7 @@
 
 ---@class UpdateState.failure
 ---@field text string
+---@field cause? Cause
 ---@field container? string
 ---@field host? string
 
@@ -1653,6 +1675,8 @@
 ---@field fallback? Fallback
 --- Why it cannot have snapshots.
 ---@field obstacle? string
+--- The obstacle is that its pool is not mounted.
+---@field unmounted? true
 --- By the names of the hosts that are to keep a copy.
 ---@field copies? table<string, CopyState>
 --- The hosts whose copy is damaged, with the time of that copy. It overrides `copies` of a lost volume.
