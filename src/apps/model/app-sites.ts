@@ -7,7 +7,6 @@ export type AppSites = {
   readonly here: string;
 };
 
-/** `most` of apps/sites.lua. */
 export const maxSites = 8;
 
 /** The other site that runs the jobs and `prepare`. Undefined: this cluster does. */

@@ -1,5 +1,7 @@
 // The automatic number of instances, as a release stores it.
 
+/** Hosts report by the rules by which the scheduler decides. apps/autoscale.lua explains them. */
+export const scalingRules = { nowMs: 4_000, calmMs: 240_000, surge: 1.2, deviations: 3, slack: 1.04 } as const;
 export const maxPriority = 1_000;
 export const usualSleepAfterMs = 15 * 60_000;
 

@@ -11,6 +11,7 @@ export const maxInstances = 1_000;
 export const maxRetries = 10;
 /** The time that a program gets to stop. Workers and databases need it to finish. Releases state only longer times. */
 export const usualStopMs = 10_000;
+export const usualPrepareMs = 600_000;
 /**
  * A process with a volume refuses new connections while it drains, and a client with a pool never closes its own. This
  * outlasts the persistent connections of the router.

@@ -7,6 +7,7 @@ import backups from './apps/backups.lua';
 import capabilities from './apps/capabilities.lua';
 import codes from './apps/codes.lua';
 import connections from './apps/connections.lua';
+import constants from './apps/constants.lua';
 import controls from './apps/controls.lua';
 import copies from './apps/copies.lua';
 import damage from './apps/damage.lua';
@@ -87,6 +88,7 @@ const steps = {
   capabilities,
   codes,
   connections,
+  constants,
   controls,
   copies,
   damage,

@@ -4,7 +4,7 @@ import type { AllUsageView, AppsView } from '../../../apps/model/api.ts';
 import { type ConnectionsView, targetAppOf } from '../../../apps/model/connections.ts';
 import type { PlacedImages } from '../../../apps/model/missing-images.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
-import { appsStateOf } from '../../../apps/model/state.ts';
+import { appsStateOf, stateKey } from '../../../apps/model/state.ts';
 import type { VolumesView } from '../../../apps/storage/model/view.ts';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import type { DatacentersView } from '../../../datacenters/api.ts';
@@ -84,7 +84,7 @@ export function schedule<T extends { readonly data: unknown }>(whole: T, sees: S
   });
   const nodes = Object.entries(isObject(data.nodes) ? data.nodes : {}).map(([host, node]) => [host, rolesOf(node)]);
   const { hosts, serial, domain } = state ?? {};
-  const own = state && { 'stellwerk/apps': { hosts, serial, domain, apps: byName(state.apps, sees) } };
+  const own = state && { [stateKey]: { hosts, serial, domain, apps: byName(state.apps, sees) } };
   return { ...whole, data: { ...rolesOf(data), nodes: Object.fromEntries(nodes), state: own ?? {} } };
 }
 

@@ -1,5 +1,7 @@
 // Condenses the recent samples of one kind of load into the figures that the scheduler needs.
+
 import { scaled } from '../../../base/time-scale.ts';
+import { scalingRules } from '../../model/autoscale.ts';
 
 /** A host's share of the load of a process. The hosts keep the past, so that a new leader knows it at once. */
 export interface Load {
@@ -23,8 +25,7 @@ export interface ProcessLoad {
   readonly adds?: true;
 }
 
-/** apps/autoscale.lua has the same values. */
-export const loadRules = { nowMs: 4_000, calmMs: scaled(240_000), surge: 1.2, deviations: 3, slack: 1.04 } as const;
+export const loadRules = { ...scalingRules, calmMs: scaled(scalingRules.calmMs) } as const;
 const meanMs = 30_000;
 /** A single failed scrape does not delay shrinking. */
 const longestGapMs = 15_000;

@@ -1,5 +1,6 @@
 --- Lets the number of instances follow the load. The hosts keep its past (src/apps/host/load), so a steady load changes
 -- nothing in the schedule, and a new leader decides as the last one would have.
+local constants = require 'stellwerk/apps/constants'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local sizes = require 'stellwerk/apps/sizes'
@@ -8,11 +9,11 @@ local autoscale = {}
 
 --- The mean may exceed the target by this factor. The load of the last seconds must exceed it by `surge`, and a rate
 -- of requests also by more than chance explains.
-local tolerance, surge, deviations, now_ms = 1.1, 1.2, 3, 4000
+local tolerance, surge, deviations, now_ms = 1.1, constants.load_surge, constants.load_deviations, constants.load_now_ms
 --- A process shrinks only to a number that was enough for this long.
-local calm_ms = 240000
+local calm_ms = constants.load_calm_ms
 --- Each host has its peak at another moment, so their sum is too high by about this factor.
-local slack = 1.04
+local slack = constants.load_slack
 --- It loses at most half of its instances in this time.
 local shrink_ms = 30000
 --- With `step`, a process grows exactly at its target. So it shrinks only clearly below it.

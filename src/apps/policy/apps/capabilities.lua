@@ -56,7 +56,9 @@ local capabilities = {}
 ---| 'sightings'
 ---| 'standby'
 ---| 'volume-orders'
+---| 'codes'
 ---| 'forecasts'
+---| 'operations'
 ---| 'purges'
 
 local levels = {
@@ -114,7 +116,9 @@ local levels = {
   ['sightings'] = 3,
   ['standby'] = 3,
   ['volume-orders'] = 3,
+  ['codes'] = 4,
   ['forecasts'] = 4,
+  ['operations'] = 4,
   ['purges'] = 4,
 }
 

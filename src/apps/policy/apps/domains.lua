@@ -1,10 +1,11 @@
 --- Decides which app has an address: who may claim it, and which app serves it after a move.
 local capabilities = require 'stellwerk/apps/capabilities'
+local constants = require 'stellwerk/apps/constants'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local domains = {}
 
-domains.all_names = '_'
+domains.all_names = constants.any_domain
 
 --- Each is part of the schedule.
 local most_delegations = 100

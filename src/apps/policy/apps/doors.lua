@@ -1,11 +1,12 @@
 --- Gives each process with a port its door: a port number that is the same on all hosts and never changes.
+local constants = require 'stellwerk/apps/constants'
 local ports = require 'stellwerk/apps/ports'
 local doors = {}
 
-local first_port, last_port = 20000, 24999
+local first_port, last_port = constants.first_door, constants.last_door
 
 doors.count = last_port - first_port + 1
-doors.address = '10.82.0.1'
+doors.address = constants.door_address
 
 function doors.assign(round)
   local taken, missing, free = {}, {}, doors.count

@@ -2,6 +2,7 @@
 -- while its host has a lease, and a failover begins a new one. src/apps/storage/replication/lease.ts ensures that two leases
 -- never overlap, so safety does not depend on the times in this module.
 local capabilities = require 'stellwerk/apps/capabilities'
+local constants = require 'stellwerk/apps/constants'
 local copies = require 'stellwerk/apps/copies'
 local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
@@ -14,11 +15,11 @@ local volumes = require 'stellwerk/apps/volumes'
 local failover = {}
 
 --- The old lease lasts about this long anyway, and a host that returns in time loses nothing.
-local wait_ms = 30000
+local wait_ms = constants.lease_ms
 --- With fewer hosts, the rest is no majority.
 local least_hosts = 3
 --- A host waits no longer for a handover, so a failed one is not repeated.
-local handover_ms = 60000
+local handover_ms = constants.handover_ms
 
 --- Why the cluster cannot fail over the volumes of the release, or nil.
 ---@param round Round

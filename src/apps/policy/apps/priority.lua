@@ -1,5 +1,6 @@
 --- Shares full hosts. Instances above the minimum of their process give way to a process with a higher priority, and
 -- to the minimum of one with the same priority.
+local constants = require 'stellwerk/apps/constants'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
@@ -8,7 +9,7 @@ local sizes = require 'stellwerk/apps/sizes'
 local priority = {}
 
 --- Beyond the time in which its instances stop, a process leaves their room to the other one for this long.
-local handover_ms, usual_stop_ms = 20000, 10000
+local handover_ms, usual_stop_ms = 20000, constants.usual_stop_ms
 
 --- Who needs room.
 ---@class RoomClaim

@@ -1,4 +1,5 @@
 --- The working copy of one round: the state of the last schedule, and the hosts with their facts.
+local constants = require 'stellwerk/apps/constants'
 local entries = require 'stellwerk/apps/entries'
 local func = require 'stellwerk/func'
 local removed = require 'stellwerk/apps/removed'
@@ -9,7 +10,7 @@ local turns = require 'stellwerk/apps/turns'
 local rounds = {}
 
 --- The key in `state` of the schedule. No role can have this name.
-rounds.key = 'stellwerk/apps'
+rounds.key = constants.state_key
 
 --- The part of a host's memory that apps do not get.
 local reserved_share, least_reserved = 0.1, 256 << 20

@@ -1,9 +1,10 @@
 --- Validates a release. Its author controls one app, and must not be able to make the rounds fail for all.
 local after = require 'stellwerk/apps/after'
+local constants = require 'stellwerk/apps/constants'
 local cron = require 'stellwerk/cron'
 local shape = {}
 
-shape.most_instances = 1000
+shape.most_instances = constants.max_instances
 
 -- A check returns nil, or the path of the invalid value.
 local function text(pattern, most)
@@ -105,7 +106,7 @@ local release = record {
     plainImage = optional(id),
     database = optional(record { engine = name, version = optional(id), password = optional(variable), args = optional(list(text('', 65536))), environ = optional(map(variable, text('', 65536))) }),
     autoscale = optional(autoscale),
-    priority = optional(whole(-1000, 1000)),
+    priority = optional(whole(-constants.max_priority, constants.max_priority)),
     rebalance = off,
     port = either(whole(1, 65535), either(text '^find$', text '^none$')),
     check = text('^%g+$', 1000),
@@ -131,7 +132,7 @@ local release = record {
   prepareWithinMs = optional(duration),
   shell = optional(program {}),
   jobs = map(name, program { at = function(at) return any(at) or not cron.is_valid(at) and '' or nil end,
-    timeoutMs = optional(duration), retries = optional(whole(0, 10)) }),
+    timeoutMs = optional(duration), retries = optional(whole(0, constants.max_retries)) }),
   secrets = map(variable, text('', 65536)),
   routes = list(record { domain = optional(domain), path = path, process = optional(name) }),
   redirects = list(domain),

@@ -1,13 +1,13 @@
 --- An app that serves from several data centres. Only the first of them runs its jobs and `prepare`.
 local capabilities = require 'stellwerk/apps/capabilities'
+local constants = require 'stellwerk/apps/constants'
 local guards = require 'stellwerk/apps/guards'
 local json = require 'stellwerk/json'
 local releases = require 'stellwerk/apps/releases'
 local volumes = require 'stellwerk/apps/volumes'
 local sites = {}
 
---- `maxSites` of src/apps/model/app-sites.ts.
-local most = 8
+local most = constants.max_sites
 
 ---@class SitesButton
 ---@field sites? any

@@ -1,4 +1,5 @@
 --- The expiry of stages, and the data with which they start. Only an app whose name makes it a stage can have either.
+local constants = require 'stellwerk/apps/constants'
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local leftovers = require 'stellwerk/apps/leftovers'
@@ -7,8 +8,7 @@ local releases = require 'stellwerk/apps/releases'
 local stored = require 'stellwerk/apps/stored'
 local stages = {}
 
---- `expiryRangeMs` of src/apps/model/stages.ts.
-local least_ms, most_ms = 1000, 365 * 86400000
+local least_ms, most_ms = constants.min_expiry_ms, constants.max_expiry_ms
 --- Each pull request leaves the record of a removed stage, and the schedule has a size limit.
 local remembered_ms = 30 * 86400000
 

@@ -1,5 +1,6 @@
 --- What the keepers of the hosts report about volumes, and what the release asks of them.
 local codes = require 'stellwerk/apps/codes'
+local constants = require 'stellwerk/apps/constants'
 local releases = require 'stellwerk/apps/releases'
 local stored = {}
 
@@ -30,7 +31,7 @@ end
 ---@return boolean
 function stored.is_unmounted(host)
   local keeper = stored.keeper(host) or {}
-  return keeper.unmounted or (keeper.obstacle or ''):find('^the pool of the volumes is not mounted') ~= nil
+  return keeper.unmounted or (keeper.obstacle or ''):find(constants.unmounted_prefix, 1, true) == 1
 end
 
 --- The release that is being deployed, or else the one that serves or was stopped.

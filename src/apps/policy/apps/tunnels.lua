@@ -1,10 +1,11 @@
 --- Gives hosts their addresses in the WireGuard tunnel, and switches running hosts to it in steps that break no connection.
 local capabilities = require 'stellwerk/apps/capabilities'
+local constants = require 'stellwerk/apps/constants'
 local func = require 'stellwerk/func'
 local tunnels = {}
 
 --- The addresses of 10.83.0.0/20, without the first and the last.
-local address_count = 4094
+local address_count = constants.tunnel_addresses
 
 --- What a host keeps of its tunnel from the last schedule.
 ---@param host Host Of this round.

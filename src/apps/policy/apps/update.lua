@@ -1,6 +1,7 @@
 --- Takes an app from one release to another, or back. The phases are backing, prepare, once, first, switch, watch, rest
 -- and serve. This step only changes the phase. apps/wanted derives the instances from it.
 local codes = require 'stellwerk/apps/codes'
+local constants = require 'stellwerk/apps/constants'
 local domains = require 'stellwerk/apps/domains'
 local former = require 'stellwerk/apps/former'
 local func = require 'stellwerk/func'
@@ -21,7 +22,7 @@ local verdict = require 'stellwerk/apps/verdict'
 local wanted = require 'stellwerk/apps/wanted'
 local updates = {}
 
-local usual_prepare_ms, serve_ms, back_ms = 600000, 30000, 120000
+local usual_prepare_ms, serve_ms, back_ms = constants.usual_prepare_ms, 30000, 120000
 local kept_updates = 3
 
 --- Sets the text of the current step. A phase without a text has no step.

@@ -1,7 +1,8 @@
 // The keys `timezone`, `timeout` and `retries` of a job, and `prepare-within`.
+
 import { checked, integer, text } from '../../../config/schema.ts';
 import { closest } from '../../../config/suggest.ts';
-import { maxRetries } from '../../model/release.ts';
+import { maxRetries, usualPrepareMs } from '../../model/release.ts';
 import { key } from './declaration.ts';
 import { duration, durationText, longDuration } from './values.ts';
 
@@ -52,7 +53,7 @@ export const retriesKey = key({
 
 export const prepareWithinKey = key({
   type: duration('1s'),
-  default: 600_000,
+  default: usualPrepareMs,
   description: 'The time in which `prepare` must end, at most `1h`.',
   example: '30min',
   show: durationText,

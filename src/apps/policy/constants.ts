@@ -1,0 +1,37 @@
+// The values that the scheduler shares with TypeScript. `npm run generate` writes them to apps/constants.lua.
+import { unmountedPrefix } from '../../base/older-hosts.ts';
+import { doorAddress, doorPorts } from '../../lithos/doors/api.ts';
+import { tunnelNetwork } from '../../lithos/tunnel/api.ts';
+import { maxSites } from '../model/app-sites.ts';
+import { maxPriority, scalingRules } from '../model/autoscale.ts';
+import { maxInstances, maxRetries, usualPrepareMs, usualStopMs } from '../model/release.ts';
+import { expiryRangeMs } from '../model/stages.ts';
+import { stateKey } from '../model/state.ts';
+import { anyDomain } from '../router/names.ts';
+import { leaseMs } from '../storage/replication/lease.ts';
+import { limitsMs } from '../storage/shutdown/plan.ts';
+
+export const luaConstants: Readonly<Record<string, string | number>> = {
+  any_domain: anyDomain,
+  door_address: doorAddress,
+  first_door: doorPorts.first,
+  last_door: doorPorts.last,
+  handover_ms: limitsMs.handover,
+  lease_ms: leaseMs,
+  load_calm_ms: scalingRules.calmMs,
+  load_deviations: scalingRules.deviations,
+  load_now_ms: scalingRules.nowMs,
+  load_slack: scalingRules.slack,
+  load_surge: scalingRules.surge,
+  min_expiry_ms: expiryRangeMs.min,
+  max_expiry_ms: expiryRangeMs.max,
+  max_instances: maxInstances,
+  max_priority: maxPriority,
+  max_retries: maxRetries,
+  max_sites: maxSites,
+  state_key: stateKey,
+  tunnel_addresses: 2 ** (32 - Number(tunnelNetwork.split('/')[1])) - 2,
+  unmounted_prefix: unmountedPrefix,
+  usual_prepare_ms: usualPrepareMs,
+  usual_stop_ms: usualStopMs,
+};
