@@ -13,31 +13,33 @@ export interface Unplaced {
 /** Why the scheduler refuses an action. A refusal gets a code when a program must tell it from others. */
 export type RefusalCode = 'no-app' | 'no-action' | 'site-answers';
 
+export type CauseCode =
+  | 'not-started'
+  | 'out-of-memory'
+  | 'exited'
+  | 'crashed'
+  // Verdicts of the scheduler.
+  | 'stopped'
+  | 'start-unknown'
+  | 'overdue'
+  // Ports and checks.
+  | 'no-port'
+  | 'loopback-only'
+  | 'wrong-port'
+  | 'not-http'
+  | 'check-timeout'
+  | 'bad-request'
+  | 'wrong-status'
+  | 'server-error'
+  | 'domain-refused'
+  | 'image-check'
+  | 'command-timeout'
+  // The message names its fix.
+  | 'explained';
+
 /** Why an instance is not ready, or has ended. */
 export interface Cause {
-  readonly code:
-    | 'not-started'
-    | 'out-of-memory'
-    | 'exited'
-    | 'crashed'
-    // Verdicts of the scheduler.
-    | 'stopped'
-    | 'start-unknown'
-    | 'overdue'
-    // Ports and checks.
-    | 'no-port'
-    | 'loopback-only'
-    | 'wrong-port'
-    | 'not-http'
-    | 'check-timeout'
-    | 'bad-request'
-    | 'wrong-status'
-    | 'server-error'
-    | 'domain-refused'
-    | 'image-check'
-    | 'command-timeout'
-    // The message names its fix.
-    | 'explained';
+  readonly code: CauseCode;
   /** The path of `check-timeout`, or the domain of `domain-refused`. */
   readonly subject?: string | undefined;
 }

@@ -1,6 +1,7 @@
 // Hosts before version 0.5.0 send messages without codes. Only this module derives a code from our own words. Each
 // function prefers the code, and its patterns are those of the released versions, so they never change.
-import type { Cause, ObstacleCode, RefusalCode, Unplaced } from './codes.ts';
+
+import type { Cause, CauseCode, ObstacleCode, RefusalCode, Unplaced } from './codes.ts';
 
 type Patterns<Code> = readonly (readonly [Code, RegExp])[];
 
@@ -33,7 +34,7 @@ export function refusalCodeOf(error: string, code: RefusalCode | undefined): Ref
 }
 
 /** A group is the subject. */
-const causes: Patterns<Cause['code']> = [
+const causes: Patterns<CauseCode> = [
   ['domain-refused', /answers (?:400|403|421) for ([^\s,]+), but r/],
   ['explained', /in stellwerk\.yaml/],
   ['not-started', /before its start/],

@@ -2,7 +2,7 @@
 
 import { stripVTControlCharacters } from 'node:util';
 import { type AdvisedCommand, adviceText, stellwerk } from '../../base/advice.ts';
-import type { Cause } from '../../base/codes.ts';
+import type { Cause, CauseCode } from '../../base/codes.ts';
 import { causeIn } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { memoryLimitOf } from './process-text.ts';
@@ -110,30 +110,29 @@ const outputRules: readonly Rule[] = [
 export const unknownHostHint =
   'The program may not accept its domain. Add it to its list of host names, such as ALLOWED_HOSTS of Django.';
 
-const causeHints: { readonly [Code in Cause['code']]?: string | ((failed: FailedStart, subject?: string) => string) } =
-  {
-    'out-of-memory': outOfMemory,
-    'loopback-only':
-      'Nothing outside the container can reach localhost. Make the program listen on 0.0.0.0, usually with args or environ.',
-    'wrong-port': 'Set port to the port on which the program listens.',
-    'no-port':
-      'If the program is no server, set http: none and remove port. If it needs more time, raise update.ready-within.',
-    'not-http': 'The program does not answer in HTTP on this port. Set http: none, or set port to its HTTP port.',
-    'check-timeout': (_, path) => `If the answer needs more time, set check: {path: ${path}, timeout: 30s}.`,
-    'bad-request': `${unknownHostHint} If this answer is correct, add it to check.status.`,
-    'wrong-status': 'If this answer is correct, add it to check.status.',
-    'server-error': 'If this path is expected to fail, set check to another path or to tcp.',
-    'domain-refused': (_, domain) =>
-      `The program may not accept the name ${domain}. Check its list of host names, such as ALLOWED_HOSTS.`,
-    'image-check': 'Set check to replace the HEALTHCHECK, or raise update.ready-within if the program needs more time.',
-    'command-timeout': 'If the command needs more time, raise check.timeout.',
-    exited:
-      'A process must keep running in the foreground. Turn off its daemon mode with args or run, or make it a job. If it is meant to end, set once: true.',
-    overdue: ({ name }) =>
-      name === 'prepare'
-        ? 'If prepare needs more time, raise prepare-within.'
-        : 'If the one-off needs more time, raise update.ready-within. If it is meant to keep running, remove once.',
-  };
+const causeHints: { readonly [Code in CauseCode]?: string | ((failed: FailedStart, subject?: string) => string) } = {
+  'out-of-memory': outOfMemory,
+  'loopback-only':
+    'Nothing outside the container can reach localhost. Make the program listen on 0.0.0.0, usually with args or environ.',
+  'wrong-port': 'Set port to the port on which the program listens.',
+  'no-port':
+    'If the program is no server, set http: none and remove port. If it needs more time, raise update.ready-within.',
+  'not-http': 'The program does not answer in HTTP on this port. Set http: none, or set port to its HTTP port.',
+  'check-timeout': (_, path) => `If the answer needs more time, set check: {path: ${path}, timeout: 30s}.`,
+  'bad-request': `${unknownHostHint} If this answer is correct, add it to check.status.`,
+  'wrong-status': 'If this answer is correct, add it to check.status.',
+  'server-error': 'If this path is expected to fail, set check to another path or to tcp.',
+  'domain-refused': (_, domain) =>
+    `The program may not accept the name ${domain}. Check its list of host names, such as ALLOWED_HOSTS.`,
+  'image-check': 'Set check to replace the HEALTHCHECK, or raise update.ready-within if the program needs more time.',
+  'command-timeout': 'If the command needs more time, raise check.timeout.',
+  exited:
+    'A process must keep running in the foreground. Turn off its daemon mode with args or run, or make it a job. If it is meant to end, set once: true.',
+  overdue: ({ name }) =>
+    name === 'prepare'
+      ? 'If prepare needs more time, raise prepare-within.'
+      : 'If the one-off needs more time, raise update.ready-within. If it is meant to keep running, remove once.',
+};
 
 /** Complete sentences, the most likely cause first. */
 export function hintsFor(failed: FailedStart): readonly string[] {

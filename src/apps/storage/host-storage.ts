@@ -203,7 +203,7 @@ export class HostStorage {
     const orders = this.#orders.reports(state(), { volumes });
     return {
       obstacle: pool.obstacle ?? undefined,
-      unmounted: pool.unmounted,
+      unmounted: pool.unmounted !== undefined || undefined,
       volumes: Object.fromEntries(entries),
       verifies: true,
       orders,

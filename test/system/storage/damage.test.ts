@@ -140,7 +140,7 @@ describe.skipIf(skipped(obstacle === null, 'damaged pools', obstacle ?? ''))(
       writeSync(file, Buffer.alloc(4096), 0, 4096, 65536);
       closeSync(file);
       await expect(mountPool(other.root)).rejects.toThrow('bad superblock');
-      expect(isUnmounted((await other.keeper.list()).pool.obstacle)).toBe(true);
+      expect(isUnmounted({ obstacle: (await other.keeper.list()).pool.obstacle ?? '' })).toBe(true);
       const [{ kind, advice } = { kind: '', advice: '' }] = await findings(other);
       expect(kind).toBe('pool-unmounted');
       spawnSync('btrfs', /btrfs (rescue .*\.img)/.exec(advice)?.[1]?.split(' ') ?? []);

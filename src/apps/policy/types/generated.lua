@@ -312,9 +312,30 @@
 
 --- Why an instance is not ready, or has ended.
 ---@class Cause
----@field code 'bad-request'|'check-timeout'|'command-timeout'|'crashed'|'domain-refused'|'exited'|'explained'|'image-check'|'loopback-only'|'no-port'|'not-http'|'not-started'|'out-of-memory'|'overdue'|'server-error'|'start-unknown'|'stopped'|'wrong-port'|'wrong-status'
+---@field code CauseCode
 --- The path of `check-timeout`, or the domain of `domain-refused`.
 ---@field subject? string
+
+---@alias CauseCode
+---| 'bad-request'
+---| 'check-timeout'
+---| 'command-timeout'
+---| 'crashed'
+---| 'domain-refused'
+---| 'exited'
+---| 'explained'
+---| 'image-check'
+---| 'loopback-only'
+---| 'no-port'
+---| 'not-http'
+---| 'not-started'
+---| 'out-of-memory'
+---| 'overdue'
+---| 'server-error'
+---| 'start-unknown'
+---| 'stopped'
+---| 'wrong-port'
+---| 'wrong-status'
 
 ---@class CheckCommand
 ---@field words string[]

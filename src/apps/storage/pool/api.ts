@@ -155,7 +155,6 @@ export interface PoolState {
   readonly kind: 'file' | 'device' | 'btrfs' | 'none';
   /** Why this host can neither take nor receive snapshots, as a clause with the fix. Null: it can. */
   readonly obstacle: string | null;
-  readonly unmounted?: true;
   /** Of the file system with the volumes. */
   readonly bytes: number;
   readonly freeBytes: number;

@@ -104,7 +104,7 @@ export function poolState(root: string): PoolState {
     obstacle: poolObstacle(root),
     ...spaceOf(root),
     growthBytes: growthLeft(root),
-    ...(problem !== null && { problem, unmounted: true }),
+    ...(problem !== null && { problem }),
   };
 }
 
