@@ -137,7 +137,8 @@ it.each<[CommandEnd, CheckCommand, string | undefined]>([
   [ended(127, 'sh: curl: not found'), command, 'the command ended with code 127: sh: curl: not found'],
   [ended(127, 'sh: curl: not found'), ofImage, undefined],
 ])('words the end of a command (%#)', (end, given, problem) => {
-  expect(commandOutcome(end, given)).toEqual(problem ? { kind: 'failed', problem } : { kind: 'passed' });
+  const cause = given === ofImage ? { code: 'image-check' } : undefined;
+  expect(commandOutcome(end, given)).toEqual(problem ? { kind: 'failed', problem, cause } : { kind: 'passed' });
 });
 
 describe('the facts of an instance', () => {
@@ -192,7 +193,11 @@ describe('the facts of an instance', () => {
   it.each([
     [false, 'shut', { port: 22 }],
     [false, 'open', { port: 22, ready: true }],
-    [true, 'shut', { fatal: true, detail: 'listens on ports 22 and 3000: set port in stellwerk.yaml' }],
+    [
+      true,
+      'shut',
+      { fatal: true, detail: 'listens on ports 22 and 3000: set port in stellwerk.yaml', cause: { code: 'explained' } },
+    ],
     [true, 'open', { port: 22, ready: true }],
   ])('with several ports, routes (%s) and a door that is %s are %j', (hasRoutes, door, facts) => {
     const network = { listens: ['[::]:3000', '0.0.0.0:22', '127.0.0.1:9'], port: 22, door };

@@ -37,8 +37,13 @@ it.each([
   [{ check: 'auto' }, [], 1_000, {}],
   [{ check: 'auto' }, [], 2_000, { ready: true }],
   [{ check: 'auto', volumes: ['data'] }, [], 2_000, {}],
-  [{}, [], 2_000, { detail: 'does not listen on any port' }],
-  [{ port: 80 }, ['[::]:81'], 2_000, { detail: 'listens only on [::]:81, and must listen on 0.0.0.0:80' }],
+  [{}, [], 2_000, { detail: 'does not listen on any port', cause: { code: 'no-port' } }],
+  [
+    { port: 80 },
+    ['[::]:81'],
+    2_000,
+    { detail: 'listens only on [::]:81, and must listen on 0.0.0.0:80', cause: { code: 'wrong-port' } },
+  ],
 ])('describes a process %j that listens on %j after %i ms', (process, listens, nowMs, facts) => {
   const container = { phase: 'running', startedAtMs: 0, lastEnd: null, network: { listens, port: null } };
   expect(

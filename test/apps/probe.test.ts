@@ -30,7 +30,11 @@ describe('the check of a path', () => {
   it('has the headers of a routed request, unless its release is older', async () => {
     const seen: IncomingHttpHeaders[] = [];
     const check = await checking(statusServer(seen));
-    expect(await check('/500/301')).toEqual({ kind: 'failed', problem: 'GET /500/301 answers 500' });
+    expect(await check('/500/301')).toEqual({
+      kind: 'failed',
+      problem: 'GET /500/301 answers 500',
+      cause: { code: 'server-error' },
+    });
     expect(await check('/500/301', { visit: undefined })).toEqual({
       kind: 'passed',
       answer: { status: 301, location: '/login' },
@@ -58,6 +62,7 @@ describe('the check of a path', () => {
     const former = { status: 200, routed: true, release: 3 } as const;
     expect(await check('/400', { former })).toEqual({
       kind: 'failed',
+      cause: { code: 'domain-refused', subject: 'shop.test' },
       problem:
         'GET /400 answers 400 for shop.test, but r3 answered 200. If this is intended, set check: {path: /400, status: 400} in stellwerk.yaml',
       isRefusal: true,
@@ -190,7 +195,7 @@ describe('a routine check', () => {
     silentServer.close();
     for (const socket of sockets) socket.destroy();
     expect(await Promise.all(waiting)).toEqual(
-      Array(40).fill({ kind: 'failed', problem: 'GET / fails with ECONNRESET' }),
+      Array(40).fill({ kind: 'failed', problem: 'GET / fails with ECONNRESET', cause: { code: 'not-http' } }),
     );
     expect(await silent('tcp')).toMatchObject({ problem: expect.stringContaining('ECONNREFUSED') });
   });

@@ -205,7 +205,7 @@ describe('the included scheduler', () => {
     expect((await checkConfigDir(dir, appsLibrary)).problems).toEqual([]);
     const { files } = readSources(dir, appsLibrary);
     const path = 'stellwerk/apps/doors.lua';
-    after.sources = { ...files, [path]: (files[path] ?? '').replace('20000', '21000') };
+    after.sources = { ...files, [path]: (files[path] ?? '').replace('constants.first_door', '21000') };
     for (const shop of [before, after]) await shop.deploy(releaseOf('a'));
     expect(JSON.stringify(after.parents)).toBe(JSON.stringify(before.parents).replace(/\b20000\b/g, '21000'));
   });

@@ -15,7 +15,7 @@ local jobs = {}
 --- A program on a lost host may still run, so the next start waits this long for the host.
 local lost_ms = 60000
 
---- Returns the new instance, or nil and the results of place.choose and place.codes. A job stays `pending` until all hosts know it.
+--- Returns the new instance, or nil and the results of place.choose and codes.obstacles. A job stays `pending` until all hosts know it.
 -- Otherwise the leader could start it and fail, and the next leader would start it again.
 function jobs.start(round, app, kind, name, release, bare_of)
   local instance = { kind = kind, process = name, release = release, of = bare_of, bare = bare_of and true }
@@ -27,7 +27,7 @@ function jobs.start(round, app, kind, name, release, bare_of)
     -- Callers wait for room that is coming as they wait for an image.
     lacks_image = priority.make_room(round, priority.claim_of_job(app, name, releases.spec(app, release), demand), {}, 1) and 'room' or nil
   end
-  if not host then return nil, reason, lacks_image, place.codes(round, app, demand, reason) end
+  if not host then return nil, reason, lacks_image, codes.obstacles(round, app, demand, reason) end
   instance.reason, instance.pending = reason, kind ~= 'run' and round:mark() or nil
   instance.on_leader = host.name == round.input.current_host or nil
   return instances.start(round, app, host, instance)

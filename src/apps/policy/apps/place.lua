@@ -1,6 +1,5 @@
 --- Chooses the host for one more instance, or gives the reason of each host that cannot take it.
 local capabilities = require 'stellwerk/apps/capabilities'
-local codes = require 'stellwerk/apps/codes'
 local images = require 'stellwerk/apps/images'
 local place = {}
 
@@ -79,17 +78,6 @@ function place.obstacle(app, program, host, list)
   end
   found[#found + 1] = coded(list, 'other', host.facts.refused_images[app.name .. '/' .. program.image])
   return found[1] and table.concat(found, '; ')
-end
-
---- The codes of the reasons that `place.choose` has just returned, by host.
-function place.codes(round, app, program, reasons)
-  if not codes.given(round, reasons) then return nil end
-  local by_host = {}
-  for name in pairs(reasons) do
-    local list = {}
-    by_host[name] = place.obstacle(app, program, round:host(name), list) and list or { 'image-pending' }
-  end
-  return by_host
 end
 
 local function is_less(a, b)

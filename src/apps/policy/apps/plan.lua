@@ -1,5 +1,6 @@
 --- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
 local capabilities = require 'stellwerk/apps/capabilities'
+local codes = require 'stellwerk/apps/codes'
 local connections = require 'stellwerk/apps/connections'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
@@ -102,7 +103,7 @@ local function predict(round, app, spec, processes)
     while #placed < entry.wanted do
       local host, reasons = place.choose(round, app, demand, placed, true)
       host = host or priority.predict(round, priority.claim(app, name, process, demand, #placed), taken)
-      if not host then entry.unplaced, entry.obstacles = reasons, place.codes(round, app, demand, reasons) break end
+      if not host then entry.unplaced, entry.obstacles = reasons, codes.obstacles(round, app, demand, reasons) break end
       place.reserve(host, process, 1)
       for _, volume in ipairs(process.volumes) do app.volumes[volume] = host.name end
       placed[#placed + 1], entry.hosts[host.name] = { host = host.name }, (entry.hosts[host.name] or 0) + 1
