@@ -17,6 +17,10 @@ export const subjects = [
   ],
   [['native/container/'], ['vagga/']],
   [['src/lithos/sleep/'], ['deploy/sleep']],
+  [
+    ['src/agent/operations/', 'src/agent/drain/', 'src/cli/remote/operations/'],
+    ['storage/copies', 'deploy/commands', 'deploy/databases', 'ingress/ingress'],
+  ],
   [['src/agent/events/'], ['deploy/events']],
   [['src/apps/policy/'], ['storage/standby', 'ingress/']],
   [

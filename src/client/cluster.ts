@@ -28,7 +28,7 @@ export interface Cluster extends AgentClient, Observed {
 }
 
 /** What also works inside the leader, for long operations. */
-export type ClusterApi = Pick<Cluster, 'get' | 'post' | 'user' | 'clock' | 'targets'>;
+export type ClusterApi = Pick<Cluster, 'get' | 'post' | 'user' | 'clock' | 'targets' | 'observer'>;
 
 const probeMs = 10_000;
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { movesFrom, openingText, restText, undrainedText, workOn } from '../../src/agent/drain/model/work.ts';
 import { readProblems } from '../../src/agent/problems/problem.ts';
 import type { MeasuredApp } from '../../src/apps/deployment/cluster/requests.ts';
 import { instanceOf } from '../../src/apps/deployment/cluster/runs.ts';
@@ -7,7 +8,6 @@ import { unplacedLines } from '../../src/apps/model/process-notes.ts';
 import { countsOf } from '../../src/cli/apps/arguments.ts';
 import { appListLines } from '../../src/cli/apps/status-list.ts';
 import { appLines, hasProblem, topLines } from '../../src/cli/apps/status-text.ts';
-import { movesFrom, openingText, restText, undrainedText, workOn } from '../../src/cli/cluster/nodes/drain-work.ts';
 
 const mebibyte = 2 ** 20;
 const now = new Date(2026, 0, 10, 12).getTime();

@@ -81,3 +81,8 @@ export function progressText({ text, bytes, totalBytes }: Progress): string {
   if (bytes === undefined) return text;
   return `${text}: ${formatBytes(bytes)}${totalBytes ? ` of ${formatBytes(totalBytes)}` : ''} ...`;
 }
+
+/** The `from` of the next request. A host that does not run the operation may lack lines that the client has. */
+export function nextLine(asked: number, { runsOn, from, lines }: OperationView): number {
+  return Math.max(runsOn === null ? asked : 0, from + lines.length);
+}

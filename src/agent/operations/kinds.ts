@@ -5,4 +5,5 @@ export const operationKinds: Readonly<Record<string, () => Promise<OperationKind
   'db-load': async () => (await import('../databases/load.ts')).load,
   'db-undo': async () => (await import('../databases/undo.ts')).undo,
   'db-upgrade': async () => (await import('../databases/upgrade.ts')).upgrade,
+  drain: async () => (await import('../drain/operation.ts')).drainOperation,
 };

@@ -1,4 +1,5 @@
 import { overviewOf } from '../../agent/overview/client.ts';
+import { followMove } from '../../apps/deployment/cluster/follow-move.ts';
 import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
 import { continuingText, moveText, runsText, type StartedMove } from '../../apps/model/move-view.ts';
@@ -14,7 +15,6 @@ import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
 import { confirmLoss, moveLoss } from './data-loss.ts';
-import { followMove } from './follow-move.ts';
 import { awayHostOf, holdingsOf, knownState, lostAmong, waysLines } from './lost-volumes.ts';
 import { warn } from './volume/requests.ts';
 

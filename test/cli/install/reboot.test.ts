@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Silence } from '../../../src/agent/alerts/silence.ts';
+import type { Work } from '../../../src/agent/drain/model/work.ts';
 import type { CopyView } from '../../../src/apps/model/api.ts';
-import type { Work } from '../../../src/cli/cluster/nodes/drain-work.ts';
 import { newFaults } from '../../../src/cli/install/health.ts';
 import { drainProgress, drainResult } from '../../../src/cli/install/reboot/drain-result.ts';
 import { usualTimes } from '../../../src/cli/install/reboot/options.ts';

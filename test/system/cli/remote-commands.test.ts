@@ -92,6 +92,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     volumes: 'snapshots snapshot restore fetch import rename remove',
     backups: 'status run off',
     hosts: 'disk undrain',
+    operations: 'follow cancel',
     users: 'change remove distrust sessions logout',
     sites: 'name join key off accept',
     certificates: 'add remove',

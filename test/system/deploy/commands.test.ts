@@ -236,7 +236,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
           .filter(({ status }) => status === 403)
           .map(({ path }) => path.split('/')[2])
           .sort(),
-      ).toEqual(['drain', 'exec', 'logs', 'logs', 'restart', 'wait_action']);
+      ).toEqual(['exec', 'logs', 'logs', 'operations', 'restart', 'wait_action']);
       expect(own.map(({ command }) => command)).toContainEqual(
         expect.stringMatching(/^role=shop action=deploy release=\w+/),
       );

@@ -32,7 +32,7 @@ async function request<T>(path: string, timeoutMs: number, init: RequestInit = {
   if (reply.ok) throw new Unreachable('The answer of the agent is incomplete');
   const text = asText(member(answer, 'error')) ?? `The agent has answered with status ${reply.status}`;
   if (member(answer, 'unconfirmed') === true) throw new Unconfirmed(text);
-  throw [502, 503, 504].includes(reply.status) ? new Unreachable(text) : new Error(text);
+  throw [502, 503, 504].includes(reply.status) ? new Unreachable(text) : new Error(text, { cause: answer });
 }
 
 /** A busy agent refuses single requests, which must not end an action halfway. */

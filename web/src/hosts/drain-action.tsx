@@ -36,8 +36,7 @@ export function drainAction(host: string): Action {
         fields: <Fields options={options} />,
       };
     },
-    // The cluster moves instances by itself, but only this page starts the moves of volumes.
-    run: (progress) => progress.needingPage(() => drain(host, options, progress)),
+    run: (progress) => drain(host, options, progress),
   };
 }
 

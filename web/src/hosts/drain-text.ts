@@ -1,6 +1,7 @@
 // What a drain says before it begins, and at its end.
+
+import { countOf, labelOf, processesOf, type Work, workLine } from '../../../src/agent/drain/model/work.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
-import { countOf, labelOf, processesOf, type Work } from '../../../src/cli/cluster/nodes/drain-work.ts';
 import { namesText } from '../cluster/problem-lines.ts';
 
 /** Null as `work`, here and below: the host does not report its containers. */
@@ -43,10 +44,6 @@ export function drainEffects(
       ...about(runs.map(labelOf), 'a move waits up to 5 minutes for runs that use its volume, and then stops them.'),
     ],
   };
-}
-
-export function workLine(work: Work): string {
-  return `${labelOf(work)} ${work.stays === null ? 'has not left yet' : `stays: ${work.stays}`}`;
 }
 
 /** `pending` has a sentence for everything else that still depends on the host. */

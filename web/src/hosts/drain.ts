@@ -1,26 +1,12 @@
-// The steps of `stellwerk hosts drain` and `undrain`. The decisions are those of the commands.
+// `stellwerk hosts drain` and `undrain` on the page of hosts.
 
-import { type IngressView, ingressPath } from '../../../src/apps/ingress/api.ts';
-import type { AppView } from '../../../src/apps/model/api.ts';
-import { type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
-import { addressesOn, namesOn, type Way } from '../../../src/cli/cluster/ingress/leaving.ts';
-import { copiesOn, openCopies } from '../../../src/cli/cluster/nodes/drain-copies.ts';
-import {
-  isComingTo,
-  isMissingOn,
-  movesFrom,
-  processesOf,
-  stallText,
-  undrainedText,
-  type Work,
-} from '../../../src/cli/cluster/nodes/drain-work.ts';
-import { majorityWarnings } from '../../../src/cli/cluster/nodes/majority.ts';
+import { type DrainInput, type DrainLine, drainKind } from '../../../src/agent/drain/model/api.ts';
+import { isComingTo, isMissingOn, movesFrom, processesOf, undrainedText } from '../../../src/agent/drain/model/work.ts';
 import type { Progress, Result } from '../actions/action.ts';
-import { get, post, watch } from '../actions/requests.ts';
-import { sendAction } from '../actions/scheduler.ts';
-import { drainResult, workLine } from './drain-text.ts';
-import { drainedWork, type HostWork, hostWork, settle } from './host-work.ts';
-import { moveVolumes } from './move-volumes.ts';
+import { runOperation } from '../actions/operation.ts';
+import { post } from '../actions/requests.ts';
+import { drainResult } from './drain-text.ts';
+import { deadlineMs, type HostWork, hostWork, settle } from './host-work.ts';
 
 export interface DrainOptions {
   reason: string;
@@ -33,36 +19,26 @@ export async function drain(
   { reason, keepVolumes, stopRest }: DrainOptions,
   progress: Progress,
 ): Promise<Result> {
-  const { apps } = await hostWork(host);
-  const notes = await change({ node: host, ...(reason !== '' && { reason }) });
-  progress.step(`${host} gets no more work`);
-  await awaitVisitors(progress, 'Moving floating addresses', (view) => addressesOn(host, view));
-  const first = await settle(
-    progress,
-    () => drainedWork(host),
-    ({ work }) => (work === null ? [silence(host)] : []),
-  );
-  const stall = stallText(host, first.overview, apps);
-  if (stall !== null) return { outcome: 'open', text: stall };
-  const failures = first.work === null || keepVolumes ? [] : await moveVolumes(host, apps, progress);
-  progress.step('Waiting for the instances to leave');
-  let left = await awaitWork(host, progress, ({ stays }) => stays === null);
-  const rest = stopRest ? (left?.filter(({ app }) => app !== null) ?? []) : [];
-  if (rest.length > 0) {
-    progress.step(`Stopping ${rest.map(({ name }) => name).join(', ')}`);
-    await sendAction('hosts', { action: 'stop-rest', host });
-    left = await awaitWork(host, progress, ({ app }) => app !== null);
-    notes.push(`The stopped processes stay down until you undrain ${host} or another host takes them.`);
-  }
-  const visitors = await awaitVisitors(progress, 'Leading visitors away', (view) => [
-    ...addressesOn(host, view),
-    ...namesOn(host, view),
-  ]);
-  const copies = keepVolumes ? [] : await awaitCopies(host, apps, progress);
-  // These waits can take minutes, and somebody may have undrained the host meanwhile.
-  const { work, overview } = await watch(progress, () => drainedWork(host));
-  notes.push(...majorityWarnings(overview, host));
-  const result = drainResult(host, work ?? left, [...visitors, ...copies], [...failures, ...notes]);
+  const why = reason === '' ? {} : { reason };
+  const input: DrainInput = { host, ...why, keepVolumes, stopRest, deadlineMs };
+  const ended = await runOperation(progress, drainKind, input);
+  if ('lack' in ended)
+    return {
+      outcome: 'open',
+      text: `${host} is drained, and instances without volumes leave. Run the command to complete the drain.`,
+      notes: [`The cluster cannot do that by itself: ${ended.lack}.`, ...(await change({ node: host, ...why }))],
+    };
+  const { lines, error, exit } = ended;
+  const told = lines.flatMap(({ facts, text }): DrainLine[] => (facts ? [{ ...facts, text }] : []));
+  const failures = told.flatMap(({ failure, text = '' }) => (failure ? text : []));
+  const notes = [...failures, ...lines.flatMap(({ facts, text }) => (facts ? [] : text))];
+  if (error !== null) return { outcome: exit === 1 ? 'failed' : 'open', text: error, notes };
+  const end = told.findLast(({ empty }) => empty !== undefined);
+  if (end?.stopped?.length)
+    notes.push(`${end.stopped.join(', ')}: down until you undrain ${host} or another host takes them.`);
+  const visitors = end?.visitors?.map(({ pending }) => `${pending}.`) ?? [];
+  const copies = told.findLast((each) => each.copies)?.copies ?? [];
+  const result = drainResult(host, end ? (end.left ?? []) : null, [...visitors, ...copies], notes);
   // The host may be empty although a process has not started elsewhere.
   return failures.length > 0 ? { ...result, outcome: 'open' } : result;
 }
@@ -90,28 +66,4 @@ async function change(body: object): Promise<string[]> {
 
 function silence(host: string) {
   return { text: `${host} does not report its containers.`, isAwaited: false };
-}
-
-async function awaitWork(host: string, progress: Progress, isAwaited: (work: Work) => boolean) {
-  const pendingIn = ({ work }: HostWork) =>
-    work?.map((each) => ({ text: workLine(each), isAwaited: isAwaited(each) })) ?? [silence(host)];
-  return (await settle(progress, () => drainedWork(host), pendingIn)).work;
-}
-
-/** Returns a sentence for each way on which visitors still reach the host. */
-async function awaitVisitors(progress: Progress, step: string, waysIn: (view: IngressView) => readonly Way[]) {
-  const look = async () => {
-    const ways = waysIn(await get<IngressView>(`${ingressPath}?if-used`));
-    if (ways.length > 0) progress.step(step);
-    return ways.map(({ pending, stays }) => ({ text: `${pending}.`, isAwaited: !stays }));
-  };
-  return (await settle(progress, look, (ways) => ways)).map(({ text }) => text);
-}
-
-async function awaitCopies(host: string, before: readonly AppView[], progress: Progress): Promise<readonly string[]> {
-  if (!before.some(({ standby }) => standby?.role === 'standby')) return [];
-  progress.step('Waiting until another host has the copies of the standby');
-  const stored = copiesOn(host, before, await watch(progress, () => get<VolumesView>(volumesPath)));
-  const look = async () => openCopies(host, stored, (await drainedWork(host)).apps);
-  return (await settle(progress, look, (copies) => copies)).map(({ text }) => text);
 }

@@ -1,5 +1,5 @@
+import { reportedWork } from '../../../src/agent/drain/model/work.ts';
 import type { AppsView } from '../../../src/apps/model/api.ts';
-import { reportedWork } from '../../../src/cli/cluster/nodes/drain-work.ts';
 import type { Progress } from '../actions/action.ts';
 import { get, watch } from '../actions/requests.ts';
 import type { Overview } from '../client/api.ts';
@@ -20,13 +20,6 @@ export async function hostWork(host: string) {
   ]);
   const node = overview.nodes.find(({ hostname }) => hostname === host);
   return { apps, overview, drained, work: reportedWork(host, node, apps) };
-}
-
-/** Rejects if somebody has ended the drain, so that no further volume moves. */
-export async function drainedWork(host: string): Promise<HostWork> {
-  const found = await hostWork(host);
-  if (!Object.hasOwn(found.drained, host)) throw new Error(`${host} is no longer drained.`);
-  return found;
 }
 
 export interface Pending {

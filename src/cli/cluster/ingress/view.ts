@@ -8,6 +8,7 @@ import {
   type NameStatus,
   type RouterView,
 } from '../../../apps/ingress/api.ts';
+import { noKeeperText } from '../../../apps/ingress/leaving.ts';
 import { formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import type { AgentClient } from '../../../client/agent.ts';
@@ -16,7 +17,6 @@ import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { changeMs } from '../../apps/orders.ts';
 import type { Session } from '../../remote/session.ts';
-import { noKeeperText } from './leaving.ts';
 
 export async function ingressView(cluster: Pick<AgentClient, 'get'>): Promise<IngressView> {
   return offered(await cluster.get(ingressPath), 'ingress') as IngressView;

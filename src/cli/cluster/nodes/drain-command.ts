@@ -25,6 +25,7 @@ export function drainCommand(): Command {
   return withNotes(command, {
     text: [
       'An instance of an app stops when its successor is ready. A process with a volume moves with its data, and is stopped while the last changes are sent. Without a pool on both hosts, it is stopped for the whole transfer. The router of the host continues to forward requests.',
+      'The cluster continues the drain without this command; see "stellwerk operations". The same command follows it again, and one with other options replaces it.',
       'A floating address leaves the host first. With "stellwerk ingress dns", the command also waits until the host has left DNS and the TTL has passed.',
       'A move waits for the jobs and runs that have its volume, and stops them at the deadline. Other runs are stopped only by --stop-rest.',
       'With --plan, the leader runs its scheduler on a copy of the present input. The exit status is the one that the drain would have, or 4 if a part of the answer is unknown.',
@@ -32,8 +33,8 @@ export function drainCommand(): Command {
     ],
     exitStatus: [
       ['0', 'no container except the router is left on the host'],
-      ['1', 'the agent refused it'],
-      ['3', 'no agent answered'],
+      ['1', 'the agent refused it, or somebody has cancelled the drain or undrained the host'],
+      ['3', 'no agent or no leader answered'],
       [
         '4',
         'the host gets no more work, but containers are still there, an address or DNS still leads there, or a majority has not confirmed it',

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { keptAddressLines } from '../../../agent/drain/visitors.ts';
 import type { Danger, LastWork } from '../../../agent/removal/remove.ts';
 import { mayRun } from '../../../apps/model/sighting.ts';
 import { doubledOn } from '../../../apps/storage/model/writers.ts';
@@ -18,7 +19,6 @@ import {
 import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
-import { keptAddressLines } from '../ingress/drain.ts';
 
 interface ForgetOptions extends RemoteOptions {
   readonly force: boolean;

@@ -1,22 +1,9 @@
 // Reads the output of `stellwerk hosts drain --json`, and decides whether the host may go down.
 
-import { type MoveRuns, runsText } from '../../../apps/model/move-view.ts';
-import type { Way } from '../../cluster/ingress/leaving.ts';
-import type { Work } from '../../cluster/nodes/drain-work.ts';
+import type { DrainLine } from '../../../agent/drain/model/api.ts';
+import type { Work } from '../../../agent/drain/model/work.ts';
+import { runsText } from '../../../apps/model/move-view.ts';
 import { jsonIn } from '../status.ts';
-
-interface DrainLine extends Partial<Pick<Work, 'name' | 'app'>>, MoveRuns {
-  readonly process?: string;
-  /** The host for the data of `process`, or the new hosts of `name`. */
-  readonly to?: string | readonly string[];
-  readonly failure?: string;
-  readonly empty?: boolean;
-  readonly left?: readonly Work[];
-  /** Names the floating address, or DNS, that `text` is about. */
-  readonly ingress?: string;
-  readonly text?: string;
-  readonly visitors?: readonly Way[];
-}
 
 const read = (line: string): DrainLine | null => jsonIn(line);
 

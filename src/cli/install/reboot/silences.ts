@@ -2,9 +2,9 @@
 
 import type { AlertsAnswer } from '../../../agent/alerts/api.ts';
 import type { Silence } from '../../../agent/alerts/silence.ts';
+import { losesMajority } from '../../../agent/drain/model/majority.ts';
+import type { Work } from '../../../agent/drain/model/work.ts';
 import type { ProblemKind } from '../../../agent/problems/kinds/all.ts';
-import type { Work } from '../../cluster/nodes/drain-work.ts';
-import { losesMajority } from '../../cluster/nodes/majority.ts';
 import { requestErrors } from '../health.ts';
 import { quoted, type Shell } from '../shell.ts';
 import { type ClusterStatus, jsonIn } from '../status.ts';

@@ -1,7 +1,7 @@
 // The turn of one host: drain, the operator's command, reboot, undrain.
 
-import { labelOf, type Work } from '../../cluster/nodes/drain-work.ts';
-import { losesMajority } from '../../cluster/nodes/majority.ts';
+import { losesMajority } from '../../../agent/drain/model/majority.ts';
+import { labelOf, type Work } from '../../../agent/drain/model/work.ts';
 import { type Fault, newFaults } from '../health.ts';
 import { type Host, type LogIn, statusOn } from '../login.ts';
 import type { Say } from '../report.ts';

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import {
   isOn,
+  nextLine,
   noLeaderCode,
   type OperationSummary,
   type OperationsView,
@@ -22,7 +23,7 @@ import { clockOf } from '../../../client/clock.ts';
 import type { ClusterApi } from '../../../client/cluster.ts';
 import { AgentUnreachable, errorWith } from '../../../client/exits.ts';
 import { startProgram } from '../../cluster/containers/cp/program.ts';
-import { inSteps, sayOnInterrupt } from '../interrupt.ts';
+import { sayOnInterrupt } from '../interrupt.ts';
 import type { Session } from '../session.ts';
 import { type Display, displayOf } from './display.ts';
 
@@ -36,8 +37,6 @@ export interface FollowOptions extends Partial<Pick<Display, 'warn' | 'progress'
 export interface StartOptions extends FollowOptions {
   /** Cancels a running operation of the same kind that has another input, instead of being refused. */
   readonly replaces?: true;
-  /** What Ctrl-C says if the command runs the operation itself. */
-  readonly interruptedText?: string;
 }
 
 const askEveryMs = 200;
@@ -115,8 +114,7 @@ export async function untilEnded(
       else display?.print(facts, ...(text === '' ? [] : text.split('\n')));
     }
     if (view.exit !== null) return { ...view, exit: view.exit };
-    // Only the leader is sure to have all lines.
-    from = Math.max(view.runsOn === null ? from : 0, view.from + view.lines.length);
+    from = nextLine(from, view);
     display?.progress(view.progress);
     if (view.runsOn !== null) ledMs = clock.nowMs();
     if (clock.nowMs() - ledMs > leaderlessMs) throw lost(`no leader runs "${view.title}"`);
@@ -170,7 +168,7 @@ function runHere<Input, Checkpoint>(
   };
   const run = () => kind.run(context, input).finally(() => display.progress(null));
   if (options.onInterrupt) return cancellable(() => abort.abort(new Error('interrupted')), run);
-  return options.interruptedText === undefined ? run() : inSteps(options.interruptedText, run);
+  return run();
 }
 
 /** A second signal ends the process. */

@@ -1,13 +1,7 @@
-import { appView } from '../../apps/deployment/cluster/requests.ts';
-import {
-  type MoveOutcome,
-  type MoveRuns,
-  type Moving,
-  moveState,
-  type StartedMove,
-} from '../../apps/model/move-view.ts';
-import { clockOf } from '../../client/clock.ts';
-import type { Cluster } from '../../client/cluster.ts';
+import { clockOf } from '../../../client/clock.ts';
+import type { ClusterApi } from '../../../client/cluster.ts';
+import { type MoveOutcome, type MoveRuns, type Moving, moveState, type StartedMove } from '../../model/move-view.ts';
+import { appView } from './requests.ts';
 
 export interface MoveListeners {
   readonly onProgress?: (moving: Moving, isAppStopped: boolean) => void;
@@ -22,7 +16,7 @@ const askEveryMs = 200;
  * wait for runs as long again.
  */
 export async function followMove(
-  cluster: Cluster,
+  cluster: ClusterApi,
   move: StartedMove,
   deadlineMs: number,
   { onProgress, onRuns }: MoveListeners,

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { moveVolumes } from '../../src/cli/cluster/nodes/drain-volumes.ts';
-import { drainProgress } from '../../src/cli/install/reboot/drain-result.ts';
+import { moveVolumes } from '../../../src/agent/drain/volumes.ts';
+import { drainProgress } from '../../../src/cli/install/reboot/drain-result.ts';
 
 /** Two apps with a volume on web1. Each look after the request of a move shows the next of these states. */
 async function drain(steps: readonly object[], deadlineMs: number) {
@@ -22,7 +22,8 @@ async function drain(steps: readonly object[], deadlineMs: number) {
     return { status: 200, value: { revision: 1, moving: ['data'], host: 'web2' } };
   };
   const print = vi.fn();
-  await moveVolumes({ cluster: { get, post, user: 'ada' }, print } as never, 'web1', apps as never, deadlineMs);
+  const context = { cluster: { get, post, user: 'ada' }, print, progress() {}, step() {}, saved: {} };
+  await moveVolumes({ ...context, host: 'web1', deadlineMs } as never, apps as never);
   const ofShop = print.mock.calls.filter(([{ app }]) => app === 'shop').slice(1);
   return {
     waits,
@@ -34,7 +35,7 @@ async function drain(steps: readonly object[], deadlineMs: number) {
 const waiting = (bytes: number) => ({ phase: 'copy', bytes, awaited: ['compact.4'] });
 
 it('a drain names the job for which a move waits, and the one that it stops, once each', async () => {
-  const stopping = ['stop', 'promote'].map((phase) => ({ phase, late: ['compact.4'] }));
+  const stopping = ['stop', 'promote'].map((phase) => ({ phase, bytes: 1, late: ['compact.4'] }));
   const { lines, ofReboot } = await drain([waiting(0), waiting(1), ...stopping], 60_000);
   expect(lines).toEqual([
     'shop/web: the move waits for the end of compact.4',

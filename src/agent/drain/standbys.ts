@@ -1,13 +1,12 @@
 // The copies that a drained host has for another site. The next host gets them over the link, which can take long.
 
-import { allApps } from '../../../apps/deployment/cluster/requests.ts';
-import type { AppView } from '../../../apps/model/api.ts';
-import { type VolumesView, volumesPath } from '../../../apps/storage/model/view.ts';
-import { clockOf } from '../../../client/clock.ts';
-import { poll } from '../../../client/poll.ts';
-import { optional } from '../../apps/lost-volumes.ts';
-import type { Session } from '../../remote/session.ts';
-import { copiesOn, type OpenCopy, openCopies } from './drain-copies.ts';
+import { allApps, fetchedOrNull } from '../../apps/deployment/cluster/requests.ts';
+import type { AppView } from '../../apps/model/api.ts';
+import { type VolumesView, volumesPath } from '../../apps/storage/model/view.ts';
+import { clockOf } from '../../client/clock.ts';
+import { poll } from '../../client/poll.ts';
+import type { Drain } from './context.ts';
+import { copiesOn, type OpenCopy, openCopies } from './model/copies.ts';
 
 /** The scheduler has chosen another host by then, if there is one. */
 const choiceMs = 5_000;
@@ -16,14 +15,13 @@ const electionMs = 20_000;
 
 /** Returns a sentence for each copy that no other host has got in time. */
 export async function awaitStandbys(
-  { cluster, print }: Session,
-  host: string,
+  { cluster, print, step, host, deadlineMs }: Drain,
   before: readonly AppView[],
-  deadline: number,
 ): Promise<readonly string[]> {
   if (!before.some(({ standby }) => standby?.role === 'standby')) return [];
-  const listed = await optional<VolumesView>(cluster, volumesPath);
-  if (listed === undefined) return [`The copies on ${host} are unknown. Repeat the command.`];
+  await step('Waiting until another host has the copies of the standby');
+  const listed = await fetchedOrNull<VolumesView>(cluster, volumesPath);
+  if (listed === null) return [`The copies on ${host} are unknown. Repeat the command.`];
   const stored = copiesOn(host, before, listed);
   const clock = clockOf(cluster);
   let [isWaiting, giveUpMs] = [false, clock.nowMs() + choiceMs];
@@ -34,5 +32,5 @@ export async function awaitStandbys(
     return false;
   };
   const look = async () => openCopies(host, stored, await allApps(cluster));
-  return (await poll(clockOf(cluster), Math.max(deadline, choiceMs), look, isOver)).map(({ text }) => text);
+  return (await poll(clockOf(cluster), Math.max(deadlineMs, choiceMs), look, isOver)).map(({ text }) => text);
 }

@@ -1,5 +1,3 @@
-import { appInstanceOf } from '../../../agent/logs/name.ts';
-import type { ContainerReport, Overview, OverviewNode } from '../../../agent/overview/api.ts';
 import type { AppView, ProcessView } from '../../../apps/model/api.ts';
 import { continuingText } from '../../../apps/model/move-view.ts';
 import { appOfSandbox, routerSandbox } from '../../../apps/model/names.ts';
@@ -7,6 +5,8 @@ import { ungrouped } from '../../../apps/model/ungrouped-problems.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { hostsWithObstacle } from '../../../base/older-hosts.ts';
 import { formatBytes } from '../../../base/quantities.ts';
+import { appInstanceOf } from '../../logs/name.ts';
+import type { ContainerReport, Overview, OverviewNode } from '../../overview/api.ts';
 
 /** The instances of one process of an app on a host, or one container of another sandbox. */
 export interface Work {
@@ -98,6 +98,10 @@ export function labelOf({ name, count }: Work): string {
   return count === 1 ? name : `${name} ×${count}`;
 }
 
+export function workLine(work: Work): string {
+  return `${labelOf(work)} ${work.stays === null ? 'has not left yet' : `stays: ${work.stays}`}`;
+}
+
 export function countOf(work: readonly Work[]): number {
   return work.reduce((sum, { count }) => sum + count, 0);
 }
@@ -119,7 +123,7 @@ export function restText(host: string, left: readonly Work[]): string {
   return `${subject} still there. --stop-rest stops ${object} until ${host} is back.${forGood}`;
 }
 
-/** Only the command starts the moves of volumes. */
+/** The scheduler moves instances by itself, but only the operation starts the moves of volumes. */
 export function interruptedText(host: string): string {
   return [
     `${host} stays drained, and its instances keep leaving. No further volume moves.`,

@@ -1,8 +1,8 @@
 // Decides what still leads visitors to a drained host.
 
-import { hookDelay, type IngressView, type RouterView } from '../../../apps/ingress/api.ts';
-import { formatDuration } from '../../../base/durations.ts';
-import { handicapOf } from '../../../lithos/floating/handicap.ts';
+import { formatDuration } from '../../base/durations.ts';
+import { handicapOf } from '../../lithos/floating/handicap.ts';
+import { hookDelay, type IngressView, type RouterView } from './api.ts';
 
 export const noKeeperText = 'No host says that it keeps DNS. That needs a leader of version 0.4.0 or newer';
 

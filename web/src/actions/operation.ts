@@ -1,0 +1,52 @@
+// Starts a long operation and follows it. The cluster completes it without this page.
+import {
+  nextLine,
+  type OperationLine,
+  type OperationSummary,
+  type OperationView,
+  operationsPath,
+  progressText,
+  type StartRefusal,
+  type StartRequest,
+} from '../../../src/agent/operations/api.ts';
+import type { Progress } from './action.ts';
+import { get, post, randomToken, watch } from './requests.ts';
+
+/** It replaces a running one of the same kind that has another input. `lack`: why this cluster runs no operations. */
+export async function runOperation(
+  progress: Progress,
+  kind: string,
+  input: object,
+): Promise<OperationView | { readonly lack: string }> {
+  const request: StartRequest = { id: randomToken().slice(0, 12), kind, input };
+  for (;;) {
+    try {
+      return await follow(progress, await post<OperationSummary>(operationsPath, request));
+    } catch (error) {
+      const refusal = (error as Error).cause as StartRefusal | undefined;
+      if (refusal?.code === 'unsupported') return { lack: refusal.error };
+      if (refusal?.code !== 'busy' || refusal.running.kind !== kind) throw error;
+      const { id, title, by } = refusal.running;
+      progress.step(`Replacing "${title}", which ${by} has started`);
+      await follow({ ...progress, step() {} }, await post<OperationSummary>(`${operationsPath}/${id}/cancel`, {}));
+    }
+  }
+}
+
+/** Returns the last view, with all lines. */
+function follow(progress: Progress, { id }: OperationSummary): Promise<OperationView> {
+  const lines: OperationLine[] = [];
+  let from = 0;
+  const look = async (): Promise<OperationView | null> => {
+    const view = await get<OperationView>(`${operationsPath}/${id}?from=${from}`);
+    lines.push(...view.lines);
+    from = nextLine(from, view);
+    for (const step of view.steps) progress.step(step);
+    const isWaiting = view.exit === null && view.runsOn === null;
+    progress.detail(
+      isWaiting ? ['Waiting for a leader.'] : view.progress ? progressText(view.progress).split('\n') : [],
+    );
+    return view.exit === null ? null : { ...view, lines };
+  };
+  return watch(progress, look, Number.POSITIVE_INFINITY);
+}
