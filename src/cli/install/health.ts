@@ -3,6 +3,7 @@
 import { isKind } from '../../agent/problems/kinds/all.ts';
 import { hasFailed } from '../../apps/model/job-view.ts';
 import { ungrouped } from '../../apps/model/ungrouped-problems.ts';
+import type { WaitClock } from '../../client/clock.ts';
 import type { ClusterStatus } from './status.ts';
 
 export interface Fault {
@@ -76,11 +77,8 @@ export function newFaults(faults: readonly Fault[], known: readonly Fault[]): re
   );
 }
 
-export interface Clock {
-  now(): number;
-  /** Waits between two looks. */
-  pause(): Promise<void>;
-}
+/** Each look starts Node.js on two hosts, which need their processors for the restart. */
+export const lookEveryMs = 2_000;
 
 export interface Patience {
   /** For how long there must be no fault. */
@@ -93,15 +91,15 @@ export interface Patience {
 export async function lastingFaults(
   look: () => Promise<readonly Fault[]>,
   { watchMs, deadlineMs }: Patience,
-  clock: Clock,
+  clock: WaitClock,
 ): Promise<readonly Fault[]> {
-  const start = clock.now();
+  const start = clock.nowMs();
   let fineSince: number | null = null;
   for (;;) {
     const faults = await look();
-    const now = clock.now();
+    const now = clock.nowMs();
     fineSince = faults.length === 0 ? (fineSince ?? now) : null;
     if (fineSince === null ? now - start >= deadlineMs : now - fineSince >= watchMs) return faults;
-    await clock.pause();
+    await clock.sleep(lookEveryMs);
   }
 }

@@ -12,7 +12,7 @@ import { askSecret } from '../host/setup/ask.ts';
 import { withoutSharedIps } from './addresses.ts';
 import { dependencyPrograms } from './dependencies.ts';
 import { factsScript, type Installation, readFacts } from './facts.ts';
-import { type NamedHost, Refusal } from './refusals.ts';
+import { type NamedHost, NothingChanged } from './refusals.ts';
 import { openShell, type Shell } from './shell.ts';
 import { type ClusterStatus, readStatus } from './status.ts';
 
@@ -64,7 +64,7 @@ export async function withHosts<T>(
       }
     }
     if (failures.length === 0) return await use(withoutSharedIps(hosts), logInAgain);
-    const refusal = new Refusal(failures.map(({ target, error }) => `${target}: ${errorText(error)}`));
+    const refusal = new NothingChanged(failures.map(({ target, error }) => `${target}: ${errorText(error)}`));
     throw failures.some(({ error }) => error instanceof AgentUnreachable)
       ? new AgentUnreachable(refusal.message)
       : refusal;

@@ -9,14 +9,14 @@ export interface NamedHost extends Facts, Place {
   readonly target: string;
 }
 
-export class Refusal extends Error {
+export class NothingChanged extends Error {
   constructor(reasons: readonly string[]) {
     super(['nothing was changed.', ...reasons.map((reason) => reason.replace(/^/gm, '  '))].join('\n'));
   }
 }
 
 export function refuseIfAny(reasons: readonly string[]): void {
-  if (reasons.length > 0) throw new Refusal(reasons);
+  if (reasons.length > 0) throw new NothingChanged(reasons);
 }
 
 export function isMember({ clusterKeys }: Facts): boolean {

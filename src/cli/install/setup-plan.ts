@@ -12,7 +12,7 @@ import {
   type Packages,
   packageFor,
 } from './packages.ts';
-import { isMember, type NamedHost, Refusal, refuseIfAny } from './refusals.ts';
+import { isMember, type NamedHost, NothingChanged, refuseIfAny } from './refusals.ts';
 import { quoted } from './shell.ts';
 import type { ClusterStatus } from './status.ts';
 
@@ -36,7 +36,7 @@ export function presentVersion(hosts: readonly NamedHost[]): string | undefined 
 
 /**
  * Setup never changes the version of a host. New hosts get that of the cluster. `sourceWords` are the options that
- * have selected the packages. Throws a Refusal.
+ * have selected the packages. Throws NothingChanged.
  */
 export function planInstallations<Host extends NamedHost>(
   hosts: readonly Host[],
@@ -146,7 +146,7 @@ export function publicNotes(
 
 /**
  * Returns the value of --address by the target of each host that needs one. Hosts that have an address keep it, except
- * that the first one gets `movesTo`. Throws a Refusal.
+ * that the first one gets `movesTo`. Throws NothingChanged.
  */
 export function planAddresses(
   { host: first, status }: Seen<NamedHost>,
@@ -161,7 +161,9 @@ export function planAddresses(
   if (!first.hasAddress) {
     const ip = firstAddress(first, newcomers);
     if (ip === null)
-      throw new Refusal([`these hosts share no network: ${[first, ...newcomers].map(listed).join(', ')}. ${advice}`]);
+      throw new NothingChanged([
+        `these hosts share no network: ${[first, ...newcomers].map(listed).join(', ')}. ${advice}`,
+      ]);
     chosen.set(first.target, ip);
   }
   const clusterIp = chosen.get(first.target) ?? splitAddr(addrIn(status, first) ?? '')?.host;

@@ -8,7 +8,7 @@ import {
   type Packages,
   packageFor,
 } from './packages.ts';
-import { type NamedHost, Refusal, refuseIfAny } from './refusals.ts';
+import { type NamedHost, NothingChanged, refuseIfAny } from './refusals.ts';
 import type { Seen } from './setup-plan.ts';
 import type { ClusterStatus } from './status.ts';
 
@@ -26,7 +26,7 @@ export interface UpgradePlan<Host> {
   readonly steps: readonly Step<Host>[];
 }
 
-/** Throws a Refusal. */
+/** Throws NothingChanged. */
 export function planUpgrade<Host extends NamedHost>(
   all: readonly Seen<Host>[],
   packages: Packages,
@@ -34,7 +34,7 @@ export function planUpgrade<Host extends NamedHost>(
 ): UpgradePlan<Host> {
   const version = newest(packages.files.map((file) => file.version));
   if (version === undefined)
-    throw new Refusal(all.map(({ host }) => `${host.target}: ${missingPackageText(host, 'VERSION', packages)}`));
+    throw new NothingChanged(all.map(({ host }) => `${host.target}: ${missingPackageText(host, 'VERSION', packages)}`));
   const results = all.map((seen) => stepOf(seen, version, packages, mayDowngrade));
   refuseIfAny(
     results.flatMap((result, index) => (typeof result === 'string' ? `${all[index]?.host.target}: ${result}` : [])),
@@ -65,14 +65,6 @@ function stepOf<Host extends NamedHost>(
   const file = packageFor(host, version, packages);
   if (file === undefined) return missingPackageText(host, version, packages);
   return { host, from: installed.version, file, isUnfinished: installed.kind === 'unfinished' };
-}
-
-/** The leader comes last, so that the cluster elects only once, and the new scheduler finds only new hosts. */
-export function nextStep<S extends Pick<Step<NamedHost>, 'host' | 'isUnfinished'>>(
-  left: readonly S[],
-  leader: string | null,
-): S | undefined {
-  return left.find(({ isUnfinished }) => isUnfinished) ?? left.find(({ host }) => host.hostname !== leader) ?? left[0];
 }
 
 export interface Stop {

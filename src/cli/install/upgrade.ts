@@ -1,24 +1,21 @@
 import { errorText } from '../../base/error-text.ts';
-import { exits, PartlyDone } from '../../client/exits.ts';
-import { type Fault, faultsOf, newFaults } from './health.ts';
+import { exits } from '../../client/exits.ts';
+import { faultsOf } from './health.ts';
 import { installPackage, sendPackage } from './installer.ts';
 import { type Host, installationOn, statusOn, withHosts } from './login.ts';
 import { optionalLines } from './optional.ts';
 import type { PackageOption } from './package-option.ts';
-import { hostProblems, isMember, Refusal, refuseIfAny } from './refusals.ts';
+import { hostProblems, isMember, NothingChanged, refuseIfAny } from './refusals.ts';
 import { print, type Say, sayer } from './report.ts';
 import { chooseSource } from './sources/choose.ts';
 import { type Contents, keptBuildNotes, readPackages } from './sources/source.ts';
 import { otherMembers } from './status.ts';
-import { leaderNote, nextStep, planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
-import { acceptedFaults, faultsOn, firstStatus, untilHealthy } from './watch.ts';
+import type { TurnOptions } from './turn-options.ts';
+import { beginTurns, stopped, type Turns } from './turns.ts';
+import { leaderNote, planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
 
-export interface UpgradeOptions extends PackageOption {
+export interface UpgradeOptions extends PackageOption, TurnOptions {
   readonly downgrade: boolean;
-  readonly force: boolean;
-  /** In ms, like the next. */
-  readonly watch: number;
-  readonly deadline: number;
 }
 
 export async function runUpgrade(targets: readonly string[], options: UpgradeOptions): Promise<number> {
@@ -39,14 +36,15 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
     if (note !== null) print(note);
     // A build or download can take minutes, so the check of the cluster follows it.
     const contents = await readPackages(source, steps);
-    // Going back is the cure for errors, and so is the completion of a host.
-    const known = await acceptedFaults(() => faultsOn(members), {
+    const turns = await beginTurns({
       what: 'upgrade',
-      acceptsErrors: options.force || options.downgrade,
+      hosts,
+      // Going back is the cure for errors, and so is the completion of a host.
+      options: { ...options, force: options.force || options.downgrade },
       isUnfinished: steps.some(({ isUnfinished }) => isUnfinished),
-      deadlineMs: options.deadline,
+      onLeader: (leader) => print(`The leader is ${leader}.`),
     });
-    await upgradeAll(steps, { hosts, version, known, options, contents, firstLeader: cluster?.leader ?? null });
+    await upgradeAll(turns, steps, version, contents);
     const names = hosts.map(({ hostname }) => hostname);
     const others = cluster ? otherMembers(cluster, names) : [];
     const list = others.map((node) => `${node.hostname} (${node.version ?? 'does not answer'})`).join(', ');
@@ -64,57 +62,31 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
   });
 }
 
-interface Upgrade {
-  readonly hosts: readonly Host[];
-  readonly version: string;
-  readonly known: readonly Fault[];
-  readonly options: UpgradeOptions;
-  readonly contents: Contents;
-  /** When the command began. */
-  readonly firstLeader: string | null;
-}
-
-async function upgradeAll(steps: readonly Step<Host>[], upgrade: Upgrade): Promise<void> {
-  const { hosts, version, contents } = upgrade;
+async function upgradeAll(
+  turns: Turns,
+  steps: readonly Step<Host>[],
+  version: string,
+  contents: Contents,
+): Promise<void> {
   // All hosts get their file first, so that a full disk stops the command before the cluster has two versions.
   const paths = new Map(await Promise.all(steps.map(async (step) => [step, await send(step, contents)] as const)));
   const changed: Step<Host>[] = [];
-  const left = (): readonly Step<Host>[] => steps.filter((step) => !changed.includes(step));
   const install = (step: Step<Host>, path: string, say: Say): Promise<void> =>
     installPackage(step.host, path, say).catch(async (error) => {
       if (await isUntouched(step)) changed.pop();
       throw new Error(`${errorText(error)}\nThe package is ${step.file?.path}.`);
     });
-  const leaderNow = leaderFinder(upgrade);
   try {
-    for (;;) {
-      const step = nextStep(left(), left().length > 1 ? await leaderNow() : null);
-      if (step === undefined) return;
-      const say = sayer(step.host, hosts);
+    await turns.each(steps, async (step, say) => {
       const path = paths.get(step) ?? null;
       changed.push(step);
-      try {
-        say(path === null ? `restarting the services, which still run ${step.from}` : `${step.from} to ${version}`);
-        await (path === null ? restartServices(step.host) : install(step, path, say));
-        await check(step.host, upgrade, say);
-      } catch (error) {
-        throw new Error(`stopped at ${step.host.hostname}: ${errorText(error)}`);
-      }
-    }
+      say(path === null ? `restarting the services, which still run ${step.from}` : `${step.from} to ${version}`);
+      await (path === null ? restartServices(step.host) : install(step, path, say));
+      await check(turns, step.host, version, say);
+    });
   } catch (error) {
-    throw new PartlyDone([errorText(error), ...stopLines({ version, changed, left: left() })].join('\n'));
+    throw stopped(error, stopLines({ version, changed, left: steps.filter((step) => !changed.includes(step)) }));
   }
-}
-
-/** Prints each new leader, because it explains the order of the hosts. During an election, the last one counts. */
-function leaderFinder({ hosts, firstLeader }: Upgrade): () => Promise<string | null> {
-  let told: string | null = null;
-  return async () => {
-    const leader = (await firstStatus(hosts))?.leader ?? told ?? firstLeader;
-    if (leader !== told) print(`The leader is ${leader}.`);
-    told = leader;
-    return leader;
-  };
 }
 
 /** A package manager that refuses a package, or undoes its unpacking, leaves the earlier version complete. */
@@ -127,7 +99,7 @@ async function send({ host, file }: Step<Host>, contents: Contents): Promise<str
   try {
     return file && (await sendPackage(host, file, contents));
   } catch (error) {
-    throw new Refusal([`${host.target}: the package cannot be sent: ${errorText(error)}`]);
+    throw new NothingChanged([`${host.target}: the package cannot be sent: ${errorText(error)}`]);
   }
 }
 
@@ -141,20 +113,16 @@ async function restartServices({ shell }: Host): Promise<void> {
   );
 }
 
-/** Asks the host and one other, because a connection can fail in one direction. The check also precedes the next host. */
-async function check(host: Host, { hosts, version, known, options }: Upgrade, say: Say): Promise<void> {
+async function check(turns: Turns, host: Host, version: string, say: Say): Promise<void> {
   if (!isMember(host)) return say(`has ${version}; it is in no cluster`);
-  const isSilent = ({ hostname }: Host): boolean => known.some(({ key }) => key === `host ${hostname}`);
-  const witness = hosts.filter((each) => each !== host && isMember(each) && !isSilent(each)).slice(0, 1);
-  const look = async (): Promise<readonly Fault[]> => {
-    const [own, others] = await Promise.all([statusOn(host), faultsOn(witness)]);
-    const faults = newFaults([...others, ...faultsOf(host.hostname, own)], known);
-    if (typeof own !== 'string' && own.version === version) return faults;
+  const judge: typeof faultsOf = (asked, status) => {
+    if (asked !== host.hostname || (typeof status !== 'string' && status.version === version))
+      return faultsOf(asked, status);
     // No option accepts this, because the host would not be upgraded.
-    const text = typeof own === 'string' ? own : `the agent runs ${own.version}`;
-    return [{ key: 'version', text: `${host.hostname}: ${text}`, isWarning: false }, ...newFaults(others, known)];
+    const text = typeof status === 'string' ? status : `the agent runs ${status.version}`;
+    return [{ key: 'version', text: `${asked}: ${text}`, isWarning: false }];
   };
   say('installed; watching the cluster');
-  await untilHealthy(look, { watchMs: options.watch, deadlineMs: options.deadline }, say);
+  await turns.check(host, { judge });
   say(`runs ${version}, without new problems`);
 }

@@ -1,13 +1,11 @@
 // Watches a cluster through the shells of its hosts, before and after a command changes one of them.
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type Clock, type Fault, faultsOf, lastingFaults, newFaults, type Patience } from './health.ts';
+import { realTime } from '../../client/clock.ts';
+import { type Fault, faultsOf, lastingFaults, newFaults, type Patience } from './health.ts';
 import { type Host, statusOn } from './login.ts';
-import { isMember, Refusal } from './refusals.ts';
+import { isMember, NothingChanged } from './refusals.ts';
 import { print, type Say } from './report.ts';
 import type { ClusterStatus } from './status.ts';
 
-/** Each look starts Node.js on two hosts, which need their processors for the restart. */
-export const clock: Clock = { now: () => performance.now(), pause: () => sleep(2_000) };
 /** Lets an agent come back that an interrupted command has just restarted. */
 const settleMs = 20_000;
 /** Shorter faults are usual while a host starts, so they are not mentioned. */
@@ -40,7 +38,7 @@ export interface Start {
  * Returns the faults that do not stop the command. Errors are not among them, or a repeated command would accept the error
  * at which it has stopped.
  */
-export async function acceptedFaults(look: Look, start: Start, time = clock): Promise<readonly Fault[]> {
+export async function acceptedFaults(look: Look, start: Start, time = realTime): Promise<readonly Fault[]> {
   const { what, acceptsErrors, isUnfinished, deadlineMs } = start;
   let faults: readonly Fault[] = [];
   const lookForErrors: Look = async () => {
@@ -54,7 +52,7 @@ export async function acceptedFaults(look: Look, start: Start, time = clock): Pr
     errors = await lastingFaults(lookForErrors, { watchMs: 0, deadlineMs: deadlineMs - firstMs }, time);
   }
   if (errors.length > 0)
-    throw new Refusal([
+    throw new NothingChanged([
       ...errors.map(({ text }) => text),
       'Correct these errors of the cluster first, or add --force.',
     ]);
@@ -65,16 +63,16 @@ export async function acceptedFaults(look: Look, start: Start, time = clock): Pr
 
 /** Throws with the faults that outlast the deadline. */
 export async function untilHealthy(look: Look, patience: Patience, say: Say): Promise<void> {
-  const startMs = clock.now();
+  const startMs = realTime.nowMs();
   const told: Fault[] = [];
   const lookAndTell: Look = async () => {
     const faults = await look();
-    const news = clock.now() - startMs < usualMs ? [] : newFaults(faults, told);
+    const news = realTime.nowMs() - startMs < usualMs ? [] : newFaults(faults, told);
     for (const { text } of news) say(`waiting: ${text}`);
     told.push(...news);
     return faults;
   };
-  const faults = await lastingFaults(lookAndTell, patience, clock);
+  const faults = await lastingFaults(lookAndTell, patience, realTime);
   if (faults.length > 0)
     throw new Error(['the cluster has new problems:', ...faults.map(({ text }) => `  ${text}`)].join('\n'));
 }

@@ -4,20 +4,20 @@ import type { Work } from '../../../src/agent/drain/model/work.ts';
 import type { CopyView } from '../../../src/apps/model/api.ts';
 import { newFaults } from '../../../src/cli/install/health.ts';
 import { drainProgress, drainResult } from '../../../src/cli/install/reboot/drain-result.ts';
+import { ownReason, rebootingReason } from '../../../src/cli/install/reboot/mark.ts';
 import { usualTimes } from '../../../src/cli/install/reboot/options.ts';
 import {
   faultsOfHosts,
   faultsWithCopies,
   localNotice,
-  nextHost,
-  ownReason,
   planReboot,
-  rebootingReason,
   stopLines,
 } from '../../../src/cli/install/reboot/plan.ts';
 import { dueScopes, laterScopes, scopesOf } from '../../../src/cli/install/reboot/silences.ts';
 import type { ClusterStatus } from '../../../src/cli/install/status.ts';
+import { nextStep } from '../../../src/cli/install/turns.ts';
 import { acceptedFaults } from '../../../src/cli/install/watch.ts';
+import { realTime } from '../../../src/client/clock.ts';
 import { clusterAt, fresh, member } from './hosts.ts';
 
 const cluster = (changes: Partial<ClusterStatus> = {}, count = 3): ClusterStatus =>
@@ -31,7 +31,7 @@ function plan(drained: Readonly<Record<string, string>>, numbers = [1, 2, 3], lo
 }
 
 function orderOf(steps: ReturnType<typeof plan>): readonly string[] {
-  const next = nextHost(steps, 'web1');
+  const next = nextStep(steps, 'web1');
   return next === undefined ? [] : [next.host.hostname, ...orderOf(steps.filter((each) => each !== next))];
 }
 
@@ -122,7 +122,7 @@ describe('a copy that is not current at the start', () => {
     return acceptedFaults(
       async () => (nowMs < currentAtMs ? lateOn('web2') : []),
       { what: 'reboot', acceptsErrors: false, isUnfinished: false, deadlineMs: 600_000, ...changes },
-      { now: () => nowMs, pause },
+      { ...realTime, nowMs: () => nowMs, sleep: pause },
     );
   }
 

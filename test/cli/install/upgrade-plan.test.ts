@@ -2,7 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { type Fault, faultsOf, lastingFaults, newFaults } from '../../../src/cli/install/health.ts';
 import { compareVersions } from '../../../src/cli/install/packages.ts';
 import type { ClusterStatus } from '../../../src/cli/install/status.ts';
-import { leaderNote, nextStep, planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';
+import { nextStep } from '../../../src/cli/install/turns.ts';
+import { leaderNote, planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';
+import { realTime } from '../../../src/client/clock.ts';
 import { clusterAt, fresh, member, packagesOf } from './hosts.ts';
 
 const packages = packagesOf('stellwerk_0.2.0-1_amd64.deb', 'stellwerk_0.4.0-1_amd64.deb');
@@ -129,7 +131,7 @@ describe('the health of a cluster', () => {
     ['xxxxxxxxx', 1, 8],
   ])('with the history %s ends with %i faults after %i s', async (history, count, seconds) => {
     let now = 0;
-    const clock = { now: () => now * 1000, pause: async () => void now++ };
+    const clock = { ...realTime, nowMs: () => now * 1000, sleep: async () => void now++ };
     const look = async (): Promise<readonly Fault[]> => faults(history[now] === '.' ? {} : { leader: null });
     const lasting = await lastingFaults(look, { watchMs: 3000, deadlineMs: 8000 }, clock);
     expect([lasting.length, now]).toEqual([count, seconds]);

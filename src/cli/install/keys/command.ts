@@ -2,8 +2,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { type KeyName, replaceableKeys } from '../../../apps/setup/key-change.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { attempt } from '../../../client/exits.ts';
-import { duration } from '../../remote/duration-option.ts';
-import { hostsHelp } from '../upgrade-command.ts';
+import { hostsHelp, refusedExits, withTurnOptions } from '../turn-options.ts';
 import type { ReplaceOptions } from './run.ts';
 
 export function keysCommand(): Command {
@@ -25,18 +24,11 @@ function replaceCommand(): Command {
     .description('Replace keys on all hosts through ssh, while the apps keep running')
     .argument('<host...>', `all hosts of the cluster: ${hostsHelp}`)
     .option('--only <keys>', `some of ${replaceableKeys.join(',')} (default: all that the cluster has)`, keyList)
-    .option('--password-file <file>', 'the new password of the backups (default: generate and show one)')
-    .option('--force', 'start although the cluster has errors; new problems still stop the command', false)
-    .option(
-      '--watch <time>',
-      'how long the cluster must stay healthy after each restart (default: 3s)',
-      duration,
-      3_000,
-    )
-    .option('--deadline <time>', 'how long it may take to become healthy (default: 2m)', duration, 120_000)
-    .action((hosts: readonly string[], options: ReplaceOptions) =>
+    .option('--password-file <file>', 'the new password of the backups (default: generate and show one)');
+  withTurnOptions(command, { watch: 3_000, turn: 'restart' }).action(
+    (hosts: readonly string[], options: ReplaceOptions) =>
       attempt('keys replace', async () => (await import('./run.ts')).runReplace(hosts, options)),
-    );
+  );
   return withNotes(command, {
     text: [
       'No container restarts, and all releases, secrets, people and backups stay usable. A new cluster key restarts each agent three times, and ends sessions of the web UI and open invitations.',
@@ -44,9 +36,7 @@ function replaceCommand(): Command {
     ],
     exitStatus: [
       ['0', 'the keys are replaced'],
-      ['1', 'refused; nothing was changed'],
-      ['2', 'wrong options'],
-      ['3', 'ssh cannot log in to a host; nothing was changed'],
+      ...refusedExits,
       ['4', 'stopped at a problem, or the former password still opens the backups; the message says how to continue'],
     ],
     examples: [

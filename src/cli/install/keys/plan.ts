@@ -36,7 +36,7 @@ export interface Plan extends Pick<KeyChange, 'names' | 'began'> {
   readonly isContinued: boolean;
 }
 
-/** An unfinished change is completed together with the keys that are asked for now. Throws a Refusal. */
+/** An unfinished change is completed together with the keys that are asked for now. Throws NothingChanged. */
 export function planChange(
   hosts: readonly (HostKeys & { readonly target: string })[],
   only: readonly KeyName[] | undefined,

@@ -7,27 +7,26 @@ import { passwordProblem } from '../../../apps/storage/backup/access.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { timeText } from '../../../base/time-text.ts';
+import { realTime } from '../../../client/clock.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { generateKey, privateKeyText } from '../../../ssh/private-key.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { KeyCalls, StepRequest, StepResult } from '../../host/keys/api.ts';
 import { newKey } from '../../host/setup/secrets.ts';
-import { type Fault, newFaults } from '../health.ts';
+import { lookEveryMs } from '../health.ts';
 import { exclusively } from '../installer.ts';
 import { type Host, withHosts } from '../login.ts';
-import { hostProblems, Refusal, refuseIfAny } from '../refusals.ts';
-import { print, sayer } from '../report.ts';
+import { hostProblems, NothingChanged, refuseIfAny } from '../refusals.ts';
+import { print, type Say } from '../report.ts';
 import { jsonIn } from '../status.ts';
-import { acceptedFaults, clock, faultsOn, firstStatus, untilHealthy } from '../watch.ts';
+import type { TurnOptions } from '../turn-options.ts';
+import { beginTurns, stopped, type Turns } from '../turns.ts';
+import { firstStatus } from '../watch.ts';
 import { closingLines, memberProblems, planChange, titles } from './plan.ts';
 
-export interface ReplaceOptions {
+export interface ReplaceOptions extends TurnOptions {
   readonly only?: readonly KeyName[];
   readonly passwordFile?: string;
-  readonly force: boolean;
-  /** In ms, like the next. */
-  readonly watch: number;
-  readonly deadline: number;
 }
 
 interface Member {
@@ -40,7 +39,7 @@ interface Member {
 
 interface Run {
   readonly members: readonly Member[];
-  readonly known: readonly Fault[];
+  readonly turns: Turns;
   readonly options: ReplaceOptions;
 }
 
@@ -60,12 +59,7 @@ export function runReplace(targets: readonly string[], options: ReplaceOptions):
 async function replace(hosts: readonly Host[], options: ReplaceOptions, password: string | undefined): Promise<number> {
   refuseIfAny(hostProblems(hosts));
   refuseIfAny(memberProblems(hosts, await firstStatus(hosts)));
-  const known = await acceptedFaults(() => faultsOn(hosts), {
-    what: 'change of keys',
-    acceptsErrors: options.force,
-    isUnfinished: false,
-    deadlineMs: options.deadline,
-  });
+  const turns = await beginTurns({ what: 'change of keys', hosts, options, isUnfinished: false });
   const seen = await Promise.all(hosts.map(inspect));
   const { names, began, isContinued } = planChange(seen, options.only, Date.now());
   if (names.includes('backups') && password === undefined && !canAsk())
@@ -91,12 +85,12 @@ async function replace(hosts: readonly Host[], options: ReplaceOptions, password
       const key = name === 'backups' ? (password ?? (await offerPassword())) : (earlier ?? newValue(name));
       if (key === null) continue;
       for (const phase of phasesOf(name))
-        results.push(...(await takePhase({ members, known, options }, { owner, name, phase, key })));
+        results.push(...(await takePhase({ members, turns, options }, { owner, name, phase, key })));
       replaced.push(name);
     }
     for (const host of hosts) await call(host, 'finish', { owner });
   } catch (error) {
-    throw new PartlyDone(`${errorText(error)}\n${wayOn}`);
+    throw stopped(error, [wayOn]);
   }
   const lines = closingLines(replaced, results, seen);
   if (lines.length > 0) print(...lines);
@@ -116,7 +110,7 @@ function readPassword(file: string): string {
 
 async function inspect(host: Host): Promise<KeyCalls['inspect'][1] & { readonly host: Host; readonly target: string }> {
   const keys = await call(host, 'inspect', {}).catch((error: unknown) => {
-    throw new Refusal([errorText(error)]);
+    throw new NothingChanged([errorText(error)]);
   });
   return { ...keys, host, target: host.target };
 }
@@ -137,51 +131,33 @@ function offerPassword(): Promise<string | null> {
   );
 }
 
-async function takePhase(run: Run, request: StepRequest): Promise<readonly StepResult[]> {
+async function takePhase({ members, turns, options }: Run, request: StepRequest): Promise<readonly StepResult[]> {
   const { name, phase } = request;
-  const hosts = run.members.map(({ host }) => host);
-  const status = name === 'cluster' ? await firstStatus(hosts) : null;
   const results: StepResult[] = [];
-  for (const { host } of turnsOf(run.members, request, status?.leader ?? null)) {
-    const say = sayer(host, hosts);
-    const result = await takeStep(host, request, run.options.deadline, say);
-    results.push(result);
-    if (name === 'cluster' || name === 'tunnel') {
-      // A connection can fail in one direction, so one other host is asked too.
-      const asked = [host, ...hosts.filter((each) => each !== host).slice(0, 1)];
-      const look = async (): Promise<readonly Fault[]> => newFaults(await faultsOn(asked), run.known);
-      await untilHealthy(look, { watchMs: run.options.watch, deadlineMs: run.options.deadline }, say).catch((error) => {
-        throw new Error(`stopped at ${host.hostname}: ${errorText(error)}`);
-      });
-    }
+  const take = async ({ host }: Member, say: Say): Promise<void> => {
+    results.push(await takeStep(host, request, options.deadline, say));
+    if (name === 'cluster' || name === 'tunnel') await turns.check(host);
     if (name !== 'backups') say(phaseTexts[phase]);
-  }
+  };
+  await turns.each(dueOf(members, request), take, name === 'cluster');
   return results;
 }
 
-/** The leader comes last, which saves elections. Steps whose results the closing lines need are repeated. */
-function turnsOf(members: readonly Member[], { name, phase }: StepRequest, leader: string | null): readonly Member[] {
+/** Steps whose results the closing lines need are repeated. */
+function dueOf(members: readonly Member[], { name, phase }: StepRequest): readonly Member[] {
   const having = members.filter(({ names }) => names.includes(name));
   if (name === 'backups') return having.slice(0, 1);
-  const leads = ({ host }: Member): number => Number(host.hostname === leader);
-  return having
-    .filter(({ change }) => phase === 'convert' || !change.done.includes(`${name} ${phase}`))
-    .toSorted((a, b) => leads(a) - leads(b));
+  return having.filter(({ change }) => phase === 'convert' || !change.done.includes(`${name} ${phase}`));
 }
 
-async function takeStep(
-  host: Host,
-  request: StepRequest,
-  deadlineMs: number,
-  say: (text: string) => void,
-): Promise<StepResult> {
-  const startMs = clock.now();
+async function takeStep(host: Host, request: StepRequest, deadlineMs: number, say: Say): Promise<StepResult> {
+  const startMs = realTime.nowMs();
   for (let tries = 1; ; tries++) {
     const result = await call(host, 'step', request);
     if (result.waitsFor === undefined) return result;
-    if (clock.now() - startMs > deadlineMs) throw new Error(`stopped at ${host.hostname}: ${result.waitsFor}`);
+    if (realTime.nowMs() - startMs > deadlineMs) throw new Error(result.waitsFor);
     if (tries === 1) say(`waiting: ${result.waitsFor}`);
-    await clock.pause();
+    await realTime.sleep(lookEveryMs);
   }
 }
 
@@ -190,6 +166,7 @@ async function call<C extends keyof KeyCalls>(host: Host, name: C, request: KeyC
     const output = await host.shell.must(exclusively(`stellwerk _keys ${name}`), { input: JSON.stringify(request) });
     return jsonIn(output) as unknown as KeyCalls[C][1];
   } catch (error) {
-    throw new Error(`${host.hostname}: ${errorText(error)}`);
+    // The turn of a step names its host.
+    throw name === 'step' ? error : new Error(`${host.hostname}: ${errorText(error)}`);
   }
 }

@@ -1,8 +1,7 @@
 import { Command } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { attempt } from '../../../client/exits.ts';
-import { duration } from '../../remote/duration-option.ts';
-import { hostsHelp } from '../upgrade-command.ts';
+import { hostsHelp, refusedExits, withTurnOptions } from '../turn-options.ts';
 import { type RebootOptions, usualTimes } from './options.ts';
 
 export function rebootCommand(): Command {
@@ -10,27 +9,15 @@ export function rebootCommand(): Command {
     .description('Drain, reboot and undrain one host after the other through ssh, and stop at the first problem')
     .argument('<host...>', hostsHelp)
     .option('--run <command>', 'a shell command to run as root on each drained host before its reboot')
-    .option('--keep-volumes', 'stop processes with volumes during the reboot instead of moving their data', false)
-    .option(
-      '--force',
+    .option('--keep-volumes', 'stop processes with volumes during the reboot instead of moving their data', false);
+  withTurnOptions(command, {
+    ...usualTimes,
+    forceHelp:
       'start despite errors or copies that are not current, and pass over containers that belong to no app, and over visitors that are still led to a host',
-      false,
-    )
-    .option(
-      '--watch <time>',
-      'how long the cluster must stay healthy after each host (default: 15s)',
-      duration,
-      usualTimes.watch,
-    )
-    .option(
-      '--deadline <time>',
-      'how long a drain, a reboot or the return to health may take (default: 10m)',
-      duration,
-      usualTimes.deadline,
-    )
-    .action((hosts: readonly string[], options: RebootOptions) =>
-      attempt('hosts reboot', async () => (await import('./run.ts')).runReboot(hosts, options)),
-    );
+    deadlineHelp: 'how long a drain, a reboot or the return to health may take',
+  }).action((hosts: readonly string[], options: RebootOptions) =>
+    attempt('hosts reboot', async () => (await import('./run.ts')).runReboot(hosts, options)),
+  );
   return withNotes(command, {
     text: [
       'The leader comes last. Processes that no other host can take are down during the reboot, and the command names them. A host that was drained before stays drained.',
@@ -38,9 +25,7 @@ export function rebootCommand(): Command {
     ],
     exitStatus: [
       ['0', 'all named hosts have rebooted'],
-      ['1', 'refused; nothing was changed'],
-      ['2', 'wrong options'],
-      ['3', 'ssh cannot log in to a host; nothing was changed'],
+      ...refusedExits,
       ['4', 'stopped at a problem; the message names the rebooted hosts, and how to continue'],
     ],
     examples: [

@@ -2,12 +2,13 @@
 import { createHash } from 'node:crypto';
 import { formatDuration } from '../../../base/durations.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { realTime } from '../../../client/clock.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
+import { lookEveryMs } from '../health.ts';
 import { exclusively } from '../installer.ts';
 import type { Host, LogIn } from '../login.ts';
 import type { Say } from '../report.ts';
 import { quoted } from '../shell.ts';
-import { clock } from '../watch.ts';
 
 const logFile = '/var/log/stellwerk-reboot.log';
 const firstSignalCode = 128;
@@ -37,9 +38,9 @@ export async function startReboot({ shell }: Host): Promise<void> {
 
 /** Returns the host with a shell of its next boot. */
 export async function untilBooted(host: Host, boot: string, logIn: LogIn, deadlineMs: number): Promise<Host> {
-  const startMs = clock.now();
+  const startMs = realTime.nowMs();
   for (let tried = host; ; ) {
-    await clock.pause();
+    await realTime.sleep(lookEveryMs);
     let reason = 'it has not shut down';
     try {
       tried = await logIn(tried);
@@ -47,7 +48,7 @@ export async function untilBooted(host: Host, boot: string, logIn: LogIn, deadli
     } catch (error) {
       reason = error instanceof AgentUnreachable ? `ssh cannot log in to ${host.target}` : errorText(error);
     }
-    if (clock.now() - startMs >= deadlineMs)
+    if (realTime.nowMs() - startMs >= deadlineMs)
       throw new Error(`it is not back after ${formatDuration(deadlineMs)}: ${reason}`);
   }
 }

@@ -1,13 +1,9 @@
 import { quoted } from '../shell.ts';
-import { watchMs } from '../upgrade-command.ts';
+import { type TurnOptions, watchMs } from '../turn-options.ts';
 
-export interface RebootOptions {
+export interface RebootOptions extends TurnOptions {
   readonly run?: string;
   readonly keepVolumes: boolean;
-  readonly force: boolean;
-  /** In ms, like the next. */
-  readonly watch: number;
-  readonly deadline: number;
 }
 
 /** A server may need minutes to boot. */

@@ -2,16 +2,8 @@
 import { type Fault, faultsOf, requestErrors } from '../health.ts';
 import { isMember, type NamedHost, refuseIfAny } from '../refusals.ts';
 import type { ClusterStatus } from '../status.ts';
-import { nextStep } from '../upgrade-plan.ts';
+import { markOf } from './mark.ts';
 import { type RebootOptions, rebootCommandText, silenceMs } from './options.ts';
-
-/** The reason of its drains and silences. The cluster keeps them, so a later command finds an unfinished host. */
-export const ownReason = 'hosts reboot';
-
-/** The reason of the drain from the moment at which only the reboot is left. */
-export function rebootingReason(boot: string): string {
-  return `${ownReason}, leaving boot ${boot}`;
-}
 
 export interface SeenHost<Host> {
   readonly host: Host;
@@ -30,11 +22,7 @@ export interface Step<Host> extends Pick<SeenHost<Host>, 'host' | 'isLocal'> {
   readonly hasRebooted: boolean;
 }
 
-export function isOwnDrain(reason: string | undefined): boolean {
-  return reason === ownReason || reason?.startsWith(rebootingReason('')) === true;
-}
-
-/** Throws a Refusal. */
+/** Throws NothingChanged. */
 export function planReboot<Host extends NamedHost>(all: readonly SeenHost<Host>[]): readonly Step<Host>[] {
   const drained = all.map(({ status }) => (typeof status === 'string' ? undefined : status.drained)).find(Boolean);
   refuseIfAny(
@@ -48,23 +36,17 @@ export function planReboot<Host extends NamedHost>(all: readonly SeenHost<Host>[
   const reasons = new Map(Object.entries(drained ?? {}));
   refuseIfAny(
     [...reasons]
-      .filter(([name, reason]) => isOwnDrain(reason) && !all.some(({ host }) => host.hostname === name))
+      .filter(([name, reason]) => markOf(reason).code !== 'foreign' && !all.some(({ host }) => host.hostname === name))
       .map(
         ([name]) => `another command has begun to reboot ${name}. Name it too, or run: stellwerk hosts undrain ${name}`,
       ),
   );
   return all.map(({ host, boot, isLocal }) => {
-    const reason = reasons.get(host.hostname);
-    const isUnfinished = isOwnDrain(reason);
-    const hasRebooted = isUnfinished && reason !== ownReason && reason !== rebootingReason(boot);
+    const mark = markOf(reasons.get(host.hostname));
+    const isUnfinished = mark.code === 'draining' || mark.code === 'rebooting';
+    const hasRebooted = mark.code === 'rebooting' && mark.boot !== boot;
     return { host, isLocal, isUnfinished, hasRebooted };
   });
-}
-
-/** The host that runs the command comes last, because the command ends with it. */
-export function nextHost<S extends Step<NamedHost>>(left: readonly S[], leader: string | null): S | undefined {
-  const others = left.filter(({ isLocal, isUnfinished }) => !isLocal || isUnfinished);
-  return nextStep(others, leader) ?? left[0];
 }
 
 /** No host may go down while a volume has only one current disk. A repeated command would accept a mere warning. */

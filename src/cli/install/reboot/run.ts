@@ -1,15 +1,16 @@
 // `stellwerk hosts reboot HOST…`: takes the hosts in turn, and leaves the cluster in order if it has to stop.
+
 import { existsSync, readFileSync } from 'node:fs';
-import { errorText } from '../../../base/error-text.ts';
-import { exits, PartlyDone } from '../../../client/exits.ts';
+import { exits } from '../../../client/exits.ts';
 import { type Host, type LogIn, statusOn, withHosts } from '../login.ts';
 import { hostProblems, refuseIfAny } from '../refusals.ts';
-import { print, sayer } from '../report.ts';
+import { print } from '../report.ts';
 import { otherMembers } from '../status.ts';
-import { acceptedFaults, faultsOn, firstStatus } from '../watch.ts';
+import { beginTurns, stopped } from '../turns.ts';
+import { firstStatus } from '../watch.ts';
 import { bootOf } from './machine.ts';
 import type { RebootOptions } from './options.ts';
-import { faultsWithCopies, nextHost, type Progress, planReboot, type Step, stopLines } from './plan.ts';
+import { faultsWithCopies, type Progress, planReboot, type Step, stopLines } from './plan.ts';
 import { endSilences } from './silences.ts';
 import { type Logins, takeTurn } from './turn.ts';
 
@@ -32,37 +33,26 @@ async function rebootAll(
   note: (progress: Progress) => void,
 ): Promise<number> {
   const steps = await stepsFor(hosts);
-  const known = await acceptedFaults(() => faultsOn(hosts, faultsWithCopies), {
-    what: 'reboot',
-    acceptsErrors: options.force,
-    isUnfinished: steps.some(({ isUnfinished }) => isUnfinished),
-    deadlineMs: options.deadline,
-  });
   const logins = loginsOf(hosts, logIn);
+  const { each, check } = await beginTurns({
+    ...{ what: 'reboot', hosts, options, judge: faultsWithCopies, reachable: logins.reachable },
+    isUnfinished: steps.some(({ isUnfinished }) => isUnfinished),
+  });
   let progress: Progress = { done: [], left: hosts, current: null };
   const report = (change: (before: Progress) => Progress): void => {
     progress = change(progress);
     note(progress);
   };
-  for (;;) {
-    const status = await firstStatus(await logins.reachable()).catch(() => null);
-    const left = steps.filter(({ host }) => progress.left.includes(host));
-    const step = nextHost(left, status?.leader ?? null);
-    if (step === undefined) {
-      const others = status === null ? [] : otherMembers(status, progress.done).map(({ hostname }) => hostname);
-      print(`Rebooted: ${progress.done.join(', ')}.${others.length === 0 ? '' : ` Not named: ${others.join(', ')}.`}`);
-      return exits.fine;
-    }
-    try {
-      await takeTurn({ step, logins, known, options, report, say: sayer(step.host, hosts) });
-    } catch (error) {
-      const silences = (await endAnySilences(logins))
-        ? []
-        : ['The silences cannot be ended now, and end by themselves.'];
-      const reason = `stopped at ${step.host.hostname}: ${errorText(error)}`;
-      throw new PartlyDone([reason, ...silences, ...stopLines(progress, options)].join('\n'));
-    }
+  try {
+    await each(steps, (step, say) => takeTurn({ step, logins, check, options, report, say }));
+  } catch (error) {
+    const silences = (await endAnySilences(logins)) ? [] : ['The silences cannot be ended now, and end by themselves.'];
+    throw stopped(error, [...silences, ...stopLines(progress, options)]);
   }
+  const status = await firstStatus(await logins.reachable()).catch(() => null);
+  const others = status === null ? [] : otherMembers(status, progress.done).map(({ hostname }) => hostname);
+  print(`Rebooted: ${progress.done.join(', ')}.${others.length === 0 ? '' : ` Not named: ${others.join(', ')}.`}`);
+  return exits.fine;
 }
 
 async function stepsFor(hosts: readonly Host[]): Promise<readonly Step<Host>[]> {

@@ -8,7 +8,7 @@ import type { ProblemKind } from '../../../agent/problems/kinds/all.ts';
 import { requestErrors } from '../health.ts';
 import { quoted, type Shell } from '../shell.ts';
 import { type ClusterStatus, jsonIn } from '../status.ts';
-import { ownReason } from './plan.ts';
+import { ownReason } from './mark.ts';
 
 export type Scope = Pick<Silence, 'kind' | 'host' | 'app'>;
 

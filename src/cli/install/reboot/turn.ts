@@ -2,25 +2,16 @@
 
 import { losesMajority } from '../../../agent/drain/model/majority.ts';
 import { labelOf, type Work } from '../../../agent/drain/model/work.ts';
-import { type Fault, newFaults } from '../health.ts';
 import { type Host, type LogIn, statusOn } from '../login.ts';
 import type { Say } from '../report.ts';
 import { quoted } from '../shell.ts';
 import type { ClusterStatus } from '../status.ts';
-import { faultsOn, untilHealthy } from '../watch.ts';
+import type { Turns } from '../turns.ts';
 import { drainProgress, drainResult } from './drain-result.ts';
 import { bootOf, runCommand, startReboot, untilBooted } from './machine.ts';
+import { markOf, ownReason, rebootingReason } from './mark.ts';
 import { type RebootOptions, silenceMs } from './options.ts';
-import {
-  faultsOfHosts,
-  faultsWithCopies,
-  isOwnDrain,
-  localNotice,
-  ownReason,
-  type Progress,
-  rebootingReason,
-  type Step,
-} from './plan.ts';
+import { faultsOfHosts, localNotice, type Progress, type Step } from './plan.ts';
 import { endSilences, scopesOf, silence } from './silences.ts';
 
 export interface Logins {
@@ -35,19 +26,18 @@ export interface Logins {
 export interface Turn {
   readonly step: Step<Host>;
   readonly logins: Logins;
-  /** The faults that do not stop it. */
-  readonly known: readonly Fault[];
+  readonly check: Turns['check'];
   readonly options: RebootOptions;
   readonly say: Say;
   report(change: (before: Progress) => Progress): void;
 }
 
 export async function takeTurn(turn: Turn): Promise<void> {
-  const { step, logins, options, say, report } = turn;
+  const { step, logins, options, say, report, check } = turn;
   const name = step.host.hostname;
   let host = await logins.reach(step.host);
   const reason = (await statusOf(host)).drained?.[name];
-  const staysDrained = reason !== undefined && !isOwnDrain(reason);
+  const staysDrained = markOf(reason).code === 'foreign';
   const noteDrained = (isDown: boolean): void =>
     report((before) => ({ ...before, current: { name, staysDrained, isDown } }));
   if (step.hasRebooted) {
@@ -63,7 +53,7 @@ export async function takeTurn(turn: Turn): Promise<void> {
       say(`running: ${options.run}`);
       await runCommand(host, options.run, say);
     }
-    await check(turn, host, faultsWithCopies, 0);
+    await check(host, { watchMs: 0 });
     const boot = await prepareReboot(turn, host, staying, staysDrained);
     noteDrained(true);
     await startReboot(host);
@@ -72,7 +62,7 @@ export async function takeTurn(turn: Turn): Promise<void> {
     say('is back');
   }
   if (!staysDrained) {
-    await check(turn, host, faultsOfHosts, 0);
+    await check(host, { judge: faultsOfHosts, watchMs: 0 });
     await setDrain(host, null);
   }
   report(({ done, left }) => ({
@@ -81,7 +71,7 @@ export async function takeTurn(turn: Turn): Promise<void> {
     current: null,
   }));
   say(`${staysDrained ? 'stays drained, as before' : 'takes work again'}; watching the cluster`);
-  await check(turn, host, faultsWithCopies, options.watch);
+  await check(host);
   await endSilences(host.shell);
   say('has rebooted, without new problems');
 }
@@ -141,14 +131,4 @@ async function prepareReboot(turn: Turn, host: Host, staying: readonly Work[], s
   if (step.isLocal) say(localNotice(host, staysDrained, options));
   say('rebooting');
   return boot;
-}
-
-/** Asks the host and one other, because a connection can fail in one direction. */
-async function check(turn: Turn, host: Host, judge: typeof faultsWithCopies, watchMs: number): Promise<void> {
-  const { logins, known, options, say } = turn;
-  const isWitness = ({ hostname }: Host): boolean =>
-    hostname !== host.hostname && !known.some(({ key }) => key === `host ${hostname}`);
-  const asked = [host, ...(await logins.reachable()).filter(isWitness).slice(0, 1)];
-  const look = async (): Promise<readonly Fault[]> => newFaults(await faultsOn(asked, judge), known);
-  await untilHealthy(look, { watchMs, deadlineMs: options.deadline }, say);
 }

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import { compareVersions, newest, type PackageFile, packageAt, packagesOfVersion } from '../packages.ts';
-import { Refusal } from '../refusals.ts';
+import { NothingChanged } from '../refusals.ts';
 import type { Say } from '../report.ts';
 import { type Checksums, matching, verifiedChecksums } from './checksums.ts';
 import type { ReleaseSite } from './release-site.ts';
@@ -45,12 +45,15 @@ async function fixedRelease(
   { own, named }: Versions,
   say: Say,
 ): Promise<{ readonly version: string; readonly checksums: Checksums }> {
-  const checksums = await checksumsAt(url, key, say).catch((error) => Promise.reject(new Refusal([errorText(error)])));
+  const checksums = await checksumsAt(url, key, say).catch((error) =>
+    Promise.reject(new NothingChanged([errorText(error)])),
+  );
   const version = newest(packagesIn(checksums).map((file) => file.version));
-  if (version === undefined) throw new Refusal([`${url}/SHA256SUMS lists no Debian or RPM package. Check the URL`]);
+  if (version === undefined)
+    throw new NothingChanged([`${url}/SHA256SUMS lists no Debian or RPM package. Check the URL`]);
   // The signature of an old release stays valid, so a server could offer one with known faults.
   if (named === undefined && compareVersions(version, own) < 0)
-    throw new Refusal([
+    throw new NothingChanged([
       `${url} has version ${version}, which is older than this command (${own}). To accept it, add --release-version ${version}`,
     ]);
   say(`${url} has version ${version}.`);

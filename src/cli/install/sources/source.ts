@@ -1,6 +1,6 @@
 import { errorText } from '../../../base/error-text.ts';
 import type { PackageFile, Packages } from '../packages.ts';
-import { type NamedHost, Refusal } from '../refusals.ts';
+import { type NamedHost, NothingChanged } from '../refusals.ts';
 
 /** Where packages come from. It builds or downloads only those that a host needs. */
 export interface PackageSource {
@@ -27,7 +27,7 @@ export function keptBuildNotes(
 
 export type Contents = ReadonlyMap<PackageFile, Buffer>;
 
-/** Reads each file once. They stay in memory, so the hosts get exactly the verified bytes. Throws a Refusal. */
+/** Reads each file once. They stay in memory, so the hosts get exactly the verified bytes. Throws NothingChanged. */
 export async function readPackages(
   source: PackageSource,
   steps: readonly { readonly file: PackageFile | null }[],
@@ -36,7 +36,7 @@ export async function readPackages(
   try {
     for (const file of new Set(steps.flatMap((step) => step.file ?? []))) contents.set(file, await source.read(file));
   } catch (error) {
-    throw new Refusal([errorText(error)]);
+    throw new NothingChanged([errorText(error)]);
   }
   return contents;
 }
