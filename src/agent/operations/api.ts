@@ -70,7 +70,8 @@ export type StartRefusal =
 export function stateOf({ exit, cancelledBy }: OperationSummary): string {
   if (exit === null) return cancelledBy === null ? 'running' : 'cancelling';
   if (exit === 0) return 'done';
-  return cancelledBy !== null ? 'cancelled' : exit === 4 ? 'partly done' : 'failed';
+  if (exit === 4) return 'partly done';
+  return cancelledBy === null ? 'failed' : 'cancelled';
 }
 
 export function isOn(operation: Subject, { app, host }: Subject): boolean {

@@ -7,8 +7,8 @@ import { type Grant, outputRefusal, refusalFor } from '../../http/access/rights.
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { failable, type HttpReply, json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import { followedLeader } from '../../verwalter/leader.ts';
-import type { Peers } from '../../verwalter/ports.ts';
-import { noLeaderCode, type OperationsView, operationsPath, type StartRefusal, type Subject } from './api.ts';
+import type { Member, Peers } from '../../verwalter/ports.ts';
+import { isOn, noLeaderCode, type OperationsView, operationsPath, type StartRefusal, type Subject } from './api.ts';
 import type { Runner, RunnerOptions } from './runner.ts';
 import { bytesOf, maxStateBytes, type Operation, type Starter, summaryOf } from './state.ts';
 
@@ -71,10 +71,13 @@ export function operationRoutes(options: RouteOptions): readonly Route[] {
 
 async function passOn(options: RouteOptions, call: Call): Promise<HttpReply> {
   const { peers, http, records, isLeader } = options;
-  const lack = call.verb === 'start' ? lackOfCluster(options) : null;
+  const leader = followedLeader(peers);
+  // An able leader decides, because the operation may be running already.
+  const lack =
+    call.verb === 'follow' ? null : lackAmong(options, isLeader() ? [] : leader ? [leader] : peers.members());
   if (lack !== null) return refused({ code: 'unsupported', error: lack });
   if (isLeader()) return perform(options, call);
-  const addr = followedLeader(peers)?.addr;
+  const addr = leader?.addr;
   const timeoutMs = call.verb === 'follow' ? followMs : changeMs;
   const reply = addr && (await http.postJson(addr, peerPath, call, timeoutMs, maxReplyBytes).catch(() => null));
   if (reply) return reply as HttpReply;
@@ -84,10 +87,9 @@ async function passOn(options: RouteOptions, call: Call): Promise<HttpReply> {
   return json({ error: 'no leader answers at the moment. See:  stellwerk operations', code: noLeaderCode }, 503);
 }
 
-/** Any living host can become the leader that has to continue. */
-function lackOfCluster({ hasKey, peers }: RouteOptions): string | null {
+function lackAmong({ hasKey }: RouteOptions, hosts: readonly Member[]): string | null {
   if (!hasKey) return 'operations need a cluster key';
-  for (const { hostname, version, liveness } of peers.members()) {
+  for (const { hostname, version, liveness } of hosts) {
     const lack = liveness === 'dead' ? null : lackOf(version, 'operations');
     if (lack !== null) return `${hostname} ${lack}`;
   }
@@ -121,7 +123,8 @@ async function named({ runner, records }: RouteOptions, id: string): Promise<Ope
   return found;
 }
 
-async function start({ kinds, runner, clock }: RouteOptions, call: Call): Promise<HttpReply> {
+async function start(options: RouteOptions, call: Call): Promise<HttpReply> {
+  const { kinds, runner, clock, peers } = options;
   const { principal, grant, body } = call;
   const { id, kind: name, input: given } = isObject(body) ? body : {};
   if (typeof id !== 'string' || !/^[0-9a-f]{12}$/.test(id)) return problem(400, 'id: expected 12 hex digits');
@@ -139,6 +142,10 @@ async function start({ kinds, runner, clock }: RouteOptions, call: Call): Promis
   const subject = kind.subject(input);
   const refusal = changeRefusal(grant, subject);
   if (refusal !== null) return problem(403, refusal);
+  // Any living host can become the leader that has to continue.
+  const lack = lackAmong(options, peers.members());
+  if (lack !== null && !runner.list().some((each) => each.id === id || (each.exit === null && isOn(each, subject))))
+    return refused({ code: 'unsupported', error: lack });
   const wanted: Operation = {
     ...{ id, kind: name, ...subject, title: kind.title(input), input },
     ...{ by: personOf(call), starter: { principal, grant }, startedMs: Math.round(clock.wallMs()) },

@@ -126,11 +126,11 @@ describe('an operation', () => {
     expect(changes).toEqual(['undo']);
   });
 
-  it('runs in the command while a host is too old to continue it', async () => {
+  it.each(['h1', 'h2'])('runs in the command while %s is too old for it', async (older) => {
     const { ada, kind, world, states, changes } = withKind(
       async ({ cluster }) => (await cluster.post('/change', 1)) && 4,
     );
-    world.versions.h2 = '0.4.0';
+    world.versions[older] = '0.4.0';
     expect([await runOperation(ada, kind, {}), changes, states()]).toEqual([4, [1], []]);
   });
 
@@ -161,6 +161,13 @@ describe('a second request for a subject', () => {
       { code: 'busy', running: { id } },
     ]);
     expect(states('h1')).toEqual(['running']);
+  });
+
+  it('does not run beside it in the command after an older host has returned', async () => {
+    const { start, world } = withKind((context) => waitFor(context));
+    await start();
+    world.versions.h2 = '0.4.0';
+    expect((await start({}, 'a'.repeat(12))).value).toMatchObject({ id });
   });
 
   it('can replace the running one', async () => {
