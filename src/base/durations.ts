@@ -47,3 +47,7 @@ export function durationInWords(ms: number): string {
 export function formatSeconds(ms: number): string {
   return `${(Math.round(ms / 100) / 10).toFixed(1)} s`;
 }
+
+export function agoText(atMs: number, nowMs = Date.now()): string {
+  return `${formatDuration(nowMs - atMs)} ago`;
+}

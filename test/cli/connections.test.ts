@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { warnOfEndedConnections } from '../../src/apps/deployment/start/unchanged.ts';
+import { endedConnections } from '../../src/apps/deployment/check/scheduler.ts';
 import { checkNames } from '../../src/cli/apps/connections.ts';
 import { answering } from './answering.ts';
 
@@ -40,6 +40,7 @@ it('an unchanged deployment warns of the ended connections that its plan omits',
     { app: 'blog', target: 'api/db', state: 'ended' },
   ];
   const session = answering({ '/v1/connections': { connections } });
-  await warnOfEndedConnections(session, { warnings: ['gone was removed: stellwerk connections allow shop gone/web'] });
-  expect(session.warnings()).toEqual([expect.stringMatching(/stellwerk connections allow shop api\/web$/)]);
+  const plan = { warnings: ['gone was removed: stellwerk connections allow shop gone/web'] };
+  const found = await endedConnections({ session, plan, isUnchanged: true } as never);
+  expect(found.map(({ text }) => text)).toEqual([expect.stringMatching(/stellwerk connections allow shop api\/web$/)]);
 });

@@ -1,7 +1,9 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { warnOfFormerSecrets } from '../../src/apps/deployment/check/former-secrets.ts';
+import { outdatedSecrets } from '../../src/apps/deployment/check/secrets.ts';
+import { appView } from '../../src/apps/deployment/cluster/requests.ts';
+import type { Session } from '../../src/apps/deployment/session.ts';
+import { runRollback } from '../../src/cli/apps/deploy/rollback.ts';
 import { secret } from '../../src/cli/apps/deploy/secret.ts';
-import { rollBack } from '../../src/cli/apps/volume/rollback.ts';
 import { connectTo } from '../../src/cli/remote/connect.ts';
 import { answering } from './answering.ts';
 
@@ -25,11 +27,17 @@ const sealed = (key: string, value: string): string => `v2:${key.repeat(8)}:nnnn
 function shop(secrets: object, release: number | null = 5) {
   const session = answering({
     '/v1/apps/shop': { release, releases: [{ number: 5, at: 100 }], updates: [] },
-    '/v1/apps/shop/releases/5': { processes: {}, secrets: { API_KEY: sealed('k', 'a') } },
+    '/v1/apps/shop/releases/5': { processes: {}, routes: [], secrets: { API_KEY: sealed('k', 'a') } },
+    '/v1/apps/shop/plan': { refusal: null, warnings: [] },
     '/v1/apps/shop/secrets': { secrets },
   });
   vi.mocked(connectTo).mockResolvedValue({ ...session.cluster, close: () => {} });
   return session;
+}
+
+async function warningsOf(session: Session): Promise<readonly string[]> {
+  const view = await appView(session.cluster, 'shop');
+  return (await outdatedSecrets({ session, view })).map(({ text }) => text);
 }
 
 function capture(stream: NodeJS.WriteStream): () => string {
@@ -39,7 +47,9 @@ function capture(stream: NodeJS.WriteStream): () => string {
 
 it('a rollback warns of a former value', async () => {
   const said = capture(process.stderr);
-  await rollBack(shop({ API_KEY: { sealed: sealed('k', 'b'), at: 200 } }) as never, 'shop', 5, { yes: true } as never);
+  await runRollback(shop({ API_KEY: { sealed: sealed('k', 'b'), at: 200 } }) as never, 'shop', 5, {
+    yes: true,
+  } as never);
   expect(said()).toMatch(/warning: r5 has a former value.*stellwerk secrets set shop API_KEY\n/);
 });
 
@@ -50,14 +60,12 @@ it.each([
   ['a later value under a new key', sealed('l', 'b'), 200, 1],
 ])('judges %s', async (_, sealed, at, count) => {
   const session = shop({ API_KEY: { sealed, at } });
-  await warnOfFormerSecrets(session);
-  expect(session.warnings()).toHaveLength(count);
+  expect(await warningsOf(session)).toHaveLength(count);
 });
 
 it('a removed secret that has returned can be removed again', async () => {
   const [session, said] = [shop({}), capture(process.stdout)];
-  await warnOfFormerSecrets(session);
-  expect(session.warnings()).toEqual([expect.stringMatching(/stellwerk secrets remove shop API_KEY$/)]);
+  expect(await warningsOf(session)).toEqual([expect.stringMatching(/stellwerk secrets remove shop API_KEY$/)]);
   await secret('shop', 'API_KEY', { remove: true } as never);
   expect([said(), process.exitCode]).toEqual([expect.stringContaining('r5 with secret API_KEY removed'), 0]);
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { httpsWarnings } from '../../src/apps/deployment/check/https-warnings.ts';
 import type { Report } from '../../src/apps/deployment/report.ts';
+import { httpsWarnings } from '../../src/apps/deployment/start/https-warnings.ts';
 import { UpdatePrinter } from '../../src/apps/deployment/start/update-printer.ts';
 import type { AppView, UpdateView } from '../../src/apps/model/api.ts';
 import { filesOf } from '../apps/project/starter/project.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { tagDoubts } from '../../src/apps/deployment/deploy.ts';
-import type { Session } from '../../src/apps/deployment/session.ts';
+import type { Candidate } from '../../src/apps/deployment/candidate.ts';
+import { changedTags } from '../../src/apps/deployment/check/differences.ts';
 import type { Release } from '../../src/apps/model/release.ts';
 import type { BuildContext } from '../../src/apps/project/sources/source.ts';
 
@@ -11,13 +11,13 @@ const releaseWith = (digest: string) =>
   }) as unknown as Release;
 
 function said({ pull = false, keys = {}, compose = false }) {
-  const notes: string[] = [];
-  const session = { report: { note: (text: string) => void notes.push(text) } } as Session;
   const context = {
     pull,
     project: { compose, manifest: { processes: [{ name: 'db', keys }] } },
   } as unknown as BuildContext;
-  return { warnings: tagDoubts(session, context, releaseWith('b'), releaseWith('a')), notes };
+  const found = changedTags({ build: { context }, release: releaseWith('b'), old: releaseWith('a') } as Candidate);
+  const texts = (wanted: string) => found.filter(({ severity }) => severity === wanted).map(({ text }) => text);
+  return { warnings: texts('doubt'), notes: texts('note') };
 }
 
 it.each([
@@ -30,4 +30,14 @@ it.each([
 
 it.each([{ pull: true }, { keys: { pull: 'always' } }])('a moved tag is only noted with %j', (wish) => {
   expect(said(wish)).toEqual({ warnings: [], notes: [moved] });
+});
+
+it.each([
+  ['promotion', 'doubt'],
+  ['kept', 'warning'],
+  ['rollback', 'warning'],
+])('a moved tag in a change of the kind %s is a %s', (kind, severity) => {
+  expect(changedTags({ kind, release: releaseWith('b'), old: releaseWith('a') } as Candidate)).toEqual([
+    { code: 'tag-moved', severity, text: moved },
+  ]);
 });

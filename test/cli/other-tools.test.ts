@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { nameDoubt } from '../../src/apps/deployment/check/name-doubt.ts';
+import { nameDoubt } from '../../src/apps/deployment/check/request.ts';
 import { commandLine } from '../../src/cli/program/command-lines.ts';
 import { isCommandName } from '../../src/cli/program/names.ts';
 import { withVerbFirst } from '../../src/cli/program/noun.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { siteDoubts } from '../../src/apps/deployment/sites/site-doubts.ts';
+import { siteDoubts } from '../../src/apps/deployment/check/site-doubts.ts';
 import { programOf } from '../support/model-cluster.ts';
 
 /** The site of the command has an asterisk. */

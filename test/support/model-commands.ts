@@ -1,12 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
+import type { SessionOptions } from '../../src/apps/deployment/session.ts';
 import type { AppView } from '../../src/apps/model/api.ts';
 import type { StandbysView } from '../../src/apps/model/standby-view.ts';
 import { ensureText } from '../../src/apps/setup/files.ts';
 import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { accepted, agentClient } from '../../src/client/agent.ts';
+import type { ClusterOptions } from '../../src/client/cluster.ts';
 import { readTokens } from '../../src/http/access/token.ts';
+import type { Route } from '../../src/http/route.ts';
 import { startHttp } from '../../src/http/server.ts';
 import { generateKey, privateKeyText } from '../../src/ssh/private-key.ts';
 import { type Outcome, runInProcess } from './in-process.ts';
@@ -21,6 +24,8 @@ export interface ModelOptions {
   readonly people?: Readonly<Record<string, string>>;
   /** For a model that is a part of a larger simulation. Default: one of its rounds. */
   readonly step?: Step;
+  /** For what the model lacks. */
+  readonly routes?: readonly Route[];
   readonly standbys?: () => StandbysView;
 }
 
@@ -36,6 +41,8 @@ export interface ModelRun {
 export interface ModelCommands {
   readonly model: ModelCluster;
   readonly clock: ModelClock;
+  /** For a client other than the command line, with the rights of root. */
+  readonly access: ClusterOptions & Pick<SessionOptions, 'upload'>;
   /** Spaces separate the words of the line. */
   run(line: string, options?: ModelRun): Promise<Outcome>;
   /** Like `run`, but asserts the exit code, and returns the output. */
@@ -70,7 +77,7 @@ export async function modelCommands(model = new ModelCluster(3), options: ModelO
   await clock.press({ role: 'hosts', action: 'domain', name: 'apps.test' });
   const routes = modelRoutes({ model, clock, uploads, standbys: options.standbys ?? (() => null) });
   // The server would share answers for a span of real time.
-  const unshared = routes.map((route) => ({ ...route, unshared: true }));
+  const unshared = [...routes, ...(options.routes ?? [])].map((route) => ({ ...route, unshared: true }));
   const server = await startHttp({ host: '127.0.0.1', port: 0, tokens, routes: unshared });
   onTestFinished(() => server.stop(0));
 
@@ -87,6 +94,14 @@ export async function modelCommands(model = new ModelCluster(3), options: ModelO
   return {
     model,
     clock,
+    access: {
+      to: `127.0.0.1:${server.port}`,
+      tokenFile,
+      as: 'root',
+      identity: join(home, '.ssh/id_ed25519'),
+      clock,
+      upload: (wish) => uploads.upload(wish),
+    },
     run,
     async exits(code, line, how) {
       const outcome = await run(line, how);

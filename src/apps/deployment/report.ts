@@ -1,13 +1,10 @@
 import { stripVTControlCharacters } from 'node:util';
+import { formatSeconds } from '../../base/durations.ts';
 import type { LogLine } from '../model/logs.ts';
 
 const textWidth = 68;
 /** How often a step that is under way is shown without a terminal. */
 const reminderMs = 10_000;
-
-export function seconds(ms: number): string {
-  return `${(tenths(ms) / 1000).toFixed(1)} s`;
-}
 
 /** Rounds to a tenth of a second. */
 function tenths(ms: number): number {
@@ -70,7 +67,7 @@ export class Report {
     const startMs = this.#totalMs;
     this.#totalMs = Math.max(startMs, Math.round(endMs - this.#startMs));
     this.print({ kind: 'step', step, text, ms: this.#totalMs - startMs }, [
-      `${stepLine(step, first.padEnd(textWidth))} ${seconds(tenths(this.#totalMs) - tenths(startMs)).padStart(7)}`,
+      `${stepLine(step, first.padEnd(textWidth))} ${formatSeconds(tenths(this.#totalMs) - tenths(startMs)).padStart(7)}`,
       ...more.map((line) => stepLine('', line)),
     ]);
   }
@@ -78,7 +75,7 @@ export class Report {
   /** Work within a step that is printed later. Several parts may overlap. */
   part(step: string, text: string, ms: number): void {
     this.print({ kind: 'step', step, text, ms: Math.round(ms), part: true }, [
-      stepLine(step, `${text} (${seconds(ms)})`),
+      stepLine(step, `${text} (${formatSeconds(ms)})`),
     ]);
   }
 
@@ -107,10 +104,10 @@ export class Report {
   }
 
   /** Each text is printed once. */
-  warn(text: string): void {
+  warn(text: string, code?: string): void {
     if (this.#warnings.has(text)) return;
     this.#warnings.add(text);
-    this.print({ kind: 'warning', text }, [`warning: ${text}`], true);
+    this.print({ kind: 'warning', text, ...(code && { code }) }, [`warning: ${text}`], true);
   }
 }
 

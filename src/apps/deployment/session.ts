@@ -20,7 +20,11 @@ export interface SessionOptions extends Pick<ClusterOptions, 'to' | 'identity'> 
   readonly takeFrom?: readonly string[];
   readonly allowUnrelatedHistories?: boolean;
   readonly allowVersionChange?: boolean;
-  /** Nobody is asked. */
+  /** Nothing is sent, so nobody is asked. */
+  readonly plan?: boolean;
+  /** All questions are answered, so `strict` has no effect. */
+  readonly yes?: boolean;
+  /** A question is a failure. */
   readonly strict?: boolean;
   /** These two concern only stages. */
   readonly expires?: number | 'never';
@@ -74,4 +78,9 @@ export function storedRelease({ cluster, app }: Session, number: number): Promis
 export async function servingRelease(session: Session, view?: AppView | null): Promise<Release | null> {
   const number = (view === undefined ? await appView(session.cluster, session.app) : view)?.release;
   return number == null ? null : storedRelease(session, number);
+}
+
+/** Like `servingRelease`, but null after a failure. A deployment must be able to replace a release that no host can read. */
+export function readableRelease(session: Session, view: AppView | null): Promise<Release | null> {
+  return servingRelease(session, view).catch(() => null);
 }

@@ -1,11 +1,8 @@
 // The part of `deploy` that is particular to stages.
 
 import { resolve } from '../../base/local-path.ts';
-import { clockOf } from '../../client/clock.ts';
 import { listText } from '../changes/settings.ts';
-import type { AppView } from '../model/api.ts';
-import { expiryText } from '../model/stage-view.ts';
-import { production, stageOf } from '../model/stages.ts';
+import { production } from '../model/stages.ts';
 import { type Built, buildVariants } from '../project/build.ts';
 import type { ComposeOptions } from '../project/compose/options.ts';
 import { withDatabases } from '../project/databases.ts';
@@ -16,10 +13,8 @@ import { stagedProject } from '../project/stages/manifest.ts';
 import { inStage } from '../project/stages/names.ts';
 import { anyStage, matchingKeys } from '../project/stages/select.ts';
 import { promotionOf, type Variant } from '../project/stages/variants.ts';
-import { upgradeText } from '../project/upgrade-text.ts';
 import { keptValue } from './build/kept-values.ts';
 import { namedByPrograms } from './build/release-secrets.ts';
-import { appsView, appView, sendAction } from './cluster/requests.ts';
 import { type OpenedProject, openProject } from './read/open-project.ts';
 import type { Session, Workspace } from './session.ts';
 
@@ -37,7 +32,7 @@ export async function openStagedProject(
   app: string | undefined,
   selection: ComposeOptions,
   stage: string,
-): Promise<OpenedProject & { readonly base: Project }> {
+): Promise<OpenedProject> {
   const envFile = selection.envFile ?? envFilesOf(workspace.folder, stage);
   const opened = await openProject(workspace, app, { ...selection, ...(envFile && { envFile }) }, { stage });
   const session = await workspace.connect(inStage(opened.session.app, stage));
@@ -60,17 +55,6 @@ function openStage({ report }: Session, project: Project, stage: string, hasEnvF
   return staged;
 }
 
-/** Refuses before the build what the scheduler would refuse after it. */
-export async function checkStage({ app, cluster, options }: Session): Promise<void> {
-  const { outdated = cluster.targets().slice(0, 1), apps = [] } = await appsView(cluster, app);
-  if (outdated.length > 0) throw new Error(upgradeText('a stage', outdated));
-  const view = apps.find(({ name }) => name === app);
-  if (typeof options.expires === 'number' && view !== undefined && !view.removing && view.expiresAt === undefined)
-    throw new Error(
-      `${app} was deployed without --expires, so it and its data stay. To replace it with a stage that expires, first run: stellwerk apps remove ${app} --volumes`,
-    );
-}
-
 /** `context.project` is that of the stage, and `base` that of production. */
 export async function buildStage(context: BuildContext, base: Project, settings: Settings): Promise<Built> {
   const keys = [...new Set([anyStage, ...(base.manifest.keys.stages?.keys() ?? [])])];
@@ -91,21 +75,4 @@ export async function buildStage(context: BuildContext, base: Project, settings:
   });
   const own = all.at(-1) as Built;
   return { ...own, content: { ...own.content, promotion: promotionOf(Object.fromEntries(variants), own.content) } };
-}
-
-/** An unchanged release renews the expiry like any other. */
-export async function renewExpiry(session: Session, { expiresAt }: AppView): Promise<void> {
-  const { app, cluster, options } = session;
-  if (expiresAt === undefined && options.expires === undefined) return;
-  const wish = options.expires === undefined ? {} : { expiresAfterMs: options.expires };
-  const { revision } = await sendAction(cluster, app, { action: 'expire', ...wish });
-  const view = await appView(cluster, app, '');
-  if (view !== null && view.revision < revision) await appView(cluster, app, view.tag);
-}
-
-export async function printExpiry({ app, cluster, report }: Session): Promise<void> {
-  const expiresAt = (await appView(cluster, app, ''))?.expiresAt;
-  if (expiresAt === undefined) return;
-  const text = `${app} is the stage ${stageOf(app)?.stage}. ${expiryText(expiresAt, clockOf(cluster).wallMs())}`;
-  report.print({ kind: 'expiry', app, expiresAt }, [text]);
 }

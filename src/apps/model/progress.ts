@@ -28,19 +28,21 @@ export function updateIn(
 }
 
 /** For a release that is based on the serving one. It would cancel an update, and the scheduler would refuse the other cases. */
-export function requireIdle({ name, updates, lock, stopped, standby }: AppView): void {
+export function notIdleText({ name, updates, lock, stopped, standby }: AppView): string | null {
   if (updates[0]?.outcome === 'running')
-    throw new Error(`r${updates[0].release} of ${name} is being deployed; try again when that has ended`);
+    return `r${updates[0].release} of ${name} is being deployed; try again when that has ended`;
   if (lock)
-    throw new Error(
-      `${name} is locked by ${lock.by}: ${lock.reason}\nTo release the lock: stellwerk apps unlock ${name}`,
-    );
+    return `${name} is locked by ${lock.by}: ${lock.reason}\nTo release the lock: stellwerk apps unlock ${name}`;
   const elsewhere = elsewhereText(name, standby);
-  if (elsewhere !== null) throw new Error(elsewhere);
+  if (elsewhere !== null) return elsewhere;
   if (stopped)
-    throw new Error(
-      `${name} was stopped by ${stopped.by}${stopped.reason ? ` for ${stopped.reason}` : ''}. Start it first: stellwerk apps start ${name}`,
-    );
+    return `${name} was stopped by ${stopped.by}${stopped.reason ? ` for ${stopped.reason}` : ''}. Start it first: stellwerk apps start ${name}`;
+  return null;
+}
+
+export function requireIdle(view: AppView): void {
+  const text = notIdleText(view);
+  if (text !== null) throw new Error(text);
 }
 
 export function instancesOf({ processes }: AppView): readonly InstanceView[] {

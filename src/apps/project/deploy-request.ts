@@ -13,15 +13,6 @@ export interface RequestOptions extends ComposeOptions {
   readonly cache: boolean;
   readonly pull?: boolean;
   readonly verbose: boolean;
-  readonly plan: boolean;
-  readonly yes: boolean;
-  readonly strict?: boolean;
-}
-
-export interface StageRequest {
-  readonly name: string;
-  /** The app with whose data its new volumes start. */
-  readonly dataFrom: string | null;
 }
 
 /** A release that the cluster has kept. */
@@ -46,26 +37,19 @@ export interface DeployRequest {
   /** The name of production, also for a stage. Undefined: that of the project. */
   readonly app: string | undefined;
   /** Null: production. */
-  readonly stage: StageRequest | null;
+  readonly stage: string | null;
   readonly source: KeptSource | ProjectSource;
-  /** Nothing is sent. */
-  readonly isPlan: boolean;
-  /** Warnings need no confirmation. */
-  readonly yes: boolean;
-  /** A warning that needs a confirmation is a failure. */
-  readonly strict: boolean;
 }
 
 /** `given` may name a stage, as `shop_staging` does. Throws a UsageError if the options contradict each other. */
 export function deployRequest(given: string | undefined, options: RequestOptions): DeployRequest {
   const own = given === undefined ? null : stageOf(inStage(given, options.stage));
   const stage = stageRequest(own?.stage ?? options.stage ?? production, options);
-  const { plan: isPlan, yes, strict = false } = options;
-  return { app: own?.app ?? given, stage, source: sourceOf(options), isPlan, yes, strict };
+  return { app: own?.app ?? given, stage, source: sourceOf(options) };
 }
 
-function stageRequest(name: string, { expires, dataFrom }: RequestOptions): StageRequest | null {
-  if (name !== production) return { name, dataFrom: dataFrom ?? null };
+function stageRequest(name: string, { expires, dataFrom }: RequestOptions): string | null {
+  if (name !== production) return name;
   if (expires !== undefined) throw new UsageError('only a stage can expire; add --stage NAME');
   if (dataFrom !== undefined) throw new UsageError('only a stage can start with other data; add --stage NAME');
   return null;

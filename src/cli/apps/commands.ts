@@ -10,11 +10,11 @@ import { inSession, onCluster, type Session } from '../remote/session.ts';
 import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { type RemoveOptions, remove, scale, setPause } from './change.ts';
+import type { RollbackOptions } from './deploy/rollback.ts';
 import { type MoveOptions, move } from './move.ts';
 import { type StageOptions, withStage } from './stage-option.ts';
 import { topLines } from './status-text.ts';
 import { detailLines, detailSeconds } from './top-details.ts';
-import type { RollbackOptions } from './volume/rollback.ts';
 
 export function forApp(name: string, description: string): Command {
   return withStage(new Command(name))
@@ -78,8 +78,8 @@ export function rollbackCommand(): Command {
           releasePattern.test(first) &&
           (await session.ownApp()) !== null;
         const [named, to] = isRelease ? [undefined, releaseNumber(first)] : [first, second];
-        const { rollBack } = await import('./volume/rollback.ts');
-        return rollBack(session, await session.appOr(named), to, options);
+        const { runRollback } = await import('./deploy/rollback.ts');
+        return runRollback(session, await session.appOr(named), to, options);
       }),
     );
   return withNotes(command, {

@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
 import { deployRequest } from '../../../src/apps/project/deploy-request.ts';
 
-const usual = { builder: 'vagga', cache: true, verbose: false, plan: false, yes: false } as const;
+const usual = { builder: 'vagga', cache: true, verbose: false } as const;
 
 it('takes the stage from the name of the app or from --stage', () => {
-  const staging = { app: 'shop', stage: { name: 'staging', dataFrom: null } };
+  const staging = { app: 'shop', stage: 'staging' };
   expect(deployRequest('shop_staging', usual)).toMatchObject(staging);
   expect(deployRequest('shop', { ...usual, stage: 'staging' })).toMatchObject(staging);
   expect(deployRequest('shop', { ...usual, stage: 'production' })).toMatchObject({ app: 'shop', stage: null });
   expect(deployRequest(undefined, { ...usual, stage: 'qa', dataFrom: 'shop' })).toMatchObject({
     app: undefined,
-    stage: { name: 'qa', dataFrom: 'shop' },
+    stage: 'qa',
   });
 });
 

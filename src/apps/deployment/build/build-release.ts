@@ -16,14 +16,13 @@ import type { Settings } from '../../project/settings.ts';
 import type { BuildContext } from '../../project/sources/source.ts';
 import { adviceInStage } from '../../project/stages/names.ts';
 import { uncommittedFiles } from '../../project/uncommitted.ts';
-import { type Passwords, withPasswords } from '../databases.ts';
 import type { ComposeDeployment } from '../read/compose.ts';
 import { signerOf } from '../send/send.ts';
 import { type Session, secretsOf, servingRelease } from '../session.ts';
 import { hostsForBuild } from './hosts.ts';
 import { keptValue, lackingValues, withSourceEnv } from './kept-values.ts';
 import { unpublishedIn } from './published.ts';
-import { chooseSecrets, seal } from './release-secrets.ts';
+import { chooseSecrets, type Passwords, seal, withPasswords } from './release-secrets.ts';
 
 export interface BuildWish extends Pick<BuildContext, 'upgraded'> {
   /** Of an earlier build of the same project. */

@@ -4,7 +4,7 @@ import { toBytes } from '../../../base/byte-text.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
 import type { Release } from '../../model/release.ts';
 import { siteFolder, type Unpublished } from '../../project/private-files.ts';
-import { imageReader } from '../cluster/planned-changes.ts';
+import { imageReader } from '../cluster/image-reader.ts';
 import { appView } from '../cluster/requests.ts';
 import type { Session } from '../session.ts';
 

@@ -1,16 +1,15 @@
 // Selects the secrets of a new release.
 
-import { accepted } from '../../../client/agent.ts';
-import { clockOf } from '../../../client/clock.ts';
+import { randomBytes } from 'node:crypto';
 import { sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
 import type { SecretsView } from '../../model/api.ts';
-import type { Release } from '../../model/release.ts';
+import type { DatabaseFacts, Release } from '../../model/release.ts';
 import type { Project } from '../../project/locate.ts';
 import type { Manifest } from '../../project/manifest/manifest.ts';
 import { otherSecrets } from '../../project/manifest/secret-keys.ts';
 import { referredNames } from '../../project/program/references.ts';
 import type { Settings } from '../../project/settings.ts';
-import { patiently } from '../cluster/requests.ts';
+import { posted } from '../cluster/requests.ts';
 import type { Session } from '../session.ts';
 
 /** The databases of `project` must be processes already. */
@@ -112,8 +111,28 @@ export async function storeSecrets(
     takesSeveral === true && changes.size > 1
       ? [{ secrets: Object.fromEntries(changes) }]
       : [...changes].map(([name, sealed]) => ({ name, sealed }));
-  for (const body of bodies)
-    accepted(
-      await patiently(clockOf(cluster), () => cluster.post(`/v1/apps/${app}/secrets`, body, { timeoutMs: 30_000 })),
-    );
+  for (const body of bodies) await posted(cluster, `/v1/apps/${app}/secrets`, body);
+}
+
+export interface Passwords {
+  /** The secrets of the app with the new passwords. */
+  readonly known: SecretsView;
+  /** Call it before the release is sent, so that the next one gets the same passwords. */
+  store(): Promise<void>;
+}
+
+/** Generates the passwords that are not set. Nobody sees them. */
+export function withPasswords(
+  session: Session,
+  known: SecretsView,
+  processes: readonly { readonly database?: DatabaseFacts }[],
+): Passwords {
+  const names = processes.flatMap(({ database }) => database?.password ?? []);
+  const missing = names.filter((name) => !Object.hasOwn(known.secrets, name));
+  const added = missing.map((name) => [name, seal(session, known, randomBytes(24).toString('hex'))] as const);
+  const entries = added.map(([name, sealed]) => [name, { sealed, at: Date.now(), by: session.cluster.user }]);
+  return {
+    known: { ...known, secrets: { ...known.secrets, ...Object.fromEntries(entries) } },
+    store: () => storeSecrets(session, new Map(added), known),
+  };
 }

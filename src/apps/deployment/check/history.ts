@@ -4,14 +4,24 @@ import { counted } from '../../../base/quantities.ts';
 import type { HistoryClaim, ReleaseView } from '../../model/api.ts';
 import { stageOf } from '../../model/stages.ts';
 import { distanceTo, firstCommits } from '../../project/git.ts';
+import type { Candidate } from '../candidate.ts';
+import { servingIn } from '../candidate.ts';
+import type { Findings } from './finding.ts';
+import { findings } from './finding.ts';
 
 export function historyClaim(folder: string, allowsUnrelated: boolean | undefined): HistoryClaim {
   const history = firstCommits(folder)?.join(' ');
   return { ...(history && { history }), ...(allowsUnrelated && { unrelated: true }) };
 }
 
+export function undoneCommits({ session, view, build, wishes = {}, plan }: Candidate): Findings {
+  // The scheduler refuses an unrelated history, which `git pull` does not mend.
+  if (!build || plan?.refusal) return [];
+  return findings('doubt', 'commits-undone', historyDoubts(session.app, build.project.folder, wishes, servingIn(view)));
+}
+
 /** A stage often changes between branches, and a shallow clone lacks most commits that it follows. */
-export function historyDoubts(
+function historyDoubts(
   app: string,
   folder: string,
   { history, unrelated }: HistoryClaim,

@@ -1,11 +1,11 @@
 // Reads the releases that the cluster has kept.
 
-import { accepted } from '../../../client/agent.ts';
-import { clockOf } from '../../../client/clock.ts';
+import type { AgentClient } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import type { Comparison } from '../../changes/compare.ts';
 import type { AppView, ReleaseView } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
-import { patiently } from './requests.ts';
+import { fetched, fetchedOrNull } from './requests.ts';
 
 /** Without a number, the one that serves. Throws if there is none. */
 export function releaseIn({ name, release, releases }: AppView, number: number | null = release): ReleaseView {
@@ -20,9 +20,7 @@ export async function keptRelease(
   app: string,
   number: number,
 ): Promise<Release> {
-  return accepted(
-    await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${app}/releases/${number}`)),
-  ) as Release;
+  return fetched(cluster, `/v1/apps/${app}/releases/${number}`);
 }
 
 /** The release that served before the one that serves. After a rollback, it has a higher number. */
@@ -34,4 +32,15 @@ export function releaseBefore({
   const served = releases.filter(({ state }) => state === 'served').map(({ number }) => number);
   const replaced = updates.find((each) => each.release === release && served.includes(each.from ?? 0))?.from;
   return replaced ?? served.find((number) => number < (release ?? 0)) ?? served[0];
+}
+
+/** Compares two releases of the cluster. Null: the agent cannot, which must not disturb a deployment. */
+export async function keptComparison(
+  client: Pick<AgentClient, 'get'>,
+  app: string,
+  from: number,
+  to: number,
+): Promise<Comparison | null> {
+  const found = await fetchedOrNull<Comparison>(client, `/v1/apps/${app}/changes?from=${from}&to=${to}`);
+  return found?.changes ? found : null;
 }

@@ -177,6 +177,11 @@ export async function fetched<T>(cluster: Reader, path: string): Promise<T> {
   return accepted(await patiently(clockOf(cluster), () => cluster.get(path))) as T;
 }
 
+/** Like `fetched`, for a request that can be repeated. */
+export async function posted<T>(cluster: Pick<Cluster, 'post' | 'clock'>, path: string, body: unknown): Promise<T> {
+  return accepted(await patiently(clockOf(cluster), () => cluster.post(path, body, { timeoutMs: 30_000 }))) as T;
+}
+
 /** For a request whose failure must not change the result of a command. */
 export async function fetchedOrNull<T>(cluster: Pick<Cluster, 'get'>, path: string): Promise<T | null> {
   const reply = await cluster.get(path).catch(() => null);
@@ -191,7 +196,7 @@ export async function appView(cluster: Reader, app: string, unless?: string): Pr
 }
 
 export async function placedImagesOf(cluster: Reader): Promise<PlacedImages> {
-  return accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/sync/ready'))) as PlacedImages;
+  return fetched(cluster, '/v1/sync/ready');
 }
 
 /** With `only`, the answer may leave out all other apps. */

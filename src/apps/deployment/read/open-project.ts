@@ -19,6 +19,8 @@ import { withImage } from './image-option.ts';
 export interface OpenedProject {
   readonly session: Session;
   readonly project: Project;
+  /** With it, `project` is a stage of this one. */
+  readonly base?: Project;
   readonly compose?: ComposeDeployment;
 }
 

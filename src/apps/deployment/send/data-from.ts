@@ -2,30 +2,15 @@
 
 import { formatBytes } from '../../../base/quantities.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
-import { clockOf } from '../../../client/clock.ts';
-import { UsageError } from '../../../client/exits.ts';
-import { refusalFor } from '../../../http/access/rights.ts';
 import { otherVersionRefusal, otherVersions } from '../../databases/other-versions.ts';
 import type { PlanAnswer } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
 import type { StageWishes } from '../../model/stages.ts';
 import type { VolumeView } from '../../storage/model/view.ts';
 import { copy } from '../../storage/tar/client.ts';
-import { appNamed, appsView, patiently } from '../cluster/requests.ts';
+import type { Checked } from '../candidate.ts';
 import { titleOf, volumesOn } from '../cluster/volumes.ts';
 import type { Session } from '../session.ts';
-
-/** Refuses before the build what the hosts would refuse after it. */
-export async function checkSource({ app, cluster }: Session, source: string): Promise<void> {
-  if (source === app) throw new UsageError('--data-from names the stage itself');
-  appNamed(await appsView(cluster, source), source);
-  const person = accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/session'))) as {
-    scheduler_roles: string[] | null;
-  };
-  const refusal = refusalFor({ role: 'act', schedulerRoles: person.scheduler_roles }, source);
-  if (refusal !== null) throw new Error(`--data-from needs the right to act on ${source}, but ${refusal}`);
-}
 
 function usersOf({ processes, jobs }: Release) {
   return Object.entries({ ...processes, ...jobs }).map(([name, { volumes = [] }]) => ({ name, volumes }));
@@ -78,13 +63,7 @@ export function plannedHost(release: Release, { processes }: PlanAnswer, volume:
   return undefined;
 }
 
-/** `volumes` are those of one app. */
-export async function copyData(
-  session: Session,
-  volumes: readonly VolumeView[],
-  release: Release,
-  plan: PlanAnswer,
-): Promise<NonNullable<StageWishes['data']>> {
+export async function copyData({ session, seeds: volumes = [], release, plan }: Checked): Promise<StageWishes['data']> {
   const { app, cluster, report } = session;
   const source = volumes[0]?.app ?? '';
   const bytes = new Map<string, number>();

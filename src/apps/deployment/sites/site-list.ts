@@ -1,13 +1,11 @@
 // Connects to the sites of a project, and changes them one after the other.
 
-import { accepted } from '../../../client/agent.ts';
-import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
 import { type DatacentersView, datacentersPath } from '../../../datacenters/api.ts';
 import { type AppSites, otherSites, siteOfJobs, toEach } from '../../model/app-sites.ts';
-import { appsView, patiently } from '../cluster/requests.ts';
+import { appsView, fetched } from '../cluster/requests.ts';
 import { requireOfHosts } from '../cluster/spread-action.ts';
 import type { Connect, Connections } from '../session.ts';
 
@@ -19,7 +17,7 @@ export interface Site {
 
 /** Throws if a site among `names` has an older host, whose leader would ignore the list and run the jobs. */
 async function siteNameOf(cluster: Cluster, names: readonly string[]): Promise<string | null> {
-  const { self } = accepted(await patiently(clockOf(cluster), () => cluster.get(datacentersPath))) as DatacentersView;
+  const { self } = await fetched<DatacentersView>(cluster, datacentersPath);
   if (self !== null && names.includes(self)) requireOfHosts(cluster, await appsView(cluster, ''), 'app-sites');
   return self;
 }

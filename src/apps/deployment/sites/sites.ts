@@ -1,99 +1,59 @@
 // Deploys a project to its cluster, or to each of its sites.
 
 import { isDeepStrictEqual } from 'node:util';
-import { exits, UsageError } from '../../../client/exits.ts';
+import { exits } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
-import type { AppView } from '../../model/api.ts';
 import { otherSites, siteOfJobs } from '../../model/app-sites.ts';
-import type { Release } from '../../model/release.ts';
-import { usedVolumes } from '../../model/state.ts';
 import { ManifestError } from '../../project/failure.ts';
-import { type Consent, requireConsent } from '../check/questions.ts';
+import type { Checked } from '../candidate.ts';
+import { siteFindings } from '../check/checks.ts';
+import { decide, requireConsent } from '../check/decide.ts';
+import { certificateWarnings } from '../check/site-comparison.ts';
 import { spreadAction } from '../cluster/spread-action.ts';
-import type { Connect, Connections, Session } from '../session.ts';
-import { certificateWarnings, imageDoubts, secretDoubts, variableDoubts } from './site-comparison.ts';
-import { siteDoubts } from './site-doubts.ts';
+import { deliver } from '../deliver.ts';
+import type { Connect, Connections } from '../session.ts';
 import { adviceNote, inTurn, openSites } from './site-list.ts';
 
-/** A release that is built, and that its cluster would accept. Nothing has changed yet. */
-export interface Checked {
-  readonly session: Session;
-  readonly release: Release;
-  /** Null: the cluster does not have the app. */
-  readonly view: AppView | null;
-  /** The release already serves. */
-  readonly isUnchanged: boolean;
-  /** Deploys it, or prints the plan. Returns the exit code. */
-  run(): Promise<number>;
-}
-
-export interface SitesWish extends Consent {
-  /** The key `sites`. */
-  readonly names: readonly string[] | null;
-}
-
-/** No site changes unless all accept their release. */
+/** `names` is the key `sites`. No site changes unless all accept their release. */
 export async function deployToSites(
   connections: Connections,
-  wish: SitesWish,
-  check: (connect: Connect) => Promise<Checked>,
+  names: readonly string[] | null,
+  check: (connect: Connect, earlier: Checked | undefined) => Promise<Checked>,
 ): Promise<number> {
   const { report } = connections;
-  const opened = await openSites(connections, wish.names);
+  const opened = await openSites(connections, names);
   const isAlone = opened.length === 1;
   const all: Checked[] = [];
   for (const { sites, connect } of opened) {
     if (!isAlone) report.print({ kind: 'check', site: sites?.here }, [`Checking the site ${sites?.here}`]);
-    const checked = await check(connect).catch((error: Error) => {
+    const checked = await check(connect, all.at(-1)).catch((error: Error) => {
       if (!isAlone && !(error instanceof ManifestError))
         error.message += `\nThat concerns the site ${sites?.here}. No site was changed.${adviceNote(sites)}`;
       throw error;
     });
-    refuseVolumes(checked);
     all.push(checked);
   }
-  const doubts = [
-    ...all.flatMap((each) => doubtsOf(each, isAlone)),
-    ...imageDoubts(all),
-    ...secretDoubts(all),
-    ...variableDoubts(all),
-  ];
-  for (const doubt of doubts) report.warn(doubt);
-  const planCode = wish.isPlan ? await printPlans(connections, all) : null;
-  if (doubts.length > 0) await requireConsent(report, wish);
+  const { question } = decide(connections, siteFindings(all));
+  const planCode = connections.options.plan ? await printPlans(connections, all) : null;
+  await requireConsent(connections, question);
   if (planCode !== null) return planCode;
   await handOverJobs(all);
   const [first] = all;
   if (isAlone && first !== undefined) return deployAlone(first);
-  const turns = all.map(({ session, run }) => ({ ...session, run }));
+  const turns = all.map((each) => ({ ...each.session, run: () => deliver(each) }));
   const code = await inTurn(connections, turns, (done) => remedy(all, done));
   if (code === exits.fine) for (const text of await certificateWarnings(all)) report.warn(text);
   return code;
 }
 
-function refuseVolumes({ session, release }: Checked): void {
-  const [volume] = usedVolumes(release);
-  if (session.sites !== undefined && volume !== undefined)
-    throw new UsageError(
-      `sites: ${session.app} has the volume "${volume}", so each site would have other data. Keep the data outside the app, or use cluster.`,
-    );
-}
-
-function doubtsOf(
-  { session: { app, sites }, view, release, isUnchanged }: Checked,
-  isAlone: boolean,
-): readonly string[] {
-  const suspended = view?.jobs.flatMap((job) => (job.suspended ? job.name : [])) ?? [];
-  return siteDoubts({ app, before: view?.sites, after: sites, isAlone, release, isUnchanged, suspended });
-}
-
 async function printPlans({ report }: Connections, all: readonly Checked[]): Promise<number> {
   let worst: number = exits.fine;
-  for (const { session, run } of all) {
+  for (const checked of all) {
+    const { session } = checked;
     if (all.length > 1) report.print({ kind: 'site', site: session.sites?.here }, [`# site ${session.sites?.here}`]);
     const first = siteOfJobs(session.sites);
     if (first !== undefined) report.note(`Jobs and prepare run only in ${first}, not in ${session.sites?.here}.`);
-    worst = Math.max(worst, await run());
+    worst = Math.max(worst, await deliver(checked));
   }
   return worst;
 }
@@ -118,10 +78,11 @@ async function handOverJobs(all: readonly Checked[]): Promise<void> {
   }
 }
 
-async function deployAlone({ session: { sites, report }, run }: Checked): Promise<number> {
+async function deployAlone(checked: Checked): Promise<number> {
+  const { sites, report } = checked.session;
   if (sites !== undefined)
     report.note(`This deploys only the site ${sites.here}, not ${otherSites(sites).join(' and ')}.`);
-  return run();
+  return deliver(checked);
 }
 
 function remedy([first, ...others]: readonly Checked[], done: readonly string[]): readonly string[] {

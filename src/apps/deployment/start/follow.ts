@@ -4,9 +4,16 @@ import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
 import type { AppAction, AppView, UpdateView } from '../../model/api.ts';
 import { type Expected, updateIn } from '../../model/progress.ts';
+import { keptComparison } from '../cluster/kept-release.ts';
 import type { Actor } from '../cluster/requests.ts';
-import { ActionRefused, type ActionResult, appView, patiently, sendAction } from '../cluster/requests.ts';
-import { changeLines, keptComparison } from '../differences.ts';
+import {
+  ActionRefused,
+  type ActionResult,
+  appView,
+  fetchedOrNull,
+  patiently,
+  sendAction,
+} from '../cluster/requests.ts';
 import type { Report } from '../report.ts';
 import { formerFilesNote } from './former-files.ts';
 import { KillWatch } from './kill-watch.ts';
@@ -86,10 +93,7 @@ async function sendConfirmed({ client, app, action, report }: RollOut): Promise<
 
 /** A host that does not lead gets the update a moment after the answer of the leader. Null: it has not. */
 async function awaitUpdate({ client, app }: RollOut, expected: Expected): Promise<UpdateView | null> {
-  const viewAfter = async (tag: string): Promise<AppView | null> => {
-    const reply = await client.get(`/v1/apps/${app}?unless=${tag}`).catch(() => null);
-    return reply?.status === 200 ? (reply.value as AppView) : null;
-  };
+  const viewAfter = (tag: string) => fetchedOrNull<AppView>(client, `/v1/apps/${app}?unless=${tag}`);
   const first = await viewAfter('');
   const view = first?.tag !== undefined && first.revision < expected.revision ? await viewAfter(first.tag) : first;
   return view && updateIn(view, expected);
@@ -145,4 +149,8 @@ export async function follow(wish: Following, expected: Expected): Promise<numbe
     }
     if (!isNews) await clock.sleep(pollMs);
   }
+}
+
+function changeLines(changes: readonly string[]): readonly string[] {
+  return changes.map((change, index) => `  ${(index === 0 ? 'change' : '').padEnd(8)}${change}`);
 }

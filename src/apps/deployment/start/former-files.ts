@@ -4,8 +4,8 @@ import { counted } from '../../../base/quantities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { Comparison } from '../../changes/compare.ts';
 import { someOf } from '../../project/image/incomplete.ts';
-import { privateUrls, withFolders } from '../check/republished.ts';
 import { keptRelease } from '../cluster/kept-release.ts';
+import { privateUrls, withFolders } from '../cluster/private-urls.ts';
 
 /** Null: the update removes no such file. */
 export async function formerFilesNote(

@@ -6,7 +6,7 @@ import type { StageWishes } from '../../model/stages.ts';
 import type { StandbyWish } from '../../model/standby.ts';
 import type { VolumesView } from '../../storage/model/view.ts';
 import { volumesPath } from '../../storage/model/view.ts';
-import { appView } from '../cluster/requests.ts';
+import { appView, fetchedOrNull } from '../cluster/requests.ts';
 import type { Report } from '../report.ts';
 import type { Session } from '../session.ts';
 import { rollOut } from './follow.ts';
@@ -44,8 +44,7 @@ export async function start(
 
 /** Names the way back if a migration has run on the data of the serving release. A failed request here is no error. */
 export async function hintAtData(cluster: Session['cluster'], app: string, report: Report): Promise<void> {
-  const reply = await cluster.get(`${volumesPath}?${new URLSearchParams({ app })}`).catch(() => null);
-  const landmarks = reply?.status === 200 ? (reply.value as VolumesView).landmarks : [];
+  const { landmarks = [] } = (await fetchedOrNull<VolumesView>(cluster, `${volumesPath}?app=${app}`)) ?? {};
   const serving = landmarks.length === 0 ? null : (await appView(cluster, app).catch(() => null))?.release;
   const found = landmarks.find(({ release, isMigrated }) => isMigrated && release === serving);
   if (found !== undefined)

@@ -2,22 +2,14 @@
 
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
-import type { Signers } from '../../../sync/push/signer.ts';
-import type { AppView, PlanAnswer } from '../../model/api.ts';
-import { type ConnectionsView, connectionsPath, endedText } from '../../model/connections.ts';
+import type { AppView } from '../../model/api.ts';
 import { imagePath, missingImages, releasePath } from '../../model/missing-images.ts';
 import type { Release } from '../../model/release.ts';
-import type { PackedImage } from '../../project/image/pack.ts';
+import type { Candidate, ReleaseUpload } from '../candidate.ts';
 import { appView, placedImagesOf } from '../cluster/requests.ts';
-import { send } from '../send/send.ts';
+import { send, signerOf } from '../send/send.ts';
 import { verifyStored } from '../send/stored-images.ts';
 import type { Session } from '../session.ts';
-
-export interface Built {
-  readonly release: Release;
-  readonly packed: PackedImage;
-  readonly images: readonly PackedImage[];
-}
 
 const pollMs = 250;
 /** For the distribution of the images, in addition to the time that the release allows for a start. */
@@ -25,22 +17,13 @@ const arrivalMs = 30_000;
 /** Until the scheduler has heard of a repair, and begins to replace the instances that ran on the damaged image. */
 const noticeMs = 3_000;
 
-interface Reuse {
-  /** The number of the serving release, if it has the same content. */
-  readonly reused: number | undefined;
-  /** It has, and no update is replacing it. */
-  readonly isServing: boolean;
-}
-
-export function reuseOf(view: AppView | null, releaseId: string): Reuse {
-  const reused = view?.releases.find(({ number, id }) => number === view.release && id === releaseId)?.number;
-  return { reused, isServing: reused !== undefined && view?.updates[0]?.outcome !== 'running' };
-}
-
 /** Uploads what the cluster has lost, and waits for the app in that case. Returns the exit code. */
-export async function deployUnchanged(session: Session, sign: Signers, built: Built, view: AppView): Promise<number> {
+export async function deployUnchanged(
+  { session, release }: Candidate,
+  { sign, packed, images }: ReleaseUpload,
+  view: AppView,
+): Promise<number> {
   const { app, report, options } = session;
-  const { release, packed, images } = built;
   const paths = [releasePath(app, packed.id), ...images.map(({ id }) => imagePath(app, id))];
   const { damaged } = await verifyStored(session, { images: images.map(({ id }) => id) });
   const missing = missingImages(paths, await placedImagesOf(session.cluster));
@@ -50,26 +33,13 @@ export async function deployUnchanged(session: Session, sign: Signers, built: Bu
   report.print({ kind: 'release', app, release: view.release }, [
     `${app} r${view.release}   unchanged, but ${damaged.length > 0 ? 'the hosts need a sound copy of' : 'no host has'} ${uploaded.join(', ')}`,
   ]);
-  await send(session, sign, packed, images);
+  await send(session, sign ?? (await signerOf(session)), packed, images);
   if (options.wait && damaged.length > 0) await clockOf(session.cluster).sleep(noticeMs);
   if (options.wait) return result(session, (await started(session, release, damaged.length > 0)) ?? view, uploaded);
   report.print({ kind: 'result', app, release: view.release, outcome: 'unchanged', urls: view.urls, uploaded }, [
     `r${view.release} is starting. Follow it:  stellwerk status ${app} --watch`,
   ]);
   return exits.fine;
-}
-
-/** The plan omits the ended connections that a deployment would open, but an unchanged one sends no action. */
-export async function warnOfEndedConnections(
-  { app, cluster, report }: Pick<Session, 'app' | 'cluster' | 'report'>,
-  { warnings }: Pick<PlanAnswer, 'warnings'>,
-): Promise<void> {
-  const reply = await cluster.get(connectionsPath).catch(() => null);
-  const connections = reply?.status === 200 ? (reply.value as ConnectionsView).connections : [];
-  for (const { app: caller, target, state } of connections) {
-    const isTold = warnings.some((text) => text.endsWith(`connections allow ${app} ${target}`));
-    if (caller === app && state === 'ended' && !isTold) report.warn(endedText(app, target));
-  }
 }
 
 /** The scheduler starts the instances without an update, so there are no steps to follow. Returns the last view. */

@@ -1,5 +1,6 @@
 import type { Cause } from '../../../base/codes.ts';
 import { isAcmeOff } from '../../../base/older-hosts.ts';
+import { formatSeconds } from '../../../base/durations.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
@@ -13,7 +14,7 @@ import { programIn } from '../../model/programs.ts';
 import type { Release } from '../../model/release.ts';
 import { isRepeated } from '../../model/steps.ts';
 import { patiently } from '../cluster/requests.ts';
-import { type Report, seconds } from '../report.ts';
+import type { Report } from '../report.ts';
 
 /** What the project's files say against the app as it serves. */
 export type WarningsFor = (view: AppView) => readonly string[];
@@ -98,7 +99,7 @@ export class UpdatePrinter {
       for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
       for (const text of view.unprotected ?? []) this.#report.note(text);
       const serves = isRollback ? `r${release} serves again` : 'Serves';
-      end(`${serves} after ${seconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
+      end(`${serves} after ${formatSeconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }
     const verdict = `r${release} was not deployed`;

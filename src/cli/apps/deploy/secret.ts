@@ -1,31 +1,18 @@
-import { type Changes, seal, storeSecrets } from '../../../apps/deployment/build/release-secrets.ts';
+import { type Changes, seal } from '../../../apps/deployment/build/release-secrets.ts';
+import { checkIntent } from '../../../apps/deployment/check/check.ts';
 import { appView } from '../../../apps/deployment/cluster/requests.ts';
-import { possibleLosses } from '../../../apps/deployment/cluster/written.ts';
-import { warnOfEndedRuns } from '../../../apps/deployment/databases.ts';
-import { send, signerOf } from '../../../apps/deployment/send/send.ts';
-import {
-  type Connections,
-  type Session,
-  secretsOf,
-  servingRelease,
-  storedRelease,
-} from '../../../apps/deployment/session.ts';
+import { changeSecrets } from '../../../apps/deployment/secrets.ts';
+import { type Connections, type Session, secretsOf, servingRelease } from '../../../apps/deployment/session.ts';
 import { adviceNote, inTurn, openSites } from '../../../apps/deployment/sites/site-list.ts';
-import { rollOut } from '../../../apps/deployment/start/follow.ts';
-import { start } from '../../../apps/deployment/start/start.ts';
 import type { SecretsView } from '../../../apps/model/api.ts';
 import { oneSiteText, toEach } from '../../../apps/model/app-sites.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
-import { requireIdle } from '../../../apps/model/progress.ts';
-import { hashOf, withSecrets } from '../../../apps/model/secret-release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { type AppIdentity, appIn, appInUnlessBroken } from '../../../apps/project/candidates.ts';
-import { packRelease } from '../../../apps/project/image/pack-release.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
-import { secretWarning } from '../../../apps/project/unused-variables.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { StageOptions } from '../stage-option.ts';
@@ -124,14 +111,11 @@ function isForSites(
 async function inSites(connections: Connections, task: Task, project: AppIdentity): Promise<number> {
   const opened = await openSites(connections, project.sites);
   const sessions = await Promise.all(opened.map(({ connect }) => connect(project.name)));
-  for (const { cluster, app, sites } of sessions) {
-    const view = await appView(cluster, app);
-    try {
-      if (view !== null) requireIdle(view);
-    } catch (error) {
-      throw new Error(`site ${sites?.here}: ${(error as Error).message}\nNothing was changed.${adviceNote(sites)}`);
-    }
-  }
+  for (const session of sessions)
+    await checkIntent('secrets', session).catch((error: Error) => {
+      error.message = `site ${session.sites?.here}: ${error.message}\nNothing was changed.${adviceNote(session.sites)}`;
+      throw error;
+    });
   const read: Task =
     task.verb === 'set' ? { verb: 'import', values: new Map([[task.name, await readValue(task.name)]]) } : task;
   const having = await Promise.all(
@@ -176,7 +160,7 @@ async function perform(session: Session, known: SecretsView, task: Task, project
     session.report.warn(
       `${isRemoval ? `Remove ${amiss} from` : `Add ${amiss} to`} secrets in stellwerk.yaml before the next deployment.`,
     );
-  return change(session, changes, known);
+  return changeSecrets(session, changes, known);
 }
 
 async function changesOf(
@@ -209,72 +193,4 @@ function list({ app, report }: Session, { secrets }: SecretsView): number {
     lines.length > 0 ? lines : [`${app} has no secrets. Set one:  stellwerk secrets set ${app} NAME`],
   );
   return exits.fine;
-}
-
-/** Puts back the values of `known`, except those that somebody else has changed meanwhile. */
-async function restore(session: Session, changes: Changes, known: SecretsView): Promise<void> {
-  const now = await secretsOf(session);
-  const sealedIn = ({ secrets }: SecretsView, name: string): string | null => secrets[name]?.sealed ?? null;
-  const own = [...changes].filter(([name, sealed]) => sealedIn(now, name) === sealed);
-  await storeSecrets(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), now);
-}
-
-async function change(session: Session, changes: Changes, known: SecretsView): Promise<number> {
-  const { app, cluster, report } = session;
-  const names = [...changes.keys()];
-  const isRemoval = [...changes.values()].includes(null);
-  const view = await appView(cluster, app);
-  if (view !== null) requireIdle(view);
-  const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
-  const warning = old === null || isRemoval ? null : secretWarning(names, old);
-  if (warning !== null) report.warn(warning);
-  if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
-    await storeSecrets(session, changes, known);
-    const [verb, pronoun] = names.length > 1 ? ['are', 'them'] : ['is', 'it'];
-    const isFirst = view === null || view.removing || view.releases.length === 0;
-    const receiver = isFirst
-      ? `The first release of ${app}`
-      : `No release of ${app} serves. The next deployment from its project`;
-    const text = isRemoval
-      ? `${names[0]} of ${app} is removed.`
-      : `${names.join(', ')} ${verb} set. ${receiver} gets ${pronoun}.`;
-    report.print({ kind: 'result', app, release: null, outcome: 'stored' }, [text]);
-    return exits.fine;
-  }
-  // A CI job sets the secrets of its preview at each push, which must not restart it.
-  const isSet = ([name, sealed]: readonly [string, string | null]): boolean =>
-    [old.secrets[name], known.secrets[name]?.sealed].every((each) => each && sealed && hashOf(each) === hashOf(sealed));
-  if (stageOf(app) !== null && [...changes].every(isSet)) {
-    report.print({ kind: 'result', app, release: view.release, outcome: 'unchanged' }, [
-      `${app} already has these values.`,
-    ]);
-    return exits.fine;
-  }
-  const sign = await signerOf(session);
-  const { release, subject, switches, refusal } = withSecrets(old, changes, cluster.user);
-  if (refusal !== null) throw new UsageError(refusal);
-  if (switches) warnOfEndedRuns(session, view);
-  for (const text of await possibleLosses(cluster, app, 'the new release')) report.warn(text);
-  const packed = packRelease(release);
-  const number = Math.max(...view.releases.map((each) => each.number)) + 1;
-  report.print({ kind: 'release', app, release: number }, [
-    `${app} r${number}   r${view.release} with ${release.note}`,
-  ]);
-  await send(session, sign, packed, []);
-  // Stored first, so that the next deployment has the values even if this command is interrupted.
-  await storeSecrets(session, changes, known);
-  const leftStored = ({ message }: Error): never => {
-    throw new PartlyDone(`${message}\nThe change of the ${subject} is stored, so the next deployment has it.`);
-  };
-  const action = { action: 'switch', release: packed.id, from: view.release ?? 0 } as const;
-  const started = switches
-    ? rollOut({ client: cluster, app, action, report, wait: session.options.wait })
-    : start(session, release, packed.id);
-  const code = await started.catch(async (error: Error) => {
-    if (error instanceof AgentUnreachable) leftStored(error);
-    await restore(session, changes, known).catch(() => leftStored(error));
-    throw error;
-  });
-  if (code === exits.notFine && !switches) await restore(session, changes, known).catch(leftStored);
-  return code;
 }

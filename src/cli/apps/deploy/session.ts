@@ -20,7 +20,7 @@ export type ReleaseOptions = SessionOptions & RemoteOptions;
 /** Like `onCluster`, but the command connects after it has checked its input, and errors are events of the report. */
 export function onRelease(
   name: string,
-  options: ReleaseOptions & StageOptions & { readonly plan?: boolean },
+  options: ReleaseOptions & StageOptions,
   run: (connect: Connect, connections: Connections) => Promise<number>,
 ): Promise<void> {
   const report = terminalReport(options.json);

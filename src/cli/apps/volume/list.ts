@@ -12,7 +12,7 @@ import {
   volumeNotes,
 } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView } from '../../../apps/storage/model/view.ts';
-import { formatDuration } from '../../../base/durations.ts';
+import { agoText, formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { timeText } from '../../../base/time-text.ts';
@@ -20,7 +20,6 @@ import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { Session } from '../../remote/session.ts';
 import { oneVolume, someVolumes, warn } from './requests.ts';
-import { agoText } from './time.ts';
 
 const none = '-';
 

@@ -6,6 +6,7 @@ import { keptIds, type Moment, skewText, takenWith } from '../../../apps/storage
 import { endedRunsLines, mayStillRunText, usersOf } from '../../../apps/storage/model/restore-effects.ts';
 import { reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
+import { agoText } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { clockOf } from '../../../client/clock.ts';
@@ -18,7 +19,6 @@ import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
 import { awayHostOf, knownState, lostAmong } from '../lost-volumes.ts';
 import { chosen, someVolumes, warn } from './requests.ts';
-import { agoText } from './time.ts';
 
 export interface ReplaceOptions extends WaitOptions {
   readonly yes: boolean;

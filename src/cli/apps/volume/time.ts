@@ -1,15 +1,10 @@
-// Reads the time of a snapshot, and prints its age.
+// Reads the time of a snapshot.
 import { InvalidArgumentError } from 'commander';
 import type { Moment } from '../../../apps/storage/model/choose.ts';
-import { formatDuration } from '../../../base/durations.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { isWholeSecond, rangeOf } from '../../remote/time-range.ts';
 
 const idPattern = /^\d{8}T\d{6}-\w+$/;
-
-export function agoText(atMs: number, nowMs = Date.now()): string {
-  return `${formatDuration(nowMs - atMs)} ago`;
-}
 
 /** Reads the value of --at. A time of day that has not come yet means yesterday. */
 export function parseMoment(text: string, nowMs: number): Moment {

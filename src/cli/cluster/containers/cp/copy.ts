@@ -1,6 +1,6 @@
 import { containerOf } from '../../../../apps/changes/contents.ts';
+import { imageReader } from '../../../../apps/deployment/cluster/image-reader.ts';
 import { keptRelease } from '../../../../apps/deployment/cluster/kept-release.ts';
-import { imageReader } from '../../../../apps/deployment/cluster/planned-changes.ts';
 import { instanceOf } from '../../../../apps/deployment/cluster/runs.ts';
 import type { InstanceView } from '../../../../apps/model/api.ts';
 import { programIn } from '../../../../apps/model/programs.ts';

@@ -1,22 +1,10 @@
 import { inflateSync } from 'node:zlib';
 import type { AgentClient } from '../../../client/agent.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
-import { compareReleases } from '../../changes/compare.ts';
-import { type ImageReader, imagesOf } from '../../changes/contents.ts';
+import type { ImageReader } from '../../changes/contents.ts';
 import type { ContentsView } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
 import type { PackedImage } from '../../project/image/pack.ts';
-
-/** Compares a release whose images exist only on this machine with one of the cluster. */
-export async function plannedChanges(
-  client: Pick<AgentClient, 'get'>,
-  serving: { readonly number: number; readonly release: Release },
-  release: Release,
-  built: readonly PackedImage[],
-): Promise<readonly string[]> {
-  const images = await imageReader(client, serving, built, imagesOf(serving.release));
-  return (await compareReleases(serving.release, release, images)).changes;
-}
 
 /** Reads the built images, the configs of the serving release, and the indexes of its images in `indexed`. */
 export async function imageReader(

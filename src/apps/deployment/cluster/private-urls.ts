@@ -4,24 +4,9 @@ import { fromBytes } from '../../../base/byte-text.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
 import type { Release } from '../../model/release.ts';
-import { someOf } from '../../project/image/incomplete.ts';
 import type { PackedImage } from '../../project/image/pack.ts';
 import { probablyPrivate } from '../../project/private-files.ts';
-import { keptRelease, releaseBefore } from '../cluster/kept-release.ts';
-import { imageReader } from '../cluster/planned-changes.ts';
-import { appView } from '../cluster/requests.ts';
-
-/** Null: the earlier release publishes nothing further that looks private, or the cluster does not tell. */
-export async function republishedText(cluster: Cluster, app: string, to?: number): Promise<string | null> {
-  const view = await appView(cluster, app, '');
-  const number = to ?? (view && releaseBefore(view));
-  if (view?.release == null || number == null) return null;
-  const [earlier, serving] = await Promise.all([
-    keptRelease(cluster, app, number),
-    keptRelease(cluster, app, view.release),
-  ]);
-  return publishedText(cluster, { number, release: earlier }, { number: view.release, release: serving });
-}
+import { imageReader } from './image-reader.ts';
 
 interface Numbered {
   readonly number: number;
@@ -33,13 +18,6 @@ interface Numbered {
 }
 
 type Client = Pick<Cluster, 'get'>;
-
-/** Null: `next` publishes nothing further that looks private. */
-export async function publishedText(cluster: Client, next: Numbered, serving: Numbered | null): Promise<string | null> {
-  const added = await privateUrls(cluster, next, serving);
-  const unlike = serving === null ? '' : `, and that r${serving.number} does not publish`;
-  return added.length === 0 ? null : `r${next.number} publishes files that look private${unlike}: ${someOf(added)}.`;
-}
 
 /** The paths in URLs that look private, and that `other` does not serve. */
 export async function privateUrls(cluster: Client, one: Numbered, other: Numbered | null): Promise<readonly string[]> {

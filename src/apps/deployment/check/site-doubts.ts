@@ -1,6 +1,10 @@
 // What a deployment to some sites means for the others.
+
 import { type AppSites, otherSites, siteOfJobs } from '../../model/app-sites.ts';
 import type { Release } from '../../model/release.ts';
+import type { Candidate } from '../candidate.ts';
+import type { Findings } from './finding.ts';
+import { findings } from './finding.ts';
 
 export interface SiteChange {
   readonly app: string;
@@ -14,6 +18,15 @@ export interface SiteChange {
   readonly isUnchanged?: boolean;
   /** The jobs that are suspended here. */
   readonly suspended?: readonly string[];
+}
+
+export function changedSites(all: readonly Candidate[]): Findings {
+  const isAlone = all.length === 1;
+  const texts = all.flatMap(({ session: { app, sites }, view, release, isUnchanged = false }) => {
+    const suspended = view?.jobs.flatMap((job) => (job.suspended ? job.name : [])) ?? [];
+    return siteDoubts({ app, before: view?.sites, after: sites, isAlone, release, isUnchanged, suspended });
+  });
+  return findings('doubt', 'sites-changed', texts);
 }
 
 export function siteDoubts(change: SiteChange): readonly string[] {

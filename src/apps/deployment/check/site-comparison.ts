@@ -1,29 +1,28 @@
 // Compares what the sites of an app get. No site knows that of another.
+
 import { type AcmeView, acmePath } from '../../certificates/acme-api.ts';
 import { keptImagesOf } from '../../changes/contents.ts';
 import type { Release } from '../../model/release.ts';
+import type { Candidate } from '../candidate.ts';
 import { appView } from '../cluster/requests.ts';
-import type { Session } from '../session.ts';
+import type { Findings } from './finding.ts';
+import { findings } from './finding.ts';
 
-interface SiteRelease {
-  readonly session: Session;
-  readonly release: Release;
-}
-
-export function imageDoubts([first, ...others]: readonly SiteRelease[]): readonly string[] {
-  const imagesOf = ({ release }: SiteRelease): string => [...keptImagesOf(release)].sort().join();
-  return others
+export function unequalImages([first, ...others]: readonly Candidate[]): Findings {
+  const imagesOf = ({ release }: Candidate): string => [...keptImagesOf(release)].sort().join();
+  const texts = others
     .filter((each) => first !== undefined && imagesOf(each) !== imagesOf(first))
     .map(
       ({ session: { sites } }) =>
         `${sites?.here} gets other images than ${sites?.names[0]}. The causes are another architecture, "pull: missing", or a file or tag that has just changed.`,
     );
+  return findings('doubt', 'site-images', texts);
 }
 
 /** Each site salts its hashes, so only the names can be compared. */
-export function secretDoubts(all: readonly SiteRelease[]): readonly string[] {
+export function unequalSecrets(all: readonly Candidate[]): Findings {
   const names = [...new Set(all.flatMap(({ release }) => Object.keys(release.secrets)))];
-  return all.flatMap(({ session: { app, sites }, release }) =>
+  const texts = all.flatMap(({ session: { app, sites }, release }) =>
     names
       .filter((name) => !Object.hasOwn(release.secrets, name))
       .map(
@@ -31,23 +30,25 @@ export function secretDoubts(all: readonly SiteRelease[]): readonly string[] {
           `${sites?.here} lacks a secret that another site has. Set it:  stellwerk secrets set ${app} ${name} --to ${sites?.here}`,
       ),
   );
+  return findings('doubt', 'site-secrets', texts);
 }
 
 /** A new site has no serving release whose values it could keep. */
-export function variableDoubts(all: readonly SiteRelease[]): readonly string[] {
+export function unequalVariables(all: readonly Candidate[]): Findings {
   const sealedIn = ({ processes }: Release): readonly string[] =>
     Object.values(processes).flatMap(({ sealed = {} }) => Object.keys(sealed));
   const names = [...new Set(all.flatMap(({ release }) => sealedIn(release)))];
-  return all.flatMap(({ session: { sites }, release }) => {
+  const texts = all.flatMap(({ session: { sites }, release }) => {
     const lacking = names.filter((name) => !sealedIn(release).includes(name) && !Object.hasOwn(release.secrets, name));
     return lacking.length === 0
       ? []
       : `${sites?.here} lacks the values of ${lacking.join(', ')} that another site has. Deploy from a checkout with the env files.`;
   });
+  return findings('doubt', 'site-variables', texts);
 }
 
 /** The authority would send the challenge of one site to the routers of another. */
-export async function certificateWarnings(all: readonly SiteRelease[]): Promise<readonly string[]> {
+export async function certificateWarnings(all: readonly Candidate[]): Promise<readonly string[]> {
   const found = await Promise.all(
     all.map(async ({ session: { app, cluster, sites } }) => {
       const [view, reply] = await Promise.all([appView(cluster, app, ''), cluster.get(acmePath)]);

@@ -1,0 +1,79 @@
+// What is known of a deployment before anything changes. The checks read it, and `deliver` carries it out.
+
+import type { AppView, HistoryClaim, PlanAnswer, ReleaseView } from '../model/api.ts';
+import type { Release } from '../model/release.ts';
+import type { StandbyWish } from '../model/standby.ts';
+import type { PackedImage } from '../project/image/pack.ts';
+import type { Project } from '../project/locate.ts';
+import type { Settings } from '../project/settings.ts';
+import type { VolumeView } from '../storage/model/view.ts';
+import type { BuiltRelease } from './build/build-release.ts';
+import type { CheckVerdict } from './check/decide.ts';
+import type { OpenedProject } from './read/open-project.ts';
+import type { Session } from './session.ts';
+/** Where the release comes from: `deploy`, `deploy --release`, `promote`, `rollback` or `secrets`. */
+export type ChangeKind = 'project' | 'kept' | 'promotion' | 'rollback' | 'secrets';
+
+/** Before there is a release. */
+export interface Intent {
+  readonly kind: ChangeKind;
+  readonly session: Session;
+  /** Null: the cluster does not have the app. */
+  readonly view: AppView | null;
+  /** The release of the cluster whose images will run. */
+  readonly kept?: number | undefined;
+  /** The project, if the user has named its app. */
+  readonly named?: Project | undefined;
+}
+
+export interface Candidate extends Intent {
+  readonly release: Release;
+  /** The release that serves. Null: there is none, or no host can read it. */
+  readonly old: Release | null;
+  /** A rollback asks for none. */
+  readonly plan?: PlanAnswer;
+  /** The release already serves, so no update starts. */
+  readonly isUnchanged?: boolean;
+  readonly upload?: ReleaseUpload;
+  readonly build?: ProjectBuild;
+  readonly wishes?: HistoryClaim & StandbyWish;
+  /** The volumes of another app with whose data new ones start. */
+  readonly seeds?: readonly VolumeView[];
+  readonly promotedFrom?: { readonly app: string; readonly number: number };
+  readonly changedSecrets?: readonly string[];
+}
+
+export interface ReleaseUpload extends Pick<BuiltRelease, 'sign' | 'passwords'> {
+  readonly packed: PackedImage;
+  readonly images: readonly PackedImage[];
+}
+
+export interface ProjectBuild
+  extends Pick<BuiltRelease, 'built' | 'context' | 'refusal'>,
+    Omit<OpenedProject, 'session'> {
+  readonly settings: Settings;
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export interface ReleaseDraft extends Omit<Candidate, 'plan' | 'isUnchanged'> {
+  /** Follows the number of the release in the first line of the report. */
+  readonly origin: string;
+}
+
+/** A release that has passed its checks, or whose plan is to be shown. */
+export interface Checked extends ReleaseDraft, CheckVerdict {
+  readonly plan: PlanAnswer;
+  readonly isUnchanged: boolean;
+}
+
+export function servingIn(view: AppView | null): ReleaseView | undefined {
+  return view?.releases.find(({ number }) => number === view.release);
+}
+
+/** Undefined: the release gets a new number. */
+export function knownNumber({ view, kept, upload }: Candidate): number | undefined {
+  const serving = servingIn(view);
+  if (upload === undefined) return kept;
+  return serving?.id === upload.packed.id ? serving.number : undefined;
+}

@@ -1,0 +1,53 @@
+// Checks that each database keeps its data and its clients.
+
+import { factsOf, isEntry } from '../../databases/engines.ts';
+import { otherVersionRefusal } from '../../databases/other-versions.ts';
+import { allowOption, entriesWithOtherImages, versionRefusal } from '../../databases/versions.ts';
+import { filledVolumes } from '../../model/filled-volumes.ts';
+import { stageOf } from '../../model/stages.ts';
+import type { Candidate } from '../candidate.ts';
+import { keptVolumes } from '../cluster/volumes.ts';
+import { unsent } from './decide.ts';
+import type { Findings } from './finding.ts';
+import { findings } from './finding.ts';
+
+export async function changedDatabases({ session, view, old, release }: Candidate): Promise<Findings> {
+  const { app, cluster, options } = session;
+  if (options.allowVersionChange) return [];
+  const processes = Object.values(release.processes);
+  const changed = (text: string | null): Findings => findings('error', 'database-changed', text && unsent(text));
+  if (!view?.release) {
+    if (!processes.some(({ database }) => isEntry(database))) return [];
+    return changed(otherVersionRefusal(app, release, (await keptVolumes(cluster, app)).volumes));
+  }
+  if (old !== null) return changed(versionRefusal(app, old, release, filledVolumes(view)));
+  if (processes.every((each) => factsOf(each) === null)) return [];
+  const text = `r${view.release} cannot be read, so the versions of its databases are unknown. Try again, or add ${allowOption}`;
+  return findings('error', 'database-unknown', text);
+}
+
+export function staleDatabaseImages({ session: { app, options }, old, release, promotedFrom }: Candidate): Findings {
+  if (!old || !promotedFrom || stageOf(app) !== null || options.allowVersionChange) return [];
+  const stale = entriesWithOtherImages(old, release);
+  if (stale.length === 0) return [];
+  // With another major version, the option would also give the database another volume.
+  const keepsData = stale.every((name) => `${old.processes[name]?.volumes}` === `${release.processes[name]?.volumes}`);
+  const anyway = keepsData ? ` To replace the image anyway, add ${allowOption}.` : '';
+  const text = `r${promotedFrom.number} of ${promotedFrom.app} was built for another image of ${stale.join(', ')} than the one in ${app}. Deploy the stage again with the version of ${app}, and promote that release.${anyway}`;
+  return findings('error', 'database-image', unsent(text));
+}
+
+export function hiddenDatabaseUrls({ session: { app }, release: { processes, jobs, secrets } }: Candidate): Findings {
+  const references = Object.values({ ...processes, ...jobs })
+    .flatMap((each) => ('database' in each ? [] : Object.entries(each.references ?? {})))
+    .filter(([variable]) => Object.hasOwn(secrets, variable));
+  const texts = Object.entries(processes).flatMap(([name, { database }]) =>
+    references
+      .filter(([variable, used]) => variable !== database?.password && used.includes(database?.password ?? ''))
+      .map(
+        ([variable]) =>
+          `The secret ${variable} replaces the URL of ${name}. To use ${name}, run:  stellwerk secrets remove ${app} ${variable}`,
+      ),
+  );
+  return findings('warning', 'database-url-hidden', [...new Set(texts)]);
+}

@@ -1,0 +1,51 @@
+// The only place that decides whether findings warn, ask or refuse.
+
+import type { Session } from '../session.ts';
+import type { Findings } from './finding.ts';
+
+type Audience = Pick<Session, 'report' | 'options'>;
+
+export interface CheckVerdict {
+  /** Only a plan continues despite one. */
+  readonly refusal: string | null;
+  /** For `requireConsent`. */
+  readonly question: string | null;
+}
+
+/** Reports the findings. If one of them stops the command, it is the `cause` of the thrown error. */
+export function decide(
+  { report, options }: Audience,
+  found: Findings,
+  { isUnchanged = false, question = 'Deploy anyway?' } = {},
+): CheckVerdict {
+  for (const { severity, code, text } of found) {
+    if (severity === 'note') report.note(text);
+    if (severity === 'warning' || severity === 'doubt') report.warn(text, code);
+  }
+  const cause = found.find(({ severity }) => severity === 'error' || (severity === 'refusal' && !options.plan));
+  if (cause !== undefined) {
+    const { severity, text, thrownAs = Error } = cause;
+    throw new thrownAs(severity === 'refusal' ? unsent(text) : text, { cause });
+  }
+  const refusal = found.find(({ severity }) => severity === 'refusal')?.text ?? null;
+  const doubt = found.find(
+    ({ severity, isBeyondRelease }) => severity === 'doubt' && (isBeyondRelease || !isUnchanged),
+  );
+  return { refusal, question: doubt === undefined || refusal !== null ? null : (doubt.question ?? question) };
+}
+
+/** Call it before anything changes. Scripts cannot answer, so they continue unless they are strict. */
+export async function requireConsent({ report, options }: Audience, question: string | null): Promise<void> {
+  if (question === null || options.yes) return;
+  if (options.strict)
+    throw new Error(
+      unsent(
+        `--strict stops at the question "${question}". Remove the cause of the warnings, or deploy once with --yes.`,
+      ),
+    );
+  if (!options.plan) await report.prompter?.confirm(question);
+}
+
+export function unsent(text: string): string {
+  return `${text}\nNothing was sent.`;
+}

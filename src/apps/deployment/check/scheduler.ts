@@ -1,0 +1,53 @@
+// Checks that ask the scheduler.
+
+import { clockOf } from '../../../client/clock.ts';
+import { poll } from '../../../client/poll.ts';
+import type { PlanAnswer, PlanRequest } from '../../model/api.ts';
+import type { ConnectionsView } from '../../model/connections.ts';
+import { connectionsPath, endedText } from '../../model/connections.ts';
+import type { Candidate, Intent } from '../candidate.ts';
+import { fetchedOrNull, posted } from '../cluster/requests.ts';
+import type { Session } from '../session.ts';
+import { readableRelease } from '../session.ts';
+import type { Findings } from './finding.ts';
+import { findings } from './finding.ts';
+
+/** For the hosts to report to a new leader. */
+const reportsMs = 15_000;
+
+export async function planOf({ app, cluster, options }: Session, request: PlanRequest): Promise<PlanAnswer> {
+  const body = { ...request, takeFrom: options.takeFrom };
+  const ask = () => posted<PlanAnswer>(cluster, `/v1/apps/${app}/plan`, body);
+  return poll(clockOf(cluster), reportsMs, ask, ({ retry }) => !retry);
+}
+
+/** Saves the build for an app that is stopped or locked. The view may be late, so the leader has the last word. */
+export async function heldApp({ session, view }: Intent): Promise<Findings> {
+  if (session.options.plan || !(view?.stopped || view?.lock)) return [];
+  const release = await readableRelease(session, view);
+  return findings('refusal', 'app-held', release && (await planOf(session, { release, bytes: 0 })).refusal);
+}
+
+export function schedulerObjections({ kind, session, view, kept, plan }: Candidate): Findings {
+  const { warnings = [], unused = [], refusal, retry } = plan ?? {};
+  const last = view?.updates[0];
+  const isRepetition = kind === 'kept' && last?.release === kept && !last?.failure;
+  // The action waits for longer than the plan, and a lock does not hold a repetition.
+  const isLeftToAction = !session.options.plan && kept !== undefined && (retry || isRepetition);
+  return [
+    ...warnings.flatMap((text) =>
+      unused.includes(text) ? findings('doubt', 'volume-unused', text) : findings('warning', 'scheduler-warning', text),
+    ),
+    ...findings('refusal', 'scheduler-refusal', isLeftToAction ? null : refusal),
+  ];
+}
+
+/** The plan omits the ended connections that a deployment would open, but an unchanged one sends no action. */
+export async function endedConnections({ session: { app, cluster }, plan, isUnchanged }: Candidate): Promise<Findings> {
+  const view = isUnchanged ? await fetchedOrNull<ConnectionsView>(cluster, connectionsPath) : null;
+  const texts = view?.connections.flatMap(({ app: caller, target, state }) => {
+    const isTold = plan?.warnings.some((text) => text.endsWith(`connections allow ${app} ${target}`));
+    return caller === app && state === 'ended' && !isTold ? endedText(app, target) : [];
+  });
+  return findings('warning', 'connection-ended', texts);
+}

@@ -1,0 +1,41 @@
+// `stellwerk rollback`, with or without the data.
+
+import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
+import { rollBack, rollBackWithData } from '../../../apps/deployment/rollback.ts';
+import type { Landmark, VolumesView } from '../../../apps/storage/model/view.ts';
+import type { RemoteOptions } from '../../remote/options.ts';
+import type { Session } from '../../remote/session.ts';
+import { undoCommand } from '../volume/restore.ts';
+import { terminalReport } from './terminal-report.ts';
+
+export interface RollbackOptions extends RemoteOptions {
+  readonly yes: boolean;
+  readonly withData: boolean;
+}
+
+function landmarkFor({ landmarks }: VolumesView, app: string, to: number | undefined): Landmark {
+  const found = landmarks.find(({ release, isDefault }) => (to === undefined ? isDefault : release === to));
+  if (found !== undefined) return found;
+  const others = landmarks.map(({ release }) => `r${release}`).join(', ');
+  throw new Error(
+    `no snapshots were taken when ${to === undefined ? 'the previous release' : `r${to}`} was replaced` +
+      `${others && `; there are some for ${others}`}. Roll back without --with-data, and see: stellwerk volumes list ${app}`,
+  );
+}
+
+export async function runRollback(
+  session: Session,
+  app: string,
+  to: number | undefined,
+  options: RollbackOptions,
+): Promise<number> {
+  const report = terminalReport(options.json);
+  const ofApp = { app, cluster: session.cluster, report, options: { ...options, wait: true } };
+  if (!options.withData) return rollBack(ofApp, to);
+  const before = await volumesOn(session.cluster, app);
+  const landmark = landmarkFor(before, app, to);
+  const code = await rollBackWithData(ofApp, landmark);
+  const undo = await undoCommand(session, before, app, landmark.volumes);
+  if (undo !== null) report.print({ kind: 'undo', app, undo }, [`To get the later data back:  ${undo}`]);
+  return code;
+}
