@@ -19,12 +19,24 @@ export type Unpublished = (
 /** The image of a generated site has its files here. */
 export const siteFolder = '/site';
 
+/** Parts of names, as patterns that Apache also understands. The first four are extensions. */
+export const privateWords = {
+  keyStores: String.raw`p12|pfx|jks|tfstate(?:\.[^/]+)?|tfvars(?:\.json)?`,
+  keys: 'pem|key|p8|ppk',
+  settings: 'ini|conf|config|cfg|properties',
+  data: 'db|sqlite3?|rdb|dump|bak|log',
+  sshKeys: 'id_(?:rsa|dsa|ecdsa|ed25519)',
+  topics: 'config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account',
+} as const;
+const { keyStores, keys, settings, data, sshKeys, topics } = privateWords;
+
 /** No site needs these. */
-const secret =
-  /(?:^|\/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|[^/]+\.(?:p12|pfx|jks|tfstate(?:\.[^/]+)?|tfvars(?:\.json)?)|id_(?:rsa|dsa|ecdsa|ed25519)|secrets?\.(?:ya?ml|toml)|(?:backup|dump)[^/]*\.sql(?:\.\w+)?)$/;
+const secret = new RegExp(
+  String.raw`(?:^|/)(?:\.env(?:\.(?!example$|sample$|template$|dist$)[^/]+)?|\.htpasswd|\.netrc|\.pgpass|[^/]+\.(?:${keyStores})|${sshKeys}|secrets?\.(?:ya?ml|toml)|(?:backup|dump)[^/]*\.sql(?:\.\w+)?)$`,
+);
 /** Other formats have these extensions too, so the content decides. */
 const secretTexts = [
-  [/\.(?:pem|key|p8|ppk)$/i, /PRIVATE KEY-----|^PuTTY-User-Key/],
+  [new RegExp(String.raw`\.(?:${keys})$`, 'i'), /PRIVATE KEY-----|^PuTTY-User-Key/],
   [
     /(?<!example|sample|template)\.env(?:\.(?:bak|old|orig|save))?$|(?:^|\/)env\.(?:prod\w*|local)$/i,
     /^[ \t]*(?:export )?[A-Za-z_]\w* ?=/m,
@@ -37,10 +49,10 @@ const hiddenKeys = [
 ] as const;
 /** A site may have these for its scripts or as downloads, so they count only beside a program. */
 const suspects = [
-  /(?:^|[/._-])(?:config|conf|settings|appsettings|secrets?|credentials?|passwords?|database|service-?account)(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$/i,
+  new RegExp(String.raw`(?:^|[/._-])(?:${topics})(?:[._-][^/]*)?\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js|txt)$`, 'i'),
   /(?:^|\/)(?:config|secrets?)\/[^/]+\.(?:json|ya?ml|toml|ini|php|py|rb|[cm]?js)$/i,
   /(?:^|\/)(?:(?:docker-)?compose[^/]*\.ya?ml|\.npmrc)$|(?<!example|sample|template)\.env$/,
-  /\.(?:ini|conf|config|cfg|properties|db|sqlite3?|rdb|dump|bak|log|sql(?:\.\w+)?)$/i,
+  new RegExp(String.raw`\.(?:${settings}|${data}|sql(?:\.\w+)?)$`, 'i'),
 ];
 
 /** The package lists and lock files among the signs of a program. */

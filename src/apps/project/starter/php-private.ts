@@ -1,16 +1,19 @@
 // With index.php at the top of a project, Apache runs its PHP files, and would send all others as they are.
+
 import { someOf } from '../image/incomplete.ts';
-import { privateFiles } from '../private-files.ts';
+import { privateFiles, privateWords } from '../private-files.ts';
 import type { Files } from './files.ts';
 import type { Lines } from './recipe.ts';
 
-/** Patterns for the names of files, which both Apache and JavaScript understand. */
+const { keyStores, keys, settings, data, sshKeys, topics } = privateWords;
+
+/** Apache cannot judge a file by its content, so it refuses more names than `privateFiles` finds. */
 const privateNames = [
   // Settings and keys.
-  String.raw`^\.|\.(env|ini|conf|cfg|properties|neon|toml|pem|key|p12|pfx|jks|tfstate|tfvars)(\.(dist|example|sample|local|prod|production))?$|^id_(rsa|dsa|ecdsa|ed25519)$`,
-  String.raw`(^|[._-])(config|conf|settings|parameters|secrets?|credentials?|passwords?|database|auth|service-?account|compose)([._-].*)?\.(json|ya?ml)$`,
+  String.raw`^\.|\.(env|${settings}|neon|toml|${keys}|${keyStores})(\.(dist|example|sample|local|prod|production))?$|^${sshKeys}$`,
+  String.raw`(^|[._-])(${topics}|parameters|auth|compose)([._-].*)?\.(json|ya?ml)$`,
   // Data, logs and copies.
-  String.raw`\.(sql|dump|db|db3|sqlite3?|rdb|log)(-wal|-shm|-journal|\.\d+)?(\.(gz|bz2|xz|zst|zip))?$|^error_log$|\.(bak|old|orig|save|swp)$|~$`,
+  String.raw`\.(sql|db3|${data})(-wal|-shm|-journal|\.\d+)?(\.(gz|bz2|xz|zst|zip))?$|^error_log$|\.(old|orig|save|swp)$|~$`,
   // Source code that Apache does not run, and lists of packages.
   String.raw`\.(inc|phtml|twig|sh|py|rb|phar|lock)$|\.php\.(dist|txt|example|sample)$|^(composer|installed|package|package-lock)\.json$|^Procfile$`,
 ];
