@@ -42,33 +42,39 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
     const text = files.has(manifestFile) ? null : (await import('./starter/procfile.ts')).procfileManifest(folder);
     return text === null ? project : { ...project, manifest: withDefaults(manifest, text, 'Procfile') };
   }
-  const { starterFor } = await import('./starter/starter.ts');
+  const [{ chooseRecipe }, { starterOf }] = await Promise.all([
+    import('./starter/languages.ts'),
+    import('./starter/starter.ts'),
+  ]);
   const serving = await facts.serving();
-  const asked = wishesOf(folder, manifest, build);
-  const asSite = starterFor(files, 'key', { ...asked, servesSite: true });
-  // Unlike the router, nginx answers /about with about.html, so a site that has it keeps it.
-  const hasNginx = (serving?.origins ?? []).some(({ kind, name }) =>
-    // Docker and Podman do not name the base.
-    kind === 'engine'
-      ? asSite?.isSite && name.endsWith(asSite.title) && Object.keys(serving?.static ?? {}).length === 0
-      : kind === 'base' && /(?:^|\/)nginx:/.test(name),
-  );
-  const own = { ...asked, servesSite: hasNginx || Object.values(serving?.static ?? {}).includes(siteFolder) };
-  const usual = asSite?.isSite && !own.servesSite ? starterFor(files, 'key', own) : asSite;
-  if (usual === null) return { ...asBefore, manifest };
+  const own = wishesOf(folder, manifest, build);
+  const servesSite = (title: string): boolean =>
+    hasNginx(serving, title) || Object.values(serving?.static ?? {}).includes(siteFolder);
+  const chosen = chooseRecipe(files, { ...own, servesSite });
+  if (chosen === null) return { ...asBefore, manifest };
   const formOf = async (): Promise<DatabaseForm> => {
     if (manifest.processes.some(({ name }) => name === 'db')) return 'process';
     return replacesDerivedDatabase(manifest) ? 'own' : facts.databaseForm();
   };
   const wishes = {
     ...own,
-    needsServer: own.needsServer === true || (hasNginx && !manifest.keys.static),
+    needsServer: own.needsServer === true || (hasNginx(serving, chosen.recipe.title) && !manifest.keys.static),
     hasDatabase: own.hasDatabase === true || Object.hasOwn(serving?.secrets ?? {}, 'DATABASE_URL'),
   };
-  const starter = starterFor(files, usual.needsPostgres ? await formOf() : 'key', wishes) ?? usual;
+  const starter = starterOf(files, chosen, chosen.recipe.postgres ? await formOf() : 'key', wishes);
   return {
     ...project,
     starter: { ...starter, build: build ?? usualBuild },
     manifest: withDefaults(manifest, starter.manifest, starter.title),
   };
+}
+
+/** Unlike the router, nginx answers /about with about.html, so a site that has it keeps it. */
+function hasNginx(serving: Pick<Release, 'static' | 'origins'> | null, title: string): boolean {
+  return (serving?.origins ?? []).some(({ kind, name }) =>
+    // Docker and Podman do not name the base.
+    kind === 'engine'
+      ? name.endsWith(title) && Object.keys(serving?.static ?? {}).length === 0
+      : kind === 'base' && /(?:^|\/)nginx:/.test(name),
+  );
 }

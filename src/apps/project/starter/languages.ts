@@ -38,10 +38,11 @@ export interface ChosenRecipe {
 }
 
 /** The recipe does not depend on `run` unless it must, so that a change of that key builds nothing. */
-export function chooseRecipe(files: Files, procfile: Procfile, { run, servesSite }: Wishes): ChosenRecipe | null {
-  const usual = firstRecipe(files, procfile, servesSite === true);
+export function chooseRecipe(files: Files, { run, servesSite }: Wishes): ChosenRecipe | null {
+  const procfile = procfileOf(files);
+  const usual = firstRecipe(files, procfile, servesSite);
   if (run === undefined) return usual;
-  const forRun = firstRecipe(files, withRun(procfile, run), false);
+  const forRun = firstRecipe(files, withRun(procfile, run));
   if (usual === null || usual.recipe.site) return forRun ?? usual;
   // The usual image cannot run a command such as `go run .`.
   return forRun === null ? null : usual;
@@ -53,7 +54,7 @@ function withRun(procfile: Procfile, run: Wishes['run']): Procfile {
 }
 
 /** A site is often only the front end of a program in another language, so a program wins. A tentative one replaces no site that serves. */
-function firstRecipe(files: Files, procfile: Procfile, servesSite: boolean): ChosenRecipe | null {
+function firstRecipe(files: Files, procfile: Procfile, servesSite?: Wishes['servesSite']): ChosenRecipe | null {
   const others: ChosenRecipe[] = [];
   let hasServer = false;
   for (const { language, file } of languagesIn(files, procfile)) {
@@ -63,7 +64,7 @@ function firstRecipe(files: Files, procfile: Procfile, servesSite: boolean): Cho
     else return withLoser({ recipe, file }, others);
   }
   const [site, program] = [others.find(({ recipe }) => recipe.site), others.find(({ recipe }) => !recipe.site)];
-  if (site !== undefined && servesSite) return withLoser(site, others);
+  if (site !== undefined && servesSite?.(site.recipe.title)) return withLoser(site, others);
   return program ?? (hasServer ? null : (site ?? null));
 }
 

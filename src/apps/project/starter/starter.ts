@@ -1,4 +1,5 @@
 // Derives a Dockerfile, its .dockerignore and a stellwerk.yaml from the source code of a project.
+
 import { posix } from 'node:path';
 import { developmentServerIn } from '../development-servers.ts';
 import { manifestFile } from '../manifest/manifest.ts';
@@ -9,6 +10,7 @@ import { baseNote } from './base-note.ts';
 import { withBuildVariables } from './build-variables.ts';
 import { developmentNotes } from './development-notes.ts';
 import { existing, type Files } from './files.ts';
+import type { ChosenRecipe } from './languages.ts';
 import { chooseRecipe } from './languages.ts';
 import { manifestText } from './manifest-text.ts';
 import { type Procfile, procfileOf } from './procfile.ts';
@@ -37,7 +39,6 @@ export interface Starter {
   readonly manifest: string;
   /** Sentences for the user. */
   readonly notes: readonly string[];
-  readonly needsPostgres: boolean;
 }
 
 /**
@@ -64,9 +65,11 @@ export function databaseFormFor({ hasEntry, secretNames, isSupported }: Database
 
 /** Null if the language is unknown, or if nothing shows how to start the app. Throws a ManifestError. */
 export function starterFor(files: Files, form: DatabaseForm = 'key', wishes: Wishes = {}): Starter | null {
-  const procfile = procfileOf(files);
-  const chosen = chooseRecipe(files, procfile, wishes);
-  if (chosen === null) return null;
+  const chosen = chooseRecipe(files, wishes);
+  return chosen && starterOf(files, chosen, form, wishes);
+}
+
+export function starterOf(files: Files, chosen: ChosenRecipe, form: DatabaseForm, wishes: Wishes): Starter {
   const { file } = chosen;
   const recipe = withServer(chosen.recipe, wishes.needsServer === true);
   const database = recipe.postgres ? form : null;
@@ -82,7 +85,7 @@ export function starterFor(files: Files, form: DatabaseForm = 'key', wishes: Wis
     dockerfile: textOf(withBuildVariables(present(recipe.dockerfile), wishes.args ?? [], wishes.secrets ?? [])),
     ignore: textOf([...neverCopied, ...(recipe.site ? ['**/.env*.local'] : envFiles), ...recipe.ignore]),
     ownIgnore: ownRules && textOf([ownRules, ...namedInputs(present(recipe.dockerfile)).map((path) => `!${path}`)]),
-    manifest: manifestText(manifestValues(recipe, procfile, database, wishes)),
+    manifest: manifestText(manifestValues(recipe, procfileOf(files), database, wishes)),
     notes: present([
       ...(recipe.notes ?? []).filter((note) => note !== postgresNote || !wishes.hasDatabase),
       ...runNotes(recipe, wishes),
@@ -90,7 +93,6 @@ export function starterFor(files: Files, form: DatabaseForm = 'key', wishes: Wis
       recipe.site !== undefined && baseNote(files, wishes.paths ?? ['/']),
       ...generalNotes(files, recipe),
     ]),
-    needsPostgres: database !== null,
   };
 }
 

@@ -18,8 +18,8 @@ export interface Wishes {
   /** The URL paths of `http`. */
   readonly paths?: readonly string[];
   readonly hasDatabase?: boolean;
-  /** A generated site serves already. */
-  readonly servesSite?: boolean;
+  /** Whether the generated site with this title serves already. */
+  readonly servesSite?: (title: string) => boolean;
 }
 
 /** Whether the key `build` means the generated Dockerfile: it names no other one, and the folder has none. */

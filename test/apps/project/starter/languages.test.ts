@@ -151,7 +151,7 @@ describe('PHP', () => {
     );
     const isDenied = (name: string): boolean => patterns.some((pattern) => pattern.test(name));
     const denied =
-      '.user.ini prod.env db.ini config.json Backup.SQL dump.sql.gz app.sqlite-wal error.log.1 error_log composer.lock composer.json config.php.bak index.php~ db.inc page.phtml';
+      '.user.ini prod.env db.ini config.json Backup.SQL dump.sql.gz app.sqlite-wal error.log.1 error_log composer.lock composer.json config.php.bak index.php~ db.inc page.phtml login.ppk apns.p8 web.config appsettings.json terraform.tfstate.backup';
     const served =
       'index.php config.php app.js style.css manifest.json openapi.yaml robots.txt sitemap.xml app.log.js a.zip';
     expect(denied.split(' ').filter((name) => !isDenied(name))).toEqual([]);
@@ -403,7 +403,7 @@ describe('a project in two languages', () => {
     'runs its program, unless its site serves already (%#)',
     (program) => {
       const files = filesOf({ ...vite, ...program });
-      expect([false, true].map((servesSite) => starterFor(files, 'key', { servesSite })?.isSite)).toEqual([
+      expect([false, true].map((serves) => starterFor(files, 'key', { servesSite: () => serves })?.isSite)).toEqual([
         false,
         true,
       ]);
@@ -411,7 +411,7 @@ describe('a project in two languages', () => {
   );
 
   it('replaces its site with a program in the usual place', () => {
-    expect(starterFor(filesOf({ ...vite, ...flask('app.py') }), 'key', { servesSite: true })?.isSite).toBe(false);
+    expect(starterFor(filesOf({ ...vite, ...flask('app.py') }), 'key', { servesSite: () => true })?.isSite).toBe(false);
   });
 });
 
