@@ -1,6 +1,6 @@
 import type { Cause } from '../../../base/codes.ts';
-import { isAcmeOff } from '../../../base/older-hosts.ts';
 import { formatSeconds } from '../../../base/durations.ts';
+import { isAcmeOff } from '../../../base/older-hosts.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
