@@ -21,9 +21,14 @@ function folderFindings({ apps }: Facts): readonly Finding[] {
       const identity = identityAt(held, volume);
       if (identity?.gap === undefined || identity.host === host || identity.id !== id || state !== 'original')
         return [];
-      const isRetiring =
-        identity.forks?.[held?.hosts[host]?.id ?? ''] && kept?.volumes[volume]?.live?.obstacle === null;
-      if (generation >= identity.generation || used <= identity.gap.at || busy || isRetiring) return [];
+      const hostId = held?.hosts[host]?.id ?? '';
+      // A host that has held the volume since the gap has rightly written after it.
+      const isLater =
+        generation >= (identity.gap_generation ?? identity.generation) ||
+        identity.moving?.from === host ||
+        identity.formers?.[hostId] === 'move';
+      const isRetiring = identity.forks?.[hostId] && kept?.volumes[volume]?.live?.obstacle === null;
+      if (isLater || used <= identity.gap.at || busy || isRetiring) return [];
       const app = appOf(volume);
       return [
         {

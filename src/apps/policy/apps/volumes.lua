@@ -1,5 +1,6 @@
 --- Gives each volume an identity, and compares it with the folders that the hosts report. `app.volumes` has the name
 -- of each volume's host, and `app.identities` everything else. src/apps/storage/model/state.ts has the states of a volume.
+local codes = require 'stellwerk/apps/codes'
 local stored = require 'stellwerk/apps/stored'
 local volumes = {}
 
@@ -65,6 +66,7 @@ function volumes.note_gap(round, app, name, before, up_to)
     up_to = up_to and before.gap.up_to and math.min(up_to, before.gap.up_to)
   end
   identity.gap = { snapshot = identity.snapshot or 'none', at = round.now, up_to = up_to }
+  identity.gap_generation = nil
 end
 
 --- Makes the folder on `host` the next generation of the volume. All other folders become outdated.
@@ -90,6 +92,7 @@ function volumes.assign(round, app, name, host, claim, id)
   if before then
     identity.formers, identity.lease = before.formers, before.lease and (before.away and volumes.new_id(round) or before.lease)
     identity.forks, identity.gap, identity.unstopped = before.forks, before.gap, before.unstopped
+    identity.gap_generation = codes.given(round, before.gap and (before.gap_generation or before.generation))
     if before.away and not before.lease and not before.lost and before.host ~= host.name then
       identity.unstopped = identity.unstopped or {}
       identity.unstopped[before.host] = round:mark()

@@ -1712,6 +1712,8 @@
 ---@field forks? table<string, Fork>
 --- For a standby: when the volume has last continued without its folder. The copy there may have the only later writes.
 ---@field gap? Fork
+--- The generation that began with `gap`, if that is not the present one. Version 0.4.0 omits it.
+---@field gap_generation? number
 --- By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark.
 ---@field unstopped? table<string, Mark>
 --- The move with its data that is under way.

@@ -131,6 +131,8 @@ export interface VolumeState extends VolumeIdentity {
   readonly forks?: Readonly<Record<string, Fork>>;
   /** For a standby: when the volume has last continued without its folder. The copy there may have the only later writes. */
   readonly gap?: Fork;
+  /** The generation that began with `gap`, if that is not the present one. Version 0.4.0 omits it. */
+  readonly gap_generation?: number;
   /** By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark. */
   readonly unstopped?: Readonly<Record<string, Mark>>;
   /** The move with its data that is under way. */
