@@ -34,6 +34,7 @@ export type CauseCode =
   | 'domain-refused'
   | 'image-check'
   | 'command-timeout'
+  | Misfit['code']
   // The message names its fix.
   | 'explained';
 
@@ -42,6 +43,12 @@ export interface Cause {
   readonly code: CauseCode;
   /** The path of `check-timeout`, or the domain of `domain-refused`. */
   readonly subject?: string | undefined;
+}
+
+/** Something that the files of a database need, and that its image lacks. */
+export interface Misfit {
+  readonly code: 'other-collation' | 'missing-extension';
+  readonly text: string;
 }
 
 export function isProgramEnd(cause: Cause | undefined): boolean {

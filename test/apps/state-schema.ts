@@ -20,6 +20,7 @@ import type {
   AppState,
   AppsState,
   ConnectionState,
+  Filling,
   HostState,
   InstanceState,
   KeptAction,
@@ -82,6 +83,8 @@ const cause = optional(
       'image-check',
       'command-timeout',
       'explained',
+      'other-collation',
+      'missing-extension',
     ),
     subject: optional(text),
   }),
@@ -365,6 +368,7 @@ const instance = record<InstanceState>({
   ports: optional(list(text)),
   target: optional(number),
   detail: optional(text),
+  misfit: optional(record<At<InstanceState, 'misfit'>>({ code: oneOf('other-collation', 'missing-extension'), text })),
   cause,
   failing: optional(number),
   shut: optional(number),
@@ -471,6 +475,7 @@ const order = record<VolumeOrder>({
 });
 
 const app = record<AppState>({
+  filled: optional(table(record<Filling>({ at: number, from: text }))),
   name: text,
   revision: number,
   changed: number,

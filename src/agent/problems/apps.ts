@@ -81,6 +81,18 @@ function ofApp(app: AppState, hosts: AppsState['hosts'] | undefined): readonly F
       lostHosts: lostHostsOf(app, subject.slice(app.name.length + 1)),
     }),
   );
+  for (const { process, misfit, ready, leaving, release } of Object.values(app.instances)) {
+    if (
+      misfit === undefined ||
+      leaving ||
+      (app.updates[0]?.outcome === 'running' && release === app.updates[0].release)
+    )
+      continue;
+    const subject = `${app.name}/${process}`;
+    const about = declared('database-mismatch', { database: subject, code: misfit.code, serves: ready === true });
+    const message = `The image of ${subject} does not fit its data${ready ? '' : ', so it gets no connections'}: ${misfit.text}`;
+    warnings.push({ ...common, ...about, subject, message });
+  }
   // An update has its own time limits, and reports its own failure. `starting` ends after the same limits.
   if (app.updates[0]?.outcome === 'running' || app.starting) return warnings;
   const lacking = Object.entries(app.processes).flatMap(([name, { wanted, unplaced }]): readonly Finding[] => {

@@ -72,3 +72,8 @@ export function isEntry(facts: DatabaseFacts | undefined): boolean {
 export function titleOf({ engine, version }: DatabaseFacts): string {
   return `${engineNamed(engine)?.title ?? engine} ${version ?? ''}`.trimEnd();
 }
+
+/** Identifies the programs and libraries of a server. */
+export function serverImageOf({ pulled, plainImage, image }: ReleaseProcess): string {
+  return pulled ?? plainImage ?? image;
+}

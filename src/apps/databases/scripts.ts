@@ -3,6 +3,7 @@ import type { Engine } from './engine.ts';
 import common from './scripts/common.sh';
 import mysql from './scripts/mysql.sh';
 import postgres from './scripts/postgres.sh';
+import postgresFit from './scripts/postgres-fit.sh';
 import redis from './scripts/redis.sh';
 
 /**
@@ -23,8 +24,13 @@ import redis from './scripts/redis.sh';
  *   means that this data does not work. Any other means that the container cannot tell.
  * - `space`: prints the KiB of the data, and those that are free.
  * - `stamp`: prints a time in seconds after its start, and changes the volume after that time, so that a later copy follows.
+ *
+ * Only PostgreSQL has `fit`, `permit` and `reindex`; see postgres-fit.sh.
  */
 export type Verb =
+  | 'fit'
+  | 'permit'
+  | 'reindex'
   | 'ready'
   | 'login'
   | 'console'
@@ -51,7 +57,7 @@ export interface ScriptTarget {
   readonly database?: string | undefined;
 }
 
-const scripts: Readonly<Record<Engine['family'], string>> = { postgres, mysql, redis };
+const scripts: Readonly<Record<Engine['family'], string>> = { postgres: postgres + postgresFit, mysql, redis };
 
 const definition = /^(\w+)\(\) \{(?: .*|\n[\s\S]*?\n\})\n/gm;
 

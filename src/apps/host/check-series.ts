@@ -3,6 +3,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { Cause } from '../../base/codes.ts';
 import { redactCredentials } from '../../base/credentials.ts';
+import type { Fit } from '../databases/fit.ts';
 import type { CheckCommand } from '../model/release.ts';
 import type { CommandEnd } from './run-command.ts';
 
@@ -46,6 +47,7 @@ export interface CheckResult extends Omit<Series, 'failures' | 'refusals'> {
   readonly isRefusing?: boolean;
   /** It has passed before, and has now failed too often in a row. */
   readonly isFailing: boolean;
+  readonly fit?: Fit;
 }
 
 export const portRetries = 3;

@@ -1,3 +1,4 @@
+import { type Fit, nextFit } from '../databases/fit.ts';
 import type { CheckCommand } from '../model/release.ts';
 import {
   type CheckResult,
@@ -30,6 +31,8 @@ export interface CheckTarget {
   readonly probe: Probe | null;
   /** It runs after the port has passed. */
   readonly command: CommandProbe | null;
+  /** Compares a database with its files, after the other checks have passed. */
+  readonly fit?: (serves: boolean) => Promise<CommandEnd>;
   /** It has passed a check of an earlier agent. */
   readonly hasPassed: boolean;
 }
@@ -42,7 +45,9 @@ interface Entry {
   readonly name: string;
   target: CheckTarget;
   readonly series: Record<Part, Series>;
-  readonly timers: Partial<Record<Part, NodeJS.Timeout>>;
+  readonly timers: Partial<Record<Part | 'fit', NodeJS.Timeout>>;
+  /** Absent until the comparison begins. */
+  fit?: Fit;
 }
 
 /** Checks the instances of this host periodically. */
@@ -79,6 +84,7 @@ export class Checker {
       const series = { port: newSeries(hasPassed || !probe), command: newSeries(hasPassed || !command) };
       const entry = { name, target, series, timers: {} };
       this.#entries.set(name, entry);
+      this.#beginFit(entry, hasPassed);
       if (probe) void this.#checkPort(entry, probe);
       if (command && series.port.hasPassed) void this.#checkCommand(entry, command);
     }
@@ -126,11 +132,29 @@ export class Checker {
     entry.timers.command = setTimeout(() => void this.#checkCommand(entry, command, firstMs), pauseMs).unref();
   }
 
+  #beginFit(entry: Entry, serves: boolean): void {
+    const { fit } = entry.target;
+    if (!fit || entry.fit || !entry.series.port.hasPassed || !entry.series.command.hasPassed) return;
+    const firstMs = performance.now();
+    const compare = async (before: Fit): Promise<void> => {
+      const end = await fit(before.isAdmitted);
+      if (this.#entries.get(entry.name) !== entry) return;
+      const { code, output } = end.kind === 'ended' ? end : { code: end.kind === 'not-started' ? 1 : null, output: '' };
+      const next = nextFit(before, code, output, performance.now() - firstMs);
+      entry.fit = next;
+      if (next.isAdmitted !== before.isAdmitted || next.misfit?.text !== before.misfit?.text) this.#onChange();
+      if (next.pauseMs !== null) entry.timers.fit = setTimeout(() => void compare(next), next.pauseMs).unref();
+    };
+    entry.fit = { isAdmitted: serves, pauseMs: null };
+    void compare(entry.fit);
+  }
+
   /** Returns false if the container is no longer checked. */
   #record(entry: Entry, part: Part, series: Series): boolean {
     if (this.#entries.get(entry.name) !== entry) return false;
     const before = entryResult(entry);
     entry.series[part] = series;
+    this.#beginFit(entry, false);
     const after = entryResult(entry);
     if ((['hasPassed', 'problem', 'answer', 'isRefusing'] as const).some((key) => after[key] !== before[key]))
       this.#onChange();
@@ -138,9 +162,10 @@ export class Checker {
   }
 }
 
-function entryResult({ series, target }: Entry): CheckResult {
+function entryResult({ series, target, fit }: Entry): CheckResult {
   const command = target.command?.log === undefined ? series.command : withoutOutput(series.command);
-  return resultOf(series.port, command, target.command?.retries ?? 1);
+  const result = resultOf(series.port, command, target.command?.retries ?? 1);
+  return fit === undefined ? result : { ...result, hasPassed: result.hasPassed && fit.isAdmitted, fit };
 }
 
 function isSame(old: CheckTarget, next: CheckTarget | undefined): boolean {

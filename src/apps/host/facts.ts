@@ -1,6 +1,6 @@
 // `input.hosts[HOSTNAME]` of the scheduler. Absent fields are nil in Lua.
 
-import type { Cause } from '../../base/codes.ts';
+import type { Cause, Misfit } from '../../base/codes.ts';
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
@@ -179,6 +179,7 @@ export interface InstanceFacts {
   /** What is wrong, as the rest of a sentence about the instance. */
   readonly detail?: string | undefined;
   readonly cause?: Cause | undefined;
+  readonly misfit?: Misfit | undefined;
   /** It was ready, and has failed three checks in a row. */
   readonly failing?: true | undefined;
   /** Waiting does not help. */

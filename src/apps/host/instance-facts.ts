@@ -105,7 +105,13 @@ function whileRunning(
       detail: 'cannot run its check: the host needs allow-exec: true in /etc/lithos/sandboxes/app@.yaml',
     };
   }
+  const { isAdmitted = true, misfit } = check?.fit ?? {};
+  if (!isAdmitted)
+    return misfit === undefined
+      ? { detail: 'checks that its image fits its data, or rebuilds its indexes' }
+      : { fatal: true, misfit, detail: `does not fit its data: ${misfit.text}`, cause: { code: misfit.code } };
   const checked: InstanceFacts = {
+    misfit,
     detail: check?.problem ? `fails its check: ${check.problem}` : undefined,
     cause: check?.cause,
     failing: check?.isFailing || undefined,

@@ -112,6 +112,9 @@ export const unknownHostHint =
 
 const causeHints: { readonly [Code in CauseCode]?: string | ((failed: FailedStart, subject?: string) => string) } = {
   'out-of-memory': outOfMemory,
+  'other-collation': ({ app, name }) =>
+    `With this image, indexes would miss rows and admit duplicates. To change to it and rebuild them, run \`${adviceText(stellwerk('db', 'upgrade', `${app}/${name}`))}\` in the project folder.`,
+  'missing-extension': () => 'Choose an image that has the extension, or drop the extension first.',
   'loopback-only':
     'Nothing outside the container can reach localhost. Make the program listen on 0.0.0.0, usually with args or environ.',
   'wrong-port': 'Set port to the port on which the program listens.',
@@ -140,7 +143,7 @@ export function hintsFor(failed: FailedStart): readonly string[] {
   const known = code && causeHints[code];
   const ofEnd = known === undefined ? [] : [typeof known === 'string' ? known : known(failed, subject)];
   // The errors in the output did not cause these.
-  if (code === 'domain-refused' || code === 'explained') return ofEnd;
+  if (code && ['domain-refused', 'explained', 'other-collation', 'missing-extension'].includes(code)) return ofEnd;
   // The errors of a check are not those of the program, but the error of a start is.
   const lines = code === 'not-started' ? [failed.end] : failed.output.toReversed();
   const hints = lines.flatMap((line) => {

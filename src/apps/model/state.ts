@@ -1,7 +1,7 @@
 // What the Lua module stellwerk/apps stores in the schedule, with all fields. The model tests validate each round against it.
 // `npm run generate` makes the classes for the Lua modules from these types.
 
-import type { Cause, ObstacleCode } from '../../base/codes.ts';
+import type { Cause, Misfit, ObstacleCode } from '../../base/codes.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Removal, VolumeOrder } from '../storage/model/orders.ts';
 import type { BackupStop, VolumeState } from '../storage/model/state.ts';
@@ -125,8 +125,16 @@ export interface LoadedRelease extends Release {
   readonly variables?: Table<string>;
 }
 
+/** An upgrade has filled a volume from another one. Its earlier snapshots have only a part of the data. */
+export interface Filling {
+  readonly at: number;
+  readonly from: string;
+}
+
 export interface AppState {
   readonly name: string;
+  /** By volume. */
+  readonly filled?: Table<Filling>;
   readonly revision: number;
   /** The time of its last action. After a partition, the state with the later time wins. */
   readonly changed: number;
@@ -381,6 +389,7 @@ export interface InstanceState extends ActiveRun {
   /** The port to which its door is fixed, because it listens on several and this one is in PORT or speaks HTTP. */
   readonly target?: number;
   readonly detail?: string;
+  readonly misfit?: Misfit;
   readonly cause?: Cause;
   readonly failing?: number;
   /** Since when it fails its check while others pass. */

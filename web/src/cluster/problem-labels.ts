@@ -49,6 +49,7 @@ export const problemLabels: Readonly<Record<ProblemKind | 'app-errors' | 'app-sl
   'tree-silent': 'container service does not answer',
   'config-refused': 'invalid container config',
   'instance-failing': 'keeps failing',
+  'database-mismatch': 'image does not fit the data',
   'out-of-memory': 'ran out of memory',
   'instance-missing': 'does not start',
   'instance-killed': 'killed after a slow stop',

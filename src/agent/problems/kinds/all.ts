@@ -8,6 +8,7 @@ import { connectionKinds } from './connections.ts';
 import { containerKinds } from './containers.ts';
 import { daemonKinds } from './daemons.ts';
 import { damageKinds } from './damage.ts';
+import { databaseKinds } from './databases.ts';
 import { datacenterKinds } from './datacenters.ts';
 import type { Causes, Declaration } from './declaration.ts';
 import { diskKinds } from './disks.ts';
@@ -33,6 +34,7 @@ export const problemKinds = {
   ...appKinds,
   ...damageKinds,
   ...divergedKinds,
+  ...databaseKinds,
   ...imageKinds,
   ...datacenterKinds,
   ...standbyKinds,

@@ -197,6 +197,7 @@ function instances.observe(round, app)
       if files and files.leaving or is_former then facts = { port = instance.port, detail = 'restarts' } end
       instance.ready, instance.port, instance.detail, instance.cause = facts.ready, facts.port, facts.detail, codes.given(round, facts.cause)
       if host.facts.shutting_down and not facts.ready then instance.detail, instance.cause = 'was stopped, because its host shuts down', nil end
+      instance.misfit = codes.given(round, facts.misfit)
       instance.asleep, instance.waking, instance.sleep_obstacle = facts.asleep, facts.waking, facts.sleep_obstacle
       -- An older leader would lead the door back to the port of the release.
       local may_switch = facts.target and (not instances.program(app, instance).otherPorts or capabilities.have_all(round.state.hosts, 'other-ports'))

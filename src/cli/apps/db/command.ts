@@ -1,7 +1,9 @@
 import { Command } from 'commander';
+import { reindex } from '../../../agent/databases/reindex.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { nameOf, noun } from '../../program/noun.ts';
+import { runOperation } from '../../remote/operations/run.ts';
 import { type RemoteOptions, withCluster, withRemoteOptions } from '../../remote/options.ts';
 import { inSession, onCluster } from '../../remote/session.ts';
 import { collect } from '../arguments.ts';
@@ -11,7 +13,7 @@ import { withStage } from '../stage-option.ts';
 import { dump } from './dump.ts';
 import { type DatabaseOption, list, openConsole, url } from './inspect.ts';
 import { load } from './load.ts';
-import { databaseAndFile, databaseAndWords } from './select.ts';
+import { databaseAndFile, databaseAndWords, select } from './select.ts';
 import type { UpgradeOptions } from './upgrade.ts';
 
 type Options = RemoteOptions & DatabaseOption;
@@ -145,8 +147,24 @@ function upgradeCommand(): Command {
   });
 }
 
+function reindexCommand(): Command {
+  const command: Command = new Command('reindex')
+    .description('Rebuild the indexes of PostgreSQL that depend on the sort order of text')
+    .argument('[name]', oneDatabase)
+    .action((word: Word, options: RemoteOptions) =>
+      onCluster(nameOf(command), options, async (session) => {
+        const { app, name } = await select(session, word);
+        return runOperation(session, reindex, { app, name }, { onInterrupt: 'cancel' });
+      }),
+    );
+  return withNotes(withRemoteOptions(command), {
+    text: ['This repairs the problem database-mismatch. Queries of a table wait while one of its indexes is rebuilt.'],
+    exitStatus: exitStatus('all such indexes are rebuilt'),
+  });
+}
+
 export function dbCommand(): Command {
-  const verbs = [listCommand, consoleCommand, urlCommand, dumpCommand, loadCommand, upgradeCommand];
+  const verbs = [listCommand, consoleCommand, urlCommand, dumpCommand, loadCommand, upgradeCommand, reindexCommand];
   const command = noun(
     'db',
     'Open, dump, load and upgrade the databases of apps',

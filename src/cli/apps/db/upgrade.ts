@@ -4,9 +4,10 @@ import { commandOf } from '../../../agent/databases/change.ts';
 import { type Plan, planOf, type Source } from '../../../agent/databases/plan/plan.ts';
 import { planUndo } from '../../../agent/databases/plan/undo.ts';
 import { checkUpgrade } from '../../../agent/databases/plan/upgrade.ts';
+import { ask } from '../../../agent/databases/server.ts';
 import { undo as undoOperation } from '../../../agent/databases/undo.ts';
 import { upgrade as upgradeOperation } from '../../../agent/databases/upgrade.ts';
-import { titleOf } from '../../../apps/databases/engines.ts';
+import { serverImageOf, titleOf } from '../../../apps/databases/engines.ts';
 import type { Database } from '../../../apps/databases/of-release.ts';
 import { type Selected, selectIn } from '../../../apps/databases/select.ts';
 import { upgradeNote } from '../../../apps/databases/upgrade.ts';
@@ -97,8 +98,7 @@ async function builtSource(workspace: Workspace, { app, name }: Database, option
 /** A newer image of the same version, which opens the same files. This is an ordinary update. */
 async function inPlace(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
   const { session, from, to, release } = plan;
-  const imageOf = ({ process }: Database): string => process.pulled ?? process.plainImage ?? process.image;
-  if (imageOf(from) === imageOf(to)) {
+  if (serverImageOf(from.process) === serverImageOf(to.process)) {
     session.report.print({ kind: 'result', app: from.app, release: from.view.release, outcome: 'unchanged' }, [
       `${from.title} has the newest image of ${titleOf(from.facts)}. For another major version, write it in the project, and run this again.`,
     ]);
@@ -108,7 +108,18 @@ async function inPlace(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
     await confirm(
       `Restart ${from.title} with ${to.process.pulled ? `the image ${to.process.pulled}` : 'its new image'}?`,
     );
-  return start(session, release, (await plan.send()).release);
+  const { release: id } = await plan.send();
+  if (from.engine.family === 'postgres')
+    await permitRebuild(plan).catch(({ message }: Error) =>
+      session.report.warn(
+        `${from.title} cannot be prepared for another sort order, so it will refuse an image with one: ${message}`,
+      ),
+    );
+  return start(session, release, id, { skipsTasks: true });
+}
+
+async function permitRebuild({ session, from, to }: Plan): Promise<void> {
+  await ask(serverIn(session.cluster, from), 'permit', [serverImageOf(to.process)]);
 }
 
 async function byCopy(plan: Plan, { yes }: UpgradeOptions): Promise<number> {

@@ -1,0 +1,45 @@
+// The operation of `stellwerk db reindex`. A new leader begins it again.
+
+import { serverImageOf } from '../../apps/databases/engines.ts';
+import { selectIn } from '../../apps/databases/select.ts';
+import { appNamePattern } from '../../apps/model/names.ts';
+import { checked, text } from '../../base/checks.ts';
+import { exits } from '../../client/exits.ts';
+import type { OperationKind } from '../operations/kind.ts';
+import { isName } from './change.ts';
+import { ask, serverOf } from './server.ts';
+
+interface Reindex {
+  readonly app: string;
+  readonly name: string;
+}
+
+export const reindex: OperationKind<Reindex, true> = {
+  name: 'db-reindex',
+  read: (given) => checked<Reindex>(given, { app: text(appNamePattern), name: isName }),
+  subject: ({ app }) => ({ app }),
+  title: ({ app, name }) => `db reindex ${app}/${name}`,
+  async run(context, { app, name }) {
+    const { cluster, exec, signal } = context;
+    const selected = await selectIn(cluster, app, name);
+    const { title, engine, process, view } = selected;
+    if (engine.family !== 'postgres')
+      throw new Error(`${title} has ${engine.title}, whose indexes do not depend on its image`);
+    if (view.updates[0]?.outcome === 'running')
+      throw new Error(`${app} is being deployed; try again when that has ended`);
+    await context.step('reindex', true);
+    context.progress({ text: `Rebuilding the indexes of ${title}` });
+    await ask({ ...serverOf(exec, selected), signal }, 'reindex', [serverImageOf(process)]).catch(
+      ({ message }: Error) => {
+        const duplicates = `If a key is duplicated, remove the surplus rows in "stellwerk db console ${title}". The index may hide them, so begin with:  SET enable_indexscan = off; SET enable_bitmapscan = off;`;
+        const lines = signal.aborted ? ['interrupted'] : [message, duplicates];
+        throw new Error([...lines, `No row has changed. To complete it:  stellwerk db reindex ${title}`].join('\n'));
+      },
+    );
+    context.print(
+      { app, name },
+      `The indexes of ${title} have the sort order of its image. Its host notices that within a minute.`,
+    );
+    return exits.fine;
+  },
+};
