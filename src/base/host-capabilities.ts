@@ -62,6 +62,7 @@ export const capabilities = {
   standby: { level: 3, what: 'a standby in another site' },
   'volume-orders': { level: 3, what: 'renames and removals of volumes that the scheduler completes' },
   codes: { level: 4, what: 'the codes of refusals, obstacles and failures' },
+  'database-releases': { level: 4, what: 'releases that change or keep only the databases' },
   forecasts: { level: 4, what: 'the forecast of a lost or drained host' },
   operations: { level: 4, what: 'long operations' },
   purges: { level: 4, what: 'the purge of static files' },

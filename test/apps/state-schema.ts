@@ -258,6 +258,7 @@ const mark = record<Mark>(markFields);
 const outcome = oneOf('running', 'done', 'failed', 'superseded');
 
 const keptRelease = record<KeptRelease>({
+  sources: optional(text),
   number,
   id: text,
   origin: optional(text),
@@ -475,7 +476,7 @@ const order = record<VolumeOrder>({
 });
 
 const app = record<AppState>({
-  filled: optional(table(record<Filling>({ at: number, from: text }))),
+  filled: optional(table(record<Filling>({ at: number, from: text, process: text }))),
   name: text,
   revision: number,
   changed: number,

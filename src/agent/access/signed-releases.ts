@@ -20,8 +20,8 @@ export function signedBy(
 ): SignedView {
   const isSuspect = ({ key, time }: Ticket): boolean =>
     time >= since - backdatingMs && keys.includes(fingerprintOf(key));
-  const pathsOf = (app: string, { id, images }: KeptRelease): readonly string[] => [
-    releasePath(app, id),
+  const pathsOf = (app: string, { id, images, sources }: KeptRelease): readonly string[] => [
+    ...[id, ...(sources?.split(' ') ?? [])].map((each) => releasePath(app, each)),
     ...images.split(' ').map((image) => imagePath(app, image)),
   ];
   // Each deployment signs its unchanged images again, and only the newest ticket of a key remains.
@@ -32,8 +32,9 @@ export function signedBy(
   const signed = [...groupBy(uploads, ({ path }) => path)]
     .filter(([, all]) => all.some((each) => all.filter(({ id }) => id === each.id).every(isSuspect)))
     .map(([path]) => path);
-  // A host signs the release for a secret from the browser. It may be a copy of one that the stolen key has signed.
-  const isOwn = (each: KeptRelease): boolean => isMadeInBrowser(each) && each.by === person && each.at >= since;
+  // A host signs the release for a secret from the browser, or for a rollback. It may be a copy of one that the stolen key has signed.
+  const isOwn = (each: KeptRelease): boolean =>
+    (isMadeInBrowser(each) || each.sources !== undefined) && each.by === person && each.at >= since;
   const copies = apps.flatMap(({ name, releases }) => releases.filter(isOwn).map(({ id }) => releasePath(name, id)));
   const images = [...new Set([...signed, ...copies])];
   const releases = apps.flatMap(({ name: app, release, releases }) =>

@@ -59,6 +59,7 @@ import { machineRecorder } from './machine-record.ts';
 import { otherHosts } from './other-hosts.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
+import { rollbackReleaseRoute } from './rollback-release.ts';
 import { betterLeaders, growHeapForUpdates, hurryRounds } from './rounds.ts';
 import { type AppRoutesOptions, appRoutes } from './routes.ts';
 import { secretReleaseRoute } from './secret-release.ts';
@@ -360,12 +361,14 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         (app) => saltingOf(state(), keyFileOf(options.configDir, 'secrets'), app),
         (app) => state()?.apps[app]?.standby,
       ),
-      secretReleaseRoute({
-        state,
-        release: releases.find,
-        addr: peers.self.addr,
-        signer: () => deployAuthority(options).sign,
-      }),
+      ...[secretReleaseRoute, rollbackReleaseRoute].map((route) =>
+        route({
+          state,
+          release: releases.find,
+          addr: peers.self.addr,
+          signer: () => deployAuthority(options).sign,
+        }),
+      ),
       ...router.routes,
       ...ingress.routes,
       ...standbys.routes,

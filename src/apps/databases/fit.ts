@@ -28,12 +28,12 @@ const maxTextLength = 300;
 /** The comparison may rebuild all indexes. */
 export const fitTimeoutMs = 24 * 3_600_000;
 
-export function needsFit(process: ReleaseProcess): boolean {
-  return factsOf(process)?.engine === postgres.name;
+export function comparedImageOf(process: ReleaseProcess): string | undefined {
+  return factsOf(process)?.engine === postgres.name ? serverImageOf(process) : undefined;
 }
 
-export function fitCall(process: ReleaseProcess, port: number, serves: boolean): readonly string[] {
-  return scriptCall({ engine: postgres, port }, 'fit', [serverImageOf(process), serves ? 'serves' : 'starts']);
+export function fitCall(image: string, port: number, serves: boolean): readonly string[] {
+  return scriptCall({ engine: postgres, port }, 'fit', [image, serves ? 'serves' : 'starts']);
 }
 
 /** `code` is that of `fitCall`, or null if the script has not come to its end. */

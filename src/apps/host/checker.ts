@@ -133,11 +133,11 @@ export class Checker {
   }
 
   #beginFit(entry: Entry, serves: boolean): void {
-    const { fit } = entry.target;
-    if (!fit || entry.fit || !entry.series.port.hasPassed || !entry.series.command.hasPassed) return;
+    const run = entry.target.fit;
+    if (!run || entry.fit || !entry.series.port.hasPassed || !entry.series.command.hasPassed) return;
     const firstMs = performance.now();
     const compare = async (before: Fit): Promise<void> => {
-      const end = await fit(before.isAdmitted);
+      const end = await run(before.isAdmitted);
       if (this.#entries.get(entry.name) !== entry) return;
       const { code, output } = end.kind === 'ended' ? end : { code: end.kind === 'not-started' ? 1 : null, output: '' };
       const next = nextFit(before, code, output, performance.now() - firstMs);

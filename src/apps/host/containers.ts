@@ -2,7 +2,7 @@ import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
-import { fitCall, fitTimeoutMs, needsFit } from '../databases/fit.ts';
+import { comparedImageOf, fitCall, fitTimeoutMs } from '../databases/fit.ts';
 import { sandboxOf } from '../model/names.ts';
 import { programIn } from '../model/programs.ts';
 import type { Release } from '../model/release.ts';
@@ -64,6 +64,7 @@ function checkedProcess(
   return {
     ...stored,
     hasRoutes,
+    comparedImage: comparedImageOf(stored),
     portWaitMs: portWaitMs(spec, instance.process, stored, history),
     preferredWaitMs: preferredWaitMs(stored, hasRoutes, app.processes[instance.process]?.port),
     hidesOutput: [stored.sealed, stored.sealedWords, stored.secretFiles].some(
@@ -123,10 +124,11 @@ function checkTarget(
   if (port !== null) {
     const otherPorts = instance.was_ready || instance.target ? undefined : process.otherPorts;
     const probe = { address: network.address, port, otherPorts, ...request, check: process.check };
-    const fit = (serves: boolean) =>
-      runCommand(tree, name, { words: fitCall(process, port, serves), timeoutMs: fitTimeoutMs });
-    const isCompared = container.allowsExec !== false && needsFit(process);
-    return { pid, probe, command, ...(isCompared && { fit }), hasPassed: network.door === 'open' };
+    const image = container.allowsExec !== false && process.comparedImage;
+    const fit =
+      image &&
+      ((serves: boolean) => runCommand(tree, name, { words: fitCall(image, port, serves), timeoutMs: fitTimeoutMs }));
+    return { pid, probe, command, ...(fit && { fit }), hasPassed: network.door === 'open' };
   }
   if (command === null || !needsNoPort(process)) return null;
   // There is no door that could remember the result. The schedule may still describe the run before a restart.

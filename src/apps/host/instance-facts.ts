@@ -11,6 +11,8 @@ export interface CheckedProcess
     ReleaseProcess,
     'port' | 'check' | 'checkCommand' | 'volumes' | 'preferredPort' | 'otherPorts' | 'metrics'
   > {
+  /** The image of a database that must be compared with its files. */
+  readonly comparedImage?: string | undefined;
   /** An HTTP route leads to it. */
   readonly hasRoutes: boolean;
   /** The result of `portWaitMs`. Absent: the usual time. */

@@ -19,6 +19,8 @@ export type AppAction = { readonly by?: string } & (
         readonly takeFrom?: readonly string[];
         /** An entry of `databases` may start on the volume of another version. */
         readonly allowVersionChange?: boolean;
+        /** Neither `prepare` nor one-offs run. A leader of version 0.4.0 ignores this. */
+        readonly skipsTasks?: true;
         /** Absent: the app keeps its list. */
         readonly sites?: AppSites;
       } & StandbyWish)
@@ -42,6 +44,8 @@ export type AppAction = { readonly by?: string } & (
   | {
       readonly action: 'rollback';
       readonly to?: number;
+      /** The id of a release that takes the place of `to`, because it has the present databases. */
+      readonly release?: string;
       readonly careful?: boolean;
       readonly withData?: boolean;
       readonly token?: string;
@@ -531,6 +535,12 @@ export interface UpdateView {
     readonly host?: string;
   } | null;
   readonly successor: { readonly release: number; readonly by: string } | null;
+}
+
+/** The answer to POST /v1/apps/APP/rollback-release: fields for the action. Empty: the rollback needs no new release. */
+export interface RollbackRelease {
+  readonly to?: number;
+  readonly release?: string;
 }
 
 export interface UpdateStep {

@@ -129,6 +129,7 @@ export interface LoadedRelease extends Release {
 export interface Filling {
   readonly at: number;
   readonly from: string;
+  readonly process: string;
 }
 
 export interface AppState {
@@ -276,6 +277,8 @@ export interface Taking {
 }
 
 export interface KeptRelease {
+  /** The ids of the releases from which a host has made this one, separated by spaces. */
+  readonly sources?: string;
   readonly number: number;
   readonly id: string;
   /** Of a release that has come from the other site of a pair: its id where it was deployed. */

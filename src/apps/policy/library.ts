@@ -11,6 +11,7 @@ import constants from './apps/constants.lua';
 import controls from './apps/controls.lua';
 import copies from './apps/copies.lua';
 import damage from './apps/damage.lua';
+import databases from './apps/databases.lua';
 import domains from './apps/domains.lua';
 import doors from './apps/doors.lua';
 import drill from './apps/drill.lua';
@@ -92,6 +93,7 @@ const steps = {
   controls,
   copies,
   damage,
+  databases,
   domains,
   doors,
   drill,

@@ -88,6 +88,10 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'snapshot-damaged': [{ volume: 'shop/data', snapshots: ['20260504T120341-0a1b2c3d'] }],
   'key-refused': (['own', 'other', 'either'] as const).map((side) => ({ host: 'web1', side })),
   'clock-difference': [{ isRefused: true }],
+  'database-mismatch': [
+    { database: 'shop/db', code: 'other-collation', serves: true },
+    { database: 'shop/db', code: 'missing-extension', serves: false },
+  ],
   'folder-diverged': [{ volume: 'shop/data', host: 'web1' }],
   'volume-diverged': [
     {

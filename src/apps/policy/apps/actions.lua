@@ -2,6 +2,7 @@
 local codes = require 'stellwerk/apps/codes'
 local connections = require 'stellwerk/apps/connections'
 local controls = require 'stellwerk/apps/controls'
+local databases = require 'stellwerk/apps/databases'
 local domains = require 'stellwerk/apps/domains'
 local entries = require 'stellwerk/apps/entries'
 local former_files = require 'stellwerk/apps/former'
@@ -116,7 +117,7 @@ function of_app.deploy(round, app, button, sender)
   app.removed = nil
   connections.resume(round, app, spec, sender)
   leftovers.adopt(round, app, spec)
-  local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release)
+  local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release, nil, button.skipsTasks)
   update.takes, update.history = domains.takings(round, app, takes or {}), guards.history_of(button)
   return { release = number, update = update.id, unused = unused[1] and unused }
 end
@@ -138,7 +139,10 @@ function of_app.switch(round, app, button, sender)
   if refused and refused.error then return refused end
   local newest = app.releases[1]
   -- An isolated run has added it.
-  if newest.id == wish and not newest.served then wish, newest.at = newest.number, round.now end
+  if newest.id == wish and not newest.served then
+    wish, newest.at = newest.number, round.now
+    databases.note_filled(round, app, spec)
+  end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
   releases.find(app, number).follows = app.release
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), false, {})
@@ -154,7 +158,10 @@ function of_app.rollback(round, app, button, sender)
     or button.withData and saving.harmed_release(app) or app.previous
   if not number then return refusal('%s has no earlier release that has served.', app.name) end
   if repeated(app, number) and (not button.withData or saving.is_repeated(app.updates[1], button.token)) then return repeated(app, number) end
+  local id = not button.withData and text_of(button.release, nil)
+  if id and repeated(app, id) then return repeated(app, id) end
   local spec, refused = kept_release(round, app, number, leftovers.former_database)
+  if id and spec then spec, refused = admitted(round, app, id, { roles = sender.roles }) end
   refused = refused or admit(round, app, spec, { roles = sender.roles })
   if refused then return refused end
   if not releases.find(app, number).served then return refusal('r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
@@ -169,6 +176,7 @@ function of_app.rollback(round, app, button, sender)
   local switched = {}
   for _, update in ipairs(app.updates) do switched[update.release] = switched[update.release] ~= false and update.switched == true end
   local prepared = not snapshots and func.filter(app.releases, function(each) return each.prepare and each.number > number and not switched[each.number] end)[1]
+  if id then number = databases.substitute(round, app, number, id, spec, text_of(button.by, nil)) end
   local begun = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false, snapshots)
   begun.token = snapshots and text_of(button.token, nil)
   return {

@@ -1,4 +1,5 @@
 --- Reports errors that rise after an update, and goes back to the earlier release if the app asks for that.
+local databases = require 'stellwerk/apps/databases'
 local releases = require 'stellwerk/apps/releases'
 local sizes = require 'stellwerk/apps/sizes'
 local regression = {}
@@ -45,7 +46,11 @@ local function report(round, app, found, press)
   local text = ('Since r%d serves, %.1f %% of the requests of %s/%s end in errors, %.1f %% before.')
     :format(update.release, 100 * share, app.name, name, 100 * before)
   if releases.spec(app, update.release).processes[name].update.rollback then
-    local answer = press(round, app.name, { action = 'rollback', to = update.from, careful = true, by = 'update.rollback' })
+    ---@type KeptRelease?
+    local former = releases.find(app, update.from)
+    local database = former and databases.with_other_image(app, releases.file(round, app.name, former.id))
+    local answer = database and { error = ('The former image of %s may not read its data.'):format(database) }
+      or press(round, app.name, { action = 'rollback', to = update.from, careful = true, by = 'update.rollback' })
     if not answer.error then
       app.regression = nil
       sizes.record(round, app, 'regression', name, ('%s The app goes back to r%d.'):format(text, update.from))

@@ -220,12 +220,14 @@ function updates.cancel(round, app, successor)
 end
 
 --- A `careful` update runs `prepare` and watches one instance first. With `snapshots`, the volumes return to them.
-function updates.begin(round, app, number, spec, by, careful, snapshots)
+function updates.begin(round, app, number, spec, by, careful, snapshots, skips_tasks)
   updates.cancel(round, app, { release = number, by = by })
   variables.load_release(round, app, number, spec)
   local update = { id = app.revision + 1, release = number, from = app.release, careful = careful, since = round.now }
-  update.outcome, update.steps, update.once = 'running', json.array {}, careful and once.runs(spec) or nil
-  enter(round, update, careful and spec.prepare and not sites.of_jobs(app) and 'backing' or after_prepare(update))
+  local runs_tasks = careful and not skips_tasks
+  if skips_tasks then releases.find(app, number).prepare = nil end
+  update.outcome, update.steps, update.once = 'running', json.array {}, runs_tasks and once.runs(spec) or nil
+  enter(round, update, runs_tasks and spec.prepare and not sites.of_jobs(app) and 'backing' or after_prepare(update))
   table.insert(app.updates, 1, update)
   app.updates[kept_updates + 1] = nil
   if snapshots then saving.restore(round, app, update, snapshots) else saving.begin(round, app, update) end

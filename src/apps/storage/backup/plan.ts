@@ -10,6 +10,7 @@ import {
   identityOf,
   isExcludedFromBackups,
   usedVolumes,
+  volumesOf,
 } from '../../model/state.ts';
 import { leftOf } from './ancestry.ts';
 import type { RequestKind, TaskView } from './api.ts';
@@ -99,10 +100,14 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
   const volumes = volumesOfCluster(state).flatMap(({ app, name, isExcluded }) => {
     if (isExcluded) return [];
     const identity = identityOf(app, name);
+    const isFilling = Object.values(app.instances).some(
+      (each) => each.of !== undefined && each.release !== app.release && volumesOf(app, each).includes(name),
+    );
     const obstacle =
       (identity?.away &&
         (mayRun(state?.hosts[identity.host]) ? 'the agent of its host is down' : 'its host is lost')) ||
       (identity?.lost && 'the volume is lost') ||
+      (isFilling && 'an upgrade is filling the volume') ||
       (identity === undefined || identity.claim !== undefined ? 'its host has not confirmed the volume yet' : null);
     return task(`${app.name}/${name}`, 'backup', policy.everyMs, {
       host: app.volumes[name] ?? null,

@@ -1,7 +1,8 @@
 // What people are told about the volumes of all hosts: the state of the scheduler, joined with the lists of the keepers.
+
 import { mayRun } from '../../model/sighting.ts';
 import type { AppState, AppsState } from '../../model/state.ts';
-import { identityOf } from '../../model/state.ts';
+import { type Filling, identityOf } from '../../model/state.ts';
 import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason, SnapshotSet } from '../pool/api.ts';
 import type { VolumeOrder } from './orders.ts';
 
@@ -39,6 +40,7 @@ export interface VolumeView {
   readonly generation: number | null;
   readonly bytes: number | null;
   readonly limitBytes: number | null;
+  readonly filled?: Filling;
   /** Why it gets no snapshots, as a clause with the fix. */
   readonly obstacle: string | null;
   /** The last failure of its keeper. */
@@ -60,6 +62,8 @@ export interface SnapshotView {
   readonly divergedOn?: readonly string[];
   /** The volume had these files at `atMs`. That is not so for an import, diverged data, or another volume of its name. */
   readonly isHistory: boolean;
+  /** An upgrade was still filling the volume. */
+  readonly isPartial?: true;
   readonly set?: SnapshotSet;
   /** Set if all its hosts have marked it as removed. */
   readonly removedAtMs: number | null;
@@ -134,7 +138,11 @@ function volumeView(
     .sort((a, b) => (b.live?.identity?.generation ?? 0) - (a.live?.identity?.generation ?? 0));
   const host = home ?? newest?.host ?? null;
   const kept = lists.get(host ?? '')?.volumes[volume];
-  const snapshots = mergedSnapshots(places, identity?.id ?? newest?.live?.identity?.id ?? null);
+  const filled = app?.filled && Object.hasOwn(app.filled, name) ? app.filled[name] : undefined;
+  const snapshots = mergedSnapshots(places, identity?.id ?? newest?.live?.identity?.id ?? null).map(
+    (each): SnapshotView =>
+      each.isHistory && filled && each.atMs < filled.at ? { ...each, isHistory: false, isPartial: true } : each,
+  );
 
   const { standby } = app ?? {};
   const isStandby = host === null && standby?.role === 'standby' && Object.hasOwn(standby.volumes, name);
@@ -156,6 +164,7 @@ function volumeView(
     generation: identity?.generation ?? null,
     bytes: kept?.live?.bytes ?? null,
     limitBytes: kept?.limitBytes ?? null,
+    ...(filled && { filled }),
     obstacle: kept?.live?.obstacle ?? silent[host ?? ''] ?? null,
     problem: kept?.problem ?? null,
     snapshots,

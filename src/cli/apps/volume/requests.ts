@@ -96,10 +96,18 @@ export function chosen(
   return volumes.map((volume, index) => {
     const choice = choices[index];
     if (choice) return choice;
-    const { obstacle, host, snapshots } = volume;
+    const { obstacle, host, snapshots, filled, app } = volume;
     if (snapshots.length === 0 && obstacle !== null)
       throw new Error(`${titleOf(volume)} has no snapshots on ${host}: ${obstacle}`);
     const time = 'atMs' in moment ? timeText(moment.atMs) : 'that time';
+    if (filled && (snapshots.some(({ isPartial }) => isPartial) || ('atMs' in moment && moment.atMs < filled.at)))
+      throw new Error(
+        [
+          `${titleOf(volume)} has no complete snapshot from ${time} or earlier. Until the upgrade at ${timeText(filled.at)}, the data was in ${app}/${filled.from}.`,
+          `For its snapshots, see:  stellwerk volumes snapshots ${app}/${filled.from}`,
+          `To return to one, run "stellwerk db upgrade ${app}/${filled.process} --undo", and repeat this command for that volume.`,
+        ].join('\n'),
+      );
     throw new Error(`${titleOf(volume)} has no snapshot from ${time} or earlier; ${see(volume)}`);
   });
 }

@@ -1,4 +1,4 @@
-import type { AppView, PlanAnswer, ReleaseView, SecretsView } from '../../../../src/apps/model/api.ts';
+import type { AppView, PlanAnswer, ReleaseView, RollbackRelease, SecretsView } from '../../../../src/apps/model/api.ts';
 import { filledVolumes } from '../../../../src/apps/model/filled-volumes.ts';
 import type { Release } from '../../../../src/apps/model/release.ts';
 import { formerSecrets } from '../../../../src/apps/model/secret-release.ts';
@@ -40,9 +40,17 @@ export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark
       const before = landmark && (await volumesOf(name));
       if (before && !before.landmarks.some((each) => each.release === number && each.atMs === landmark.atMs))
         throw new Error(`Nothing was changed, because r${number} no longer has the snapshots that you have agreed to.`);
+      const kept = landmark
+        ? {}
+        : await post<RollbackRelease>(`/v1/apps/${name}/rollback-release`, { to: number }).catch(({ message }: Error) =>
+            progress
+              .ask({ verb: 'Roll back anyway', effects: [], warnings: [`The databases cannot be kept: ${message}`] })
+              .then(() => ({})),
+          );
       const action = {
         action: 'rollback',
         to: number,
+        ...kept,
         ...(landmark && { withData: true, token: randomToken() }),
       } as const;
       const result = await rollOut(progress, name, { ...action, careful: true }).catch(async (error: unknown) => {
