@@ -1,5 +1,8 @@
 // The actions with which `stellwerk db upgrade` stops an app, copies its database and switches to the copy.
+
 import { describe, expect, it } from 'vitest';
+import { lastUpTo } from '../../src/apps/storage/model/choose.ts';
+import { volumesView } from '../../src/apps/storage/model/view.ts';
 import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
@@ -57,6 +60,30 @@ describe('a stop with a token', () => {
       expect(await shop.press(action, wish)).toMatchObject({
         error: expect.stringContaining('has another version of db'),
       });
+  });
+
+  it('leaves no snapshot from before the switch to a restore by time', async () => {
+    const { shop, change } = await duringCopy();
+    const duringMs = shop.nowMs - 1;
+    await shop.press('switch', change);
+    await shop.settle();
+    const { id, generation, host } = shop.state.apps.shop!.identities!['db-18']!;
+    const snapshots = [duringMs, shop.nowMs].map((atMs) => ({
+      id: `${atMs}`,
+      atMs,
+      reason: 'auto',
+      marks: [],
+      holds: [],
+      volume: { id, generation },
+      removedAtMs: null,
+    }));
+    const list = { volumes: { 'shop/db-18': { live: null, snapshots } } };
+    const volume = volumesView(shop.state, new Map([[host, list as never]]), 'shop').volumes.at(-1)!;
+    expect([lastUpTo(volume, duringMs), lastUpTo(volume, shop.nowMs)?.snapshot.atMs, volume.filled?.from]).toEqual([
+      null,
+      shop.nowMs,
+      'db-17',
+    ]);
   });
 
   it('ends by itself without renewals, and then refuses the switch', async () => {

@@ -25,6 +25,7 @@ const packages = {
   gpg: 'gnupg',
   gpgconf: 'gnupg',
   ip: 'iproute2',
+  localedef: 'locales',
   jq: 'jq',
   keepalived: 'keepalived',
   knotd: 'knot',

@@ -34,7 +34,7 @@ exec "$@"
 
 const createDatabase = `if [ ! -e "$PGDATA/PG_VERSION" ]; then
   echo "$POSTGRES_PASSWORD" > /tmp/password
-  initdb --pwfile=/tmp/password --locale=C --no-sync
+  initdb --pwfile=/tmp/password --locale="\${LANG:-C}" --no-sync
   rm /tmp/password
   [ -z "\${POSTGRES_DB:-}" ] || echo "CREATE DATABASE $POSTGRES_DB" | postgres --single -F template1 > /dev/null
   printf '%s\\n' 'host all all 127.0.0.1/32 trust' 'host all all all scram-sha-256' > "$PGDATA/pg_hba.conf"
@@ -132,7 +132,11 @@ export function redisImage(tools: readonly string[] = []): Promise<OneLayerImage
 }
 
 /** `version`: that of the installed PostgreSQL. `tools`: more of its programs. */
-export function postgresImage(version: string, tools: readonly string[] = []): Promise<OneLayerImage> {
+export function postgresImage(
+  version: string,
+  tools: readonly string[] = [],
+  files: readonly TarEntry[] = [],
+): Promise<OneLayerImage> {
   const [home, share] = [`/usr/lib/postgresql/${version}`, `/usr/share/postgresql/${version}`];
   const data = '/var/lib/postgresql/data';
   const config = {
@@ -152,7 +156,7 @@ export function postgresImage(version: string, tools: readonly string[] = []): P
     ...shared.map((path) => copyOf(path)),
     ...[data.slice(1), 'usr/share/zoneinfo'].map((name) => ({ name, type: 'directory', mode: 0o755 }) as const),
   ];
-  return image('postgres:17', config, ['setpriv'], more);
+  return image('postgres:17', config, ['setpriv'], [...more, ...files]);
 }
 
 /** Like the official image, it fills in the variables of its template at each start. */

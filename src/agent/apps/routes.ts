@@ -24,7 +24,7 @@ import { idleVolumes } from '../../apps/storage/model/volume-view.ts';
 import { type Period, parsePeriod } from '../../apps/usage/period.ts';
 import { trendPeriod, trendsView } from '../../apps/usage/trend.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
-import { type Capability, can, levelOfHost } from '../../base/host-capabilities.ts';
+import { type Capability, can, levelOfHost, ownLevel } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
@@ -165,6 +165,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
         names: all.map(({ name }) => name),
         outdated: lacking('manifest-keys'),
         earlier: lacking('app-variables'),
+        level: Math.min(ownLevel, ...Object.values(state.hosts).map(levelOfHost)),
         architectures,
         strict: Object.entries(state.hosts).flatMap(([name, { strict }]) => (strict ? name : [])),
         idleVolumes: details.idle,

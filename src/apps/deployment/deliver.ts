@@ -13,6 +13,7 @@ import { send, signerOf } from './send/send.ts';
 import { verifyStored } from './send/stored-images.ts';
 import type { Session } from './session.ts';
 import { applyStandby, noteStandby } from './standby.ts';
+import { deployDatabases } from './start/databases-first.ts';
 import { printExpiry, renewExpiry } from './start/expiry.ts';
 import { alignPasswords } from './start/passwords.ts';
 import { start } from './start/start.ts';
@@ -27,7 +28,9 @@ export async function deliver(checked: Checked): Promise<number> {
   return code;
 }
 
-async function update(checked: Checked): Promise<number> {
+async function update(given: Checked): Promise<number> {
+  const checked = await deployDatabases(given);
+  if (typeof checked === 'number') return checked;
   const { session, view, release, plan, upload, build, wishes = {} } = checked;
   const added = plan.refusal === null ? await alignPasswords(checked) : 0;
   const number = knownNumber(checked) ?? plan.release + added;

@@ -2,9 +2,13 @@
 
 import { randomUUID } from 'node:crypto';
 import { agoText } from '../../base/durations.ts';
+import { errorText } from '../../base/error-text.ts';
 import { timeText } from '../../base/time-text.ts';
-import { exits } from '../../client/exits.ts';
-import type { AppAction, AppView } from '../model/api.ts';
+import { accepted } from '../../client/agent.ts';
+import { lackIn } from '../../client/capabilities.ts';
+import { clockOf } from '../../client/clock.ts';
+import { AgentUnreachable, exits } from '../../client/exits.ts';
+import type { AppAction, AppView, RollbackRelease } from '../model/api.ts';
 import { endedRunsLines } from '../storage/model/restore-effects.ts';
 import type { Landmark } from '../storage/model/view.ts';
 import { candidateFindings, intentFindings } from './check/checks.ts';
@@ -12,7 +16,7 @@ import type { CheckVerdict } from './check/decide.ts';
 import { decide, requireConsent } from './check/decide.ts';
 import { outdatedSecrets } from './check/secrets.ts';
 import { releaseBefore } from './cluster/kept-release.ts';
-import { appView, fetchedOrNull } from './cluster/requests.ts';
+import { appView, fetchedOrNull, patiently } from './cluster/requests.ts';
 import type { Session } from './session.ts';
 import { readableRelease, storedRelease } from './session.ts';
 import { rollOut } from './start/follow.ts';
@@ -20,10 +24,29 @@ import { hintAtData } from './start/start.ts';
 
 /** Without `to`, the scheduler chooses the release. Returns the exit code. */
 export async function rollBack(session: Session, to: number | undefined): Promise<number> {
+  const kept = await keepDatabases(session, to);
   await requireConsent(session, (await checkRollback(session, to)).question);
-  const code = await startRollback(session, to === undefined ? {} : { to });
+  const code = await startRollback(session, { ...(to !== undefined && { to }), ...kept });
   if (code === exits.fine) await hintAtData(session.cluster, session.app, session.report);
   return code;
+}
+
+/** A rollback is urgent, so it continues without this. */
+async function keepDatabases({ app, cluster, report }: Session, to: number | undefined): Promise<RollbackRelease> {
+  try {
+    const ask = () => cluster.post(`/v1/apps/${app}/rollback-release`, { to }, { timeoutMs: 60_000 });
+    const reply = await patiently(clockOf(cluster), ask);
+    // The action itself reports a missing right.
+    if (lackIn(reply, 'database-releases') !== null || [401, 403].includes(reply.status)) return {};
+    const kept = accepted(reply) as RollbackRelease;
+    if (kept.release !== undefined)
+      report.note(`The databases stay as they are, so the code of r${kept.to} gets a new release.`);
+    return kept;
+  } catch (error) {
+    if (error instanceof AgentUnreachable) throw error;
+    report.warn(`The databases cannot be kept: ${errorText(error)}`);
+    return {};
+  }
 }
 
 /** Also returns the volumes to their snapshots. */

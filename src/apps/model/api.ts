@@ -239,6 +239,8 @@ export interface AppsView {
   readonly outdated?: readonly string[];
   /** The hosts for apps that run version 0.3.0 or an older one. Those versions omit the field. */
   readonly earlier?: readonly string[];
+  /** The lowest level of capabilities among the hosts. Versions before 0.5.0 omit it. */
+  readonly level?: number;
   /** By host for apps. Null: the host has version 0.2.0. That version omits the field. */
   readonly architectures?: Readonly<Record<string, string | null>>;
   /** The hosts for apps that do not allow the image mode. Version 0.2.0 omits it. */

@@ -68,7 +68,8 @@ SET lock_timeout = 0;
 SELECT format('DO %L', format('BEGIN IF EXISTS (SELECT FROM %s WHERE NOT (%s)) THEN RAISE %L, %L; END IF; END',
   oid::regclass, pg_get_partition_constraintdef(oid), 'in this sort order, rows of % belong to another partition', oid::regclass))
 FROM pg_class WHERE relispartition AND pg_get_partition_constraintdef(oid) IS NOT NULL
-AND oid IN (SELECT inhrelid FROM pg_inherits JOIN pg_partitioned_table ON partrelid = inhparent WHERE partstrat = 'r' AND 0 <> ANY (partcollation)) \gexec
+AND oid IN (SELECT inhrelid FROM pg_inherits JOIN pg_partitioned_table ON partrelid = inhparent WHERE partstrat = 'r'
+  AND partcollation::oid[] && ARRAY(SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) \gexec
 SELECT format('REINDEX INDEX %s', indexrelid::regclass) FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid
 WHERE relkind = 'i' AND relpersistence <> 't' AND indisvalid AND (indexprs IS NOT NULL OR indpred IS NOT NULL
   OR indcollation::oid[] && ARRAY(SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) \gexec

@@ -16,11 +16,15 @@ export async function changedDatabases({ session, view, old, release }: Candidat
   if (options.allowVersionChange) return [];
   const processes = Object.values(release.processes);
   const changed = (text: string | null): Findings => findings('error', 'database-changed', text && unsent(text));
-  if (!view?.release) {
-    if (!processes.some(({ database }) => isEntry(database))) return [];
-    return changed(otherVersionRefusal(app, release, (await keptVolumes(cluster, app)).volumes));
+  if (!view?.release || old !== null) {
+    // An entry that is new, or that returns, may meet the volume of another version.
+    const added = Object.entries(release.processes).filter(
+      ([name, { database }]) => isEntry(database) && !old?.processes[name],
+    );
+    const kept = added.length === 0 ? [] : (await keptVolumes(cluster, app)).volumes;
+    const ofAdded = otherVersionRefusal(app, { ...release, processes: Object.fromEntries(added) }, kept);
+    return changed(ofAdded ?? (old && view && versionRefusal(app, old, release, filledVolumes(view))));
   }
-  if (old !== null) return changed(versionRefusal(app, old, release, filledVolumes(view)));
   if (processes.every((each) => factsOf(each) === null)) return [];
   const text = `r${view.release} cannot be read, so the versions of its databases are unknown. Try again, or add ${allowOption}`;
   return findings('error', 'database-unknown', text);

@@ -74,7 +74,7 @@ export async function rollOut(wish: RollOut): Promise<number> {
     }
     report.warn(`The leader has changed and does not know of r${release}. The request is repeated.`);
     // A second rollback without a target could go back two releases.
-    if (action.action === 'rollback') action = { ...action, to: release, careful: false };
+    if (action.action === 'rollback') action = { ...action, to: action.to ?? release, careful: false };
   }
   throw new AgentUnreachable(`the cluster has lost the request ${maxAttempts} times; see: stellwerk status`);
 }

@@ -57,6 +57,7 @@ local capabilities = {}
 ---| 'standby'
 ---| 'volume-orders'
 ---| 'codes'
+---| 'database-releases'
 ---| 'forecasts'
 ---| 'operations'
 ---| 'purges'
@@ -117,6 +118,7 @@ local levels = {
   ['standby'] = 3,
   ['volume-orders'] = 3,
   ['codes'] = 4,
+  ['database-releases'] = 4,
   ['forecasts'] = 4,
   ['operations'] = 4,
   ['purges'] = 4,

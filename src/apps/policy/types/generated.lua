@@ -107,6 +107,8 @@
 
 ---@class AppState
 ---@field name string
+--- By volume.
+---@field filled? table<string, Filling>
 ---@field revision number
 --- The time of its last action. After a partition, the state with the later time wins.
 ---@field changed number
@@ -326,9 +328,11 @@
 ---| 'explained'
 ---| 'image-check'
 ---| 'loopback-only'
+---| 'missing-extension'
 ---| 'no-port'
 ---| 'not-http'
 ---| 'not-started'
+---| 'other-collation'
 ---| 'out-of-memory'
 ---| 'overdue'
 ---| 'server-error'
@@ -451,6 +455,12 @@
 ---@field at number
 ---@field avoided? number
 
+--- An upgrade has filled a volume from another one. Its earlier snapshots have only a part of the data.
+---@class Filling
+---@field at number
+---@field from string
+---@field process string
+
 --- A volume has continued from a snapshot while its host could still have accepted writes.
 ---@class Fork
 ---@field snapshot string
@@ -561,6 +571,7 @@
 --- What is wrong, as the rest of a sentence about the instance.
 ---@field detail? string
 ---@field cause? Cause
+---@field misfit? Misfit
 --- It was ready, and has failed three checks in a row.
 ---@field failing? true
 --- Waiting does not help.
@@ -615,6 +626,7 @@
 --- The port to which its door is fixed, because it listens on several and this one is in PORT or speaks HTTP.
 ---@field target? number
 ---@field detail? string
+---@field misfit? Misfit
 ---@field cause? Cause
 ---@field failing? number
 --- Since when it fails its check while others pass.
@@ -750,6 +762,8 @@
 ---@field leaving? Mark
 
 ---@class KeptRelease
+--- The ids of the releases from which a host has made this one, separated by spaces.
+---@field sources? string
 ---@field number number
 ---@field id string
 --- Of a release that has come from the other site of a pair: its id where it was deployed.
@@ -826,6 +840,11 @@
 ---@field labels? table<string, string>
 --- How the values of several instances make one. Absent: `sum` for a counter, otherwise `max`.
 ---@field combine? 'max'|'sum'
+
+--- Something that the files of a database need, and that its image lacks.
+---@class Misfit
+---@field code 'missing-extension'|'other-collation'
+---@field text string
 
 --- All volumes of one move have the same value.
 ---@class MoveState

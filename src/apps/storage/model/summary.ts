@@ -85,7 +85,7 @@ function markText({ reason, release }: Pick<SnapshotMark, 'reason' | 'release'>)
 }
 
 /** Why the snapshot was taken. One of an idle volume answers many requests, so only the last ones are named. */
-export function reasonText({ reason, marks, removedAtMs }: SnapshotView): string {
+export function reasonText({ reason, marks, removedAtMs, isPartial }: SnapshotView): string {
   const texts = [...new Set((marks.length === 0 ? [{ reason }] : marks).map(markText))].slice(-3);
-  return texts.join(', ') + (removedAtMs === null ? '' : ' (removed)');
+  return texts.join(', ') + (isPartial ? ' (unfinished upgrade)' : '') + (removedAtMs === null ? '' : ' (removed)');
 }

@@ -1,0 +1,44 @@
+// Deploys the changed databases of a release before its code.
+
+import { can } from '../../../base/host-capabilities.ts';
+import { clockOf } from '../../../client/clock.ts';
+import { exits } from '../../../client/exits.ts';
+import { observerOf } from '../../../client/observer.ts';
+import { poll } from '../../../client/poll.ts';
+import { keptImagesOf } from '../../changes/contents.ts';
+import { databasesFirst } from '../../databases/own-release.ts';
+import type { AppView } from '../../model/api.ts';
+import { packRelease } from '../../project/image/pack-release.ts';
+import type { Checked } from '../candidate.ts';
+import { appsView, appView } from '../cluster/requests.ts';
+import { send, signerOf } from '../send/send.ts';
+import { start } from './start.ts';
+
+/** A higher limit alone restarts nothing, so a server that has crashed returns with its next attempt. */
+const returnMs = 120_000;
+
+/** Returns the deployment as it is afterwards, or the exit code of a failure. */
+export async function deployDatabases(checked: Checked): Promise<Checked | number> {
+  const { session, old, release, plan, upload } = checked;
+  const { app, cluster, report, options } = session;
+  const first = old && plan.refusal === null && databasesFirst(old, release);
+  if (!first || !can((await appsView(cluster, '')).level ?? 0, 'database-releases')) return checked;
+  const names = first.names.join(' and ');
+  const own = { ...first.release, by: cluster.user, note: `only ${names}` };
+  const packed = packRelease(own);
+  report.note(`r${plan.release} changes only ${names}, and stays if the rest of the deployment fails.`);
+  const images = upload?.images.filter(({ id }) => keptImagesOf(own).includes(id)) ?? [];
+  await send(session, upload?.sign ?? (await signerOf(session)), packed, images);
+  const interrupted = `${names} may change, but the rest has not been sent. Repeat the command.`;
+  return observerOf(cluster).inSteps(interrupted, async () => {
+    const code = await start({ ...session, options: { ...options, wait: true } }, own, packed.id, { skipsTasks: true });
+    if (code !== exits.fine) return code;
+    const isReady = (view: AppView | null): boolean => {
+      const late = view?.processes.find(({ name, ready, wanted }) => first.names.includes(name) && ready < wanted);
+      if (late) report.progress('start', `waits for ${late.name}`);
+      return late === undefined;
+    };
+    const view = await poll(clockOf(cluster), returnMs, () => appView(cluster, app), isReady);
+    return { ...checked, view, old: own, plan: { ...plan, release: plan.release + 1 } };
+  });
+}
