@@ -265,6 +265,12 @@ describe('rebalancing', () => {
     shop.host('h3').isDead = false;
     await shop.play(200);
     expect([shop.hostsOf('web'), shop.texts.length, shop.state.balance]).toEqual([before, 2, undefined]);
+    // It has returned with its instances, so what it loses a little later is no reason either.
+    shop.host('h3').isDead = true;
+    await shop.play(4);
+    shop.host('h3').isDead = false;
+    await shop.play(20);
+    expect(shop.state.balance).toBeUndefined();
   });
 
   it.each<[string, Release]>([

@@ -15,6 +15,8 @@ local rebalance = {}
 local proof_ms, longest_ms = 60000, 3600000
 --- A host that returns sooner, and still has its instances, has only restarted.
 local short_ms = 600000
+--- By then, a host that has returned is rid of the instances that were replaced. Later, a deployment may change their number.
+local settled_ms = 10000
 local pause_ms = 5000
 
 --- The number of instances, and of those among them that have volumes.
@@ -212,9 +214,12 @@ function rebalance.step(round)
   balance.pause = nil
   for _, name in ipairs(func.keys(balance.hosts)) do
     local presence, host = balance.hosts[name], round.hosts[name]
-    if presence.back and round:reached(presence.back + time.scaled(round, proof_ms)) and host.facts then
+    local is_settled = presence.back and host.facts and round:reached(presence.back + time.scaled(round, settled_ms))
+    if is_settled and has_restarted(round, name, presence) then
+      balance.hosts[name] = nil
+    elseif presence.back and round:reached(presence.back + time.scaled(round, proof_ms)) and host.facts then
       local move, is_open = nil, false
-      if not has_restarted(round, name, presence) and not round:reached(presence.back + longest_ms) then move, is_open = next_move(round, host) end
+      if not round:reached(presence.back + longest_ms) then move, is_open = next_move(round, host) end
       if move then
         begin_move(round, balance, move.app, move.instance, host)
         return
