@@ -52,7 +52,8 @@ export function importRules() {
     return refusing(`src/${folder}/**`, group, message);
   });
   const message = 'Tests do not import benchmarks. Move the shared code to test/support.';
-  return { overrides: [...overrides, refusing('test/**', ['**/../bench/**'], message)] };
+  const ofWeb = refusing('web/src/**', ['**/src/cli/**'], 'The web UI imports only models: types and pure functions.');
+  return { overrides: [...overrides, ofWeb, refusing('test/**', ['**/../bench/**'], message)] };
 }
 
 function refusing(files, group, message) {

@@ -48,6 +48,6 @@ export function formatSeconds(ms: number): string {
   return `${(Math.round(ms / 100) / 10).toFixed(1)} s`;
 }
 
-export function agoText(atMs: number, nowMs = Date.now()): string {
+export function agoText(atMs: number, nowMs: number): string {
   return `${formatDuration(nowMs - atMs)} ago`;
 }

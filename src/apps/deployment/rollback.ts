@@ -54,7 +54,7 @@ export async function rollBackWithData(session: Session, { release, atMs, volume
   const { app, cluster, report } = session;
   await checkRollback(session, release);
   report.print({ kind: 'data', app, release, atMs, volumes }, [
-    `The files of ${volumes.map((name) => `${app}/${name}`).join(', ')} return to ${timeText(atMs)} (${agoText(atMs)}), when r${release} was replaced.`,
+    `The files of ${volumes.map((name) => `${app}/${name}`).join(', ')} return to ${timeText(atMs)} (${agoText(atMs, Date.now())}), when r${release} was replaced.`,
     'Their processes stop for a moment. The present files are kept as a snapshot for a week.',
   ]);
   for (const line of endedRunsLines(await appView(cluster, app), volumes)) report.warn(line);

@@ -127,7 +127,7 @@ export async function restore(
     const { id, atMs } = snapshot;
     session.print(
       { app, volume: volume.name, snapshot: id, atMs, host },
-      `${titleOf(volume)} returns to ${timeText(atMs)} (${agoText(atMs)}): snapshot ${id}, ${reasonText(snapshot)}.`,
+      `${titleOf(volume)} returns to ${timeText(atMs)} (${agoText(atMs, Date.now())}): snapshot ${id}, ${reasonText(snapshot)}.`,
       ...(host === volume.host ? [] : [`It continues on ${host}, which has that snapshot.`]),
     );
   }
