@@ -66,12 +66,12 @@ describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, 
   });
 
   it('are not admitted with rows that another sort order puts into the wrong partition', async () => {
-    await server.sql(`CREATE TABLE words (word text COLLATE "C") PARTITION BY RANGE (word);
+    await server.sql(`CREATE COLLATION own FROM "C"; CREATE TABLE words (word text COLLATE own) PARTITION BY RANGE (word);
       CREATE TABLE capitals PARTITION OF words FOR VALUES FROM ('A') TO ('b'); INSERT INTO words VALUES ('Z')`);
     await ask(server, 'reindex', ['a']);
     await server.sql(
-      `SELECT oid FROM pg_collation WHERE collname = 'en-x-icu' \\gset
-      UPDATE pg_partitioned_table SET partcollation = :'oid'; UPDATE pg_attribute SET attcollation = :oid WHERE attname = 'word'`,
+      `DELETE FROM pg_collation WHERE collname = 'own' RETURNING oid \\gset
+      UPDATE pg_collation SET oid = :oid WHERE collname = 'en-x-icu'`,
     );
     await expect(ask(server, 'reindex', ['b'])).rejects.toThrow('rows of capitals belong to another partition');
     expect(await meet('b')).toMatchObject({ isAdmitted: false });
