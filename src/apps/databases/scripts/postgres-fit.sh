@@ -131,7 +131,8 @@ do_fit() {
     write_needs
     reason=$(apart do_reindex "$1" 2>&1) || code=10
     read_needs 2> /dev/null
-    [ "$code" = 0 ] || { permit='' && write_needs 2> /dev/null || :; }
+    permit=
+    write_needs 2> /dev/null || :
     # The details of an error quote rows.
     reason="its indexes cannot be rebuilt: $(printf '%s\n' "$reason" | sed -n 's/^.*ERROR: *//p')"
   elif is_unmet collation; then
