@@ -19,7 +19,7 @@ export const subjects = [
   [['src/lithos/sleep/'], ['deploy/sleep']],
   [
     ['src/agent/operations/', 'src/agent/drain/', 'src/cli/remote/operations/'],
-    ['storage/copies', 'deploy/commands', 'deploy/databases', 'ingress/ingress'],
+    ['storage/drain', 'deploy/commands', 'deploy/databases', 'ingress/ingress'],
   ],
   [['src/agent/events/'], ['deploy/events']],
   [['src/apps/policy/'], ['storage/standby', 'ingress/']],
