@@ -100,6 +100,11 @@ export function isUnknownPath(error: string, code: unknown): boolean {
   return code === 'no-route' || error.startsWith('nothing at ');
 }
 
+/** Whether an active run is out of reach, or waits for its volume. */
+export function isHindered(run: { readonly text: string; readonly isHindered?: true }): boolean {
+  return run.isHindered ?? /^(?:is out of reach|waits for its volume)$/.test(run.text);
+}
+
 // The released formats of the following texts have no field for a code, so all versions must keep these words.
 
 /** For the errors of recordings and of a host's status. */
@@ -116,3 +121,19 @@ export function lacksMemoryController(failure: string | undefined): boolean {
 export function appOfImageProblem(message: string): string | undefined {
   return /^The image \/(?:apps|releases)\/([^/]+)\//.exec(message)?.[1];
 }
+
+/** `commandOutcome` of apps/host/check-series.ts appends the output of a check, and other texts quote its problem. */
+const quotedOutput = /((?:the command|the HEALTHCHECK of the image) (?:ended \w+ \w+ \w+|did not end .*?\))): .*/s;
+
+export function withoutCheckOutput(text: string): string {
+  return text.includes(': ') ? text.replace(quotedOutput, '$1') : text;
+}
+
+/** The `failure` of a Job that has started, and whose end is unknown. A stored end keeps only this message. */
+export const interruptedText = 'interrupted before its result was recorded, for example by a restart of the host';
+
+/** The reason of the state `removed` on a node of a large cluster that does not need the image of an app. */
+export const keptElsewhere = 'other hosts keep it';
+
+/** In the standard error of an SSH session. */
+export const silentAgentText = 'the agent does not answer';

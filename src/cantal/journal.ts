@@ -1,5 +1,6 @@
 import { type FileHandle, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import type { Scanner } from '../native/scanner.ts';
 
 /**
@@ -47,7 +48,8 @@ export function startJournal({ scanner, folder, log, maxBytes = usualMaxBytes }:
   let broken = false;
   let said = false;
   let stopped = false;
-  let queue: Promise<void> = Promise.resolve();
+  const inTurn = pLimit(1);
+  let lastWork: Promise<void> = Promise.resolve();
   let draining = false;
 
   const breakOff = (message: string): void => {
@@ -108,8 +110,8 @@ export function startJournal({ scanner, folder, log, maxBytes = usualMaxBytes }:
   };
 
   const afterAll = (work: () => Promise<void>): Promise<void> => {
-    queue = queue.then(work).catch((error: Error) => log(`${path}: ${error.message}`));
-    return queue;
+    lastWork = inTurn(work).catch((error: Error) => log(`${path}: ${error.message}`));
+    return lastWork;
   };
 
   // The scanner starts recording with the first call.
@@ -117,7 +119,7 @@ export function startJournal({ scanner, folder, log, maxBytes = usualMaxBytes }:
 
   return {
     write() {
-      if (stopped) return queue;
+      if (stopped) return lastWork;
       const { bytes, stretchAt } = scanner.takeJournal();
       const at = stretchAt ?? bytes.length;
       for (const chunk of [
@@ -130,7 +132,7 @@ export function startJournal({ scanner, folder, log, maxBytes = usualMaxBytes }:
         waiting = [];
         breakOff(`${path}: the disk is too slow, so later scans are not stored until the next snapshot`);
       }
-      if (draining || waiting.length === 0) return queue;
+      if (draining || waiting.length === 0) return lastWork;
       draining = true;
       return afterAll(drain);
     },

@@ -14,9 +14,6 @@ export const imageStates = [
 ] as const;
 export type ImageState = (typeof imageStates)[number];
 
-/** The reason of the state `removed` on a node of a large cluster that does not need the image of an app. */
-export const keptElsewhere = 'other hosts keep it';
-
 export interface Progress {
   readonly state: ImageState;
   readonly reason: string | null;

@@ -4,6 +4,7 @@ import { Checker, type CheckTarget } from '../../src/apps/host/checker.ts';
 import { type CheckedProcess, instanceFacts } from '../../src/apps/host/instance-facts.ts';
 import type { CommandEnd } from '../../src/apps/host/run-command.ts';
 import type { CheckCommand } from '../../src/apps/model/release.ts';
+import { withoutCheckOutput } from '../../src/base/older-hosts.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 
 const command: CheckCommand = { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 5_000, retries: 2 };
@@ -137,6 +138,10 @@ it.each<[CommandEnd, CheckCommand, string | undefined]>([
   [ended(127, 'sh: curl: not found'), command, 'the command ended with code 127: sh: curl: not found'],
   [ended(127, 'sh: curl: not found'), ofImage, undefined],
 ])('words the end of a command (%#)', (end, given, problem) => {
+  if ('output' in end)
+    expect(withoutCheckOutput(JSON.stringify(commandOutcome({ ...end, output: 'private' }, given)))).not.toContain(
+      'private',
+    );
   const cause = given === ofImage ? { code: 'image-check' } : undefined;
   expect(commandOutcome(end, given)).toEqual(problem ? { kind: 'failed', problem, cause } : { kind: 'passed' });
 });

@@ -144,7 +144,7 @@ export function notifier(options: NotifierOptions): Notifier {
       const done = deliveriesAfter(key, part, deliveries, nowMs());
       // A disk that hangs must not stop the alert about it.
       void ledger.merge(done);
-      await Promise.all(living().map(({ addr }) => options.share(addr, done)));
+      await askMembers(options.members(), { other: ({ addr }) => options.share(addr, done) });
     }
     return null;
   };

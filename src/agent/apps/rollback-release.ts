@@ -34,5 +34,5 @@ async function uploadRelease(options: DerivedReleaseOptions, { params, body }: H
   if (!Object.values(state?.hosts ?? {}).every((host) => can(levelOfHost(host), 'database-releases')))
     throw new RequestFailure(409, `a host has an older version. ${instead}`);
   const release = { ...kept.release, note: `r${to} with the later ${names}` };
-  return { to, release: await uploadDerived(options, app.name, release, instead) };
+  return { to, databases: kept.names, release: await uploadDerived(options, app.name, release, instead) };
 }

@@ -3,9 +3,10 @@ import { describeKill } from '../../apps/model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../../apps/model/names.ts';
 import { appContainerOf, programIn } from '../../apps/model/programs.ts';
 import type { AppsState } from '../../apps/model/state.ts';
+import { interruptedText } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ContainerEnd, ContainerStatus, Kill } from '../../lithos/tree/status.ts';
-import { awaitsKeeper, interruptedText } from '../../lithos/tree/status.ts';
+import { awaitsKeeper } from '../../lithos/tree/status.ts';
 import { dayOf, type EventRecord, type Latest, recordOf } from './record.ts';
 
 export type Container = Pick<

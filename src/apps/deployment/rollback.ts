@@ -8,6 +8,7 @@ import { accepted } from '../../client/agent.ts';
 import { lackIn } from '../../client/capabilities.ts';
 import { clockOf } from '../../client/clock.ts';
 import { AgentUnreachable, exits } from '../../client/exits.ts';
+import { withDatabaseOf } from '../databases/upgrade.ts';
 import type { AppAction, AppView, RollbackRelease } from '../model/api.ts';
 import { endedRunsLines } from '../storage/model/restore-effects.ts';
 import type { Landmark } from '../storage/model/view.ts';
@@ -24,8 +25,8 @@ import { hintAtData } from './start/start.ts';
 
 /** Without `to`, the scheduler chooses the release. Returns the exit code. */
 export async function rollBack(session: Session, to: number | undefined): Promise<number> {
-  const kept = await keepDatabases(session, to);
-  await requireConsent(session, (await checkRollback(session, to)).question);
+  const { databases, ...kept } = await keepDatabases(session, to);
+  await requireConsent(session, (await checkRollback(session, to, databases)).question);
   const code = await startRollback(session, { ...(to !== undefined && { to }), ...kept });
   if (code === exits.fine) await hintAtData(session.cluster, session.app, session.report);
   return code;
@@ -63,15 +64,20 @@ export async function rollBackWithData(session: Session, { release, atMs, volume
 }
 
 /** A rollback is urgent, so a release that is unreadable or damaged only limits its checks. */
-async function checkRollback(session: Session, to: number | undefined): Promise<CheckVerdict> {
+async function checkRollback(
+  session: Session,
+  to: number | undefined,
+  databases: readonly string[] = [],
+): Promise<CheckVerdict> {
   const view = await appView(session.cluster, session.app, '');
   const intent = { kind: 'rollback', session, view, kept: to } as const;
   const kept = to ?? (view === null ? undefined : expectedTarget(view));
-  const [found, old, release] = await Promise.all([
+  const [found, old, stored] = await Promise.all([
     intentFindings(intent),
     readableRelease(session, view),
     kept === undefined ? null : storedRelease(session, kept).catch(() => null),
   ]);
+  const release = stored && old ? databases.reduce((each, name) => withDatabaseOf(each, old, name), stored) : stored;
   const ofRelease = release === null ? [] : await candidateFindings({ ...intent, kept, old, release }).catch(() => []);
   return decide(session, [...found, ...ofRelease], { question: 'Roll back anyway?' });
 }
@@ -79,7 +85,7 @@ async function checkRollback(session: Session, to: number | undefined): Promise<
 /** During an update, the scheduler undoes that update, or takes the request as a repetition. */
 function expectedTarget(view: AppView): number | undefined {
   const [update] = view.updates;
-  if (update?.outcome !== 'running') return releaseBefore(view);
+  if (update?.outcome !== 'running') return view.previous ?? releaseBefore(view);
   return update.isRollback ? update.release : update.from;
 }
 

@@ -1,6 +1,7 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
 import type { Cause } from '../../base/codes.ts';
-import { awaitsKeeper, type ContainerEnd, type ContainerStatus, interruptedText } from '../../lithos/tree/status.ts';
+import { interruptedText } from '../../base/older-hosts.ts';
+import { awaitsKeeper, type ContainerEnd, type ContainerStatus } from '../../lithos/tree/status.ts';
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './check-series.ts';
 import type { InstanceFacts } from './facts.ts';

@@ -282,6 +282,8 @@ export interface AppView {
   readonly revision: number;
   /** The release that serves. */
   readonly release: number | null;
+  /** The target of a rollback without a number. Versions before 0.5.0 omit it. */
+  readonly previous?: number;
   readonly since: number | null;
   /** Nothing is starting, moving or being replaced. Old instances may still drain, and some may have no place. */
   readonly settled: boolean;
@@ -543,6 +545,8 @@ export interface UpdateView {
 export interface RollbackRelease {
   readonly to?: number;
   readonly release?: string;
+  /** The names of those that it keeps. */
+  readonly databases?: readonly string[];
 }
 
 export interface UpdateStep {

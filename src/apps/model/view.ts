@@ -64,6 +64,7 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     name: app.name,
     revision: app.revision,
     release: app.release ?? null,
+    ...(app.previous !== undefined && { previous: app.previous }),
     since: app.since ?? null,
     settled: isSettled(app),
     removing: app.removing ?? false,

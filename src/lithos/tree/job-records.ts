@@ -2,10 +2,11 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
+import { interruptedText } from '../../base/older-hosts.ts';
 import { replaceFile, syncFolder } from '../../base/replace-file.ts';
 import { knotHolds, readIfThere, readStatus } from '../instance/state-dirs.ts';
 import { endOf } from '../supervise/step.ts';
-import { type ContainerEnd, failedEnd, interruptedText, parseEnd } from './status.ts';
+import { type ContainerEnd, failedEnd, parseEnd } from './status.ts';
 
 export function recordJob(record: string, end: ContainerEnd | null): void {
   const created = mkdirSync(dirname(record), { recursive: true, mode: 0o755 });

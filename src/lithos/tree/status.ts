@@ -149,9 +149,6 @@ export function failedEnd(subject: string, message: string, atMs: number, call =
   return { atMs, exitCode: null, signal: null, failure, oomKilled: false, memoryPressure: null };
 }
 
-/** The `failure` of a Job that has started, and whose end is unknown. A stored end keeps only this message. */
-export const interruptedText = 'interrupted before its result was recorded, for example by a restart of the host';
-
 /** `call` of a start that was refused because the keeper reads or replaces a volume. */
 export const keeperCall = 'keeper';
 

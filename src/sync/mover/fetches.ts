@@ -1,4 +1,5 @@
-import { type ImageView, keptElsewhere, type Progress } from '../api.ts';
+import { keptElsewhere } from '../../base/older-hosts.ts';
+import type { ImageView, Progress } from '../api.ts';
 import type { ImageRef, StoredImage } from '../protocols.ts';
 import { isAbandoned, mayBeWithdrawn, type Prospect } from './abandoned.ts';
 import type { Choice } from './choice.ts';

@@ -1,4 +1,5 @@
-import { type ClusterImage, isPending, keptElsewhere, type NodeView, stateText } from '../api.ts';
+import { keptElsewhere } from '../../base/older-hosts.ts';
+import { type ClusterImage, isPending, type NodeView, stateText } from '../api.ts';
 import type { TicketFields } from '../trust/ticket.ts';
 
 /** How many nodes must have the image. `safe`: every piece is on two nodes. */

@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import pLimit from 'p-limit';
 import { type BlobTable, bodyOfRound, emptyBlobTable, type RoundToRecord } from './body-of-round.ts';
 import { decodeFrameHead, encodeBody, encodeFrame, magic, maxBodyBytes } from './frame.ts';
 import { outdatedRecordings, type RecordKeep } from './record-keep.ts';
@@ -162,12 +163,8 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
     }
   };
 
-  let last: Promise<void> = load().catch((error: Error) => setError(`${dir}: ${error.message}`));
-  const then = (work: () => Promise<void>): Promise<void> => {
-    last = last.then(work);
-    return last;
-  };
-  const loaded = last;
+  const inTurn = pLimit(1);
+  const loaded = inTurn(load).catch((error: Error) => setError(`${dir}: ${error.message}`));
 
   /** Takes a snapshot, so that a response excludes rounds written later. */
   const present = async (): Promise<readonly Pick<SegmentIndex, 'file' | 'frames'>[]> => {
@@ -195,8 +192,8 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
       }
       waiting++;
       clearTimeout(resting);
-      void then(() => take(round));
-      resting = setTimeout(() => void then(endSegment), restMs).unref();
+      void inTurn(() => take(round));
+      resting = setTimeout(() => void inTurn(endSegment), restMs).unref();
     },
     async heads() {
       await loaded;
@@ -208,10 +205,10 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
     },
     newestFirst,
     rounds,
-    written: () => last,
+    written: () => inTurn(() => {}),
     async stop() {
       clearTimeout(resting);
-      await then(endSegment);
+      await inTurn(endSegment);
     },
   };
 }

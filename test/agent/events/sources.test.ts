@@ -8,7 +8,8 @@ import { Timeline } from '../../../src/agent/events/timeline.ts';
 import { type Problem, readProblems } from '../../../src/agent/problems/problem.ts';
 import type { Entry } from '../../../src/apps/certificates/catalog.ts';
 import type { AppState } from '../../../src/apps/model/state.ts';
-import { failedEnd, interruptedText } from '../../../src/lithos/tree/status.ts';
+import { interruptedText } from '../../../src/base/older-hosts.ts';
+import { failedEnd } from '../../../src/lithos/tree/status.ts';
 import { ready, shopWith } from '../../apps/scheduled.ts';
 import { releaseOf } from '../../support/model-cluster.ts';
 

@@ -52,6 +52,15 @@ it.each(['rollback', 'deploy --release r1 --strict'])('"%s" warns of an address 
   );
 });
 
+it('a second rollback checks the release to which it returns', async () => {
+  const { exits, write } = await deployed('http: a.example.test\n');
+  write('http: [a.example.test, b.example.test]\n');
+  await exits(0, 'deploy');
+  await exits(0, 'secrets set KEY', 'one');
+  await exits(0, 'rollback');
+  expect(await exits(0, 'rollback')).toContain('shop loses the address b.example.test.');
+});
+
 it('a lock holds a kept release, but neither its repetition nor a rollback', async () => {
   const { exits } = await deployed();
   await exits(0, 'secrets set KEY', 'one');

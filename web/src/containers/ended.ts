@@ -1,4 +1,4 @@
-import { interruptedText } from '../../../src/lithos/tree/status.ts';
+import { interruptedText } from '../../../src/base/older-hosts.ts';
 import type { ContainerEnd } from '../client/api.ts';
 import { formatAge } from '../common/format.ts';
 

@@ -1,7 +1,8 @@
 // Removes the values and the output of apps from an answer. It goes by the shape of each part, because schedules, releases
 // and problems also occur within recordings, overviews and the input of the scheduler.
-import { withoutCheckOutput } from '../../../apps/model/check-output.ts';
+
 import { appOfSandbox } from '../../../apps/model/names.ts';
+import { withoutCheckOutput } from '../../../base/older-hosts.ts';
 import { type Grant, mayAct, mayReadOutput, maySeeArguments } from '../../../http/access/rights.ts';
 
 export const hiddenValue = '(hidden)';

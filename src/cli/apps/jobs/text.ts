@@ -6,6 +6,7 @@ import { detachedJob, isFailure } from '../../../apps/model/job-state.ts';
 import { attachedRuns, runName } from '../../../apps/model/job-view.ts';
 import { stoppedText } from '../../../apps/model/standby-view.ts';
 import { formatDuration } from '../../../base/durations.ts';
+import { isHindered } from '../../../base/older-hosts.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { aligned } from '../../../terminal/table.ts';
 
@@ -26,11 +27,12 @@ export function lastText({ jobRuns = [] }: AppView, { name, running, last }: Job
   return `last ${momentText(last.start, now)}, ${formatDuration(last.end - last.start)}, ${last.ok ? 'done' : last.text}`;
 }
 
-function activeText({ start, host, text, attempt, outcome, isHindered }: JobRunView, now: number): string {
+function activeText(run: JobRunView, now: number): string {
+  const { start, host, text, attempt, outcome } = run;
   // The start is the only time that is known, and a run may have been out of reach for less than that.
   const started = momentText(start, now);
   const state =
-    outcome === 'running' && !isHindered
+    outcome === 'running' && !isHindered(run)
       ? `${text} since ${started} on ${host}`
       : `${text} on ${host}, started at ${started}`;
   return `${state}${attempt === undefined ? '' : `, attempt ${attempt}`}`;

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { ensureFile, ensureFolder, ensureText, type Owner } from '../../../apps/setup/files.ts';
 import { joinAddr } from '../../../base/address.ts';
 import { findProgram } from '../../../base/find-program.ts';
+import { silentAgentText } from '../../../base/older-hosts.ts';
 import { receiveKeyName } from '../../../http/access/token.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { accountOf, run } from './programs.ts';
@@ -101,7 +102,7 @@ function loginFix(failure: string): string {
   if (failure.includes('Connection refused')) return `systemctl enable --now ${unit}`;
   if (/^(spawn|ssh-keygen) .*ENOENT/.test(failure))
     return isDebian ? 'apt-get install openssh-client' : 'dnf install openssh-clients';
-  if (failure.includes('the agent does not answer')) return 'systemctl restart stellwerk-agent';
+  if (failure.includes(silentAgentText)) return 'systemctl restart stellwerk-agent';
   if (failure.includes(receiveKeyName)) return 'stellwerk setup';
   const logs = `journalctl --unit ${unit} --lines 20`;
   const audit = existsSync('/sys/fs/selinux/enforce') ? ' and in "ausearch --message avc --start recent"' : '';

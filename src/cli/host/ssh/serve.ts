@@ -1,6 +1,7 @@
 import { createServer, request } from 'node:http';
 import { performServerHandshake } from 'node:http2';
 import type { Duplex } from 'node:stream';
+import { silentAgentText } from '../../../base/older-hosts.ts';
 import { agentProxy } from '../../../client/agent-proxy.ts';
 import { plainStream, type Service, sessionOptions, windowBytes } from '../../../client/ssh-tunnel.ts';
 import { agentUrl } from '../../../client/target.ts';
@@ -25,7 +26,7 @@ export function serveTunnel(stream: Duplex, login: Login): Promise<void> {
   // Each request is parsed, because one without the token would get the rights of a local user.
   const { pass, upgrade } = agentProxy(
     ({ headers, ...options }) => request(url, { ...options, headers: { ...headers, ...authorization }, agent: false }),
-    (error) => process.stderr.write(`stellwerk receive: the agent does not answer: ${error.message}\n`),
+    (error) => process.stderr.write(`stellwerk receive: ${silentAgentText}: ${error.message}\n`),
   );
   const proxy = createServer(pass).on('upgrade', upgrade);
   const session = performServerHandshake(stream, {

@@ -54,7 +54,7 @@ function expand(value: string, origin: Origin, lookup: Lookup, report: Report): 
   for (const name of own.variables) {
     const isBraced = value.includes(`\${${name}`);
     if (isBraced || lookup(name) !== undefined) report.variables.add(name);
-    if (!own.warnings.some(({ message }) => message.includes(` ${name} `))) continue;
+    if (!own.has('unset-variable', name)) continue;
     const message = `${isBraced ? `the variable ${name}` : 'a variable in the value'} is not set, so it is empty`;
     report.warning({ origin }, `${message}; set it, or ${literally}`, 'unset-variable', name);
   }

@@ -46,6 +46,11 @@ export class Report {
     this.#add(this.warnings, subject, message, kind, onceFor);
   }
 
+  /** Whether it has a message of this kind that was given once for `name`. */
+  has(kind: ComposeProblemKind, name: string): boolean {
+    return this.#seen.has(`${kind} ${name}`);
+  }
+
   #add(to: ComposeProblem[], subject: Subject, message: string, kind: ComposeProblemKind, onceFor?: string): void {
     const { file, line, column, key } = subject.origin;
     const id = `${kind} ${onceFor ?? `${file}:${line}:${column} ${message}`}`;
