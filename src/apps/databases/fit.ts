@@ -32,8 +32,11 @@ export function comparedImageOf(process: ReleaseProcess): string | undefined {
   return factsOf(process)?.engine === postgres.name ? serverImageOf(process) : undefined;
 }
 
-export function fitCall(image: string, port: number, serves: boolean): readonly string[] {
-  return scriptCall({ engine: postgres, port }, 'fit', [image, serves ? 'serves' : 'starts']);
+/** `serves`: clients reach the server already. `first`: no release has it yet, so a rebuild interrupts nobody. */
+export type Occasion = 'serves' | 'first' | 'starts';
+
+export function fitCall(image: string, port: number, occasion: Occasion): readonly string[] {
+  return scriptCall({ engine: postgres, port }, 'fit', [image, occasion]);
 }
 
 /** `code` is that of `fitCall`, or null if the script has not come to its end. */
@@ -46,5 +49,5 @@ export function nextFit(before: Fit, code: number | null, output: string, ageMs:
   }
   if (before.misfit !== undefined) return before;
   if ((code === null || code === startingCode) && ageMs < startMs) return { ...before, pauseMs: 250 };
-  return { isAdmitted: true, pauseMs: ageMs < givenUpMs ? 60_000 : null };
+  return { isAdmitted: true, pauseMs: ageMs >= givenUpMs ? null : code === startingCode ? 500 : 60_000 };
 }

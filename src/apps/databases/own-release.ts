@@ -44,10 +44,15 @@ export function databasesFirst(serving: Release, next: Release): Combined | null
   const changed = Object.keys(next.processes).filter(
     (name) => filesOf(next.processes[name]) !== filesOf(serving.processes[name]),
   );
-  return combined(serving, next, (own, other, name) =>
-    next.prepare === undefined
-      ? changed.length > 1 && serverImageOf(own) !== serverImageOf(other)
-      : changed.includes(name) || limitOf(next, other) > limitOf(serving, own),
+  return combined(
+    serving,
+    next,
+    (own, other, name) =>
+      // The first release runs no one-off.
+      !other.after?.some((each) => next.processes[each]?.once) &&
+      (next.prepare === undefined
+        ? changed.length > 1 && serverImageOf(own) !== serverImageOf(other)
+        : changed.includes(name) || limitOf(next, other) > limitOf(serving, own)),
   );
 }
 

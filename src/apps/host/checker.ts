@@ -137,7 +137,7 @@ export class Checker {
     if (!run || entry.fit || !entry.series.port.hasPassed || !entry.series.command.hasPassed) return;
     const firstMs = performance.now();
     const compare = async (before: Fit): Promise<void> => {
-      const end = await run(before.isAdmitted);
+      const end = await run(serves);
       if (this.#entries.get(entry.name) !== entry) return;
       const { code, output } = end.kind === 'ended' ? end : { code: end.kind === 'not-started' ? 1 : null, output: '' };
       const next = nextFit(before, code, output, performance.now() - firstMs);

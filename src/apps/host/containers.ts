@@ -111,7 +111,7 @@ export async function tendDoors(
 /** Null: there is nothing to check now. */
 function checkTarget(
   tree: Pick<TreeClient, 'exec' | 'logCheck'>,
-  { container: name, instance, process, request }: LocalInstance,
+  { app, container: name, instance, process, request }: LocalInstance,
   container: ContainerStatus,
   agentStartMs: number,
 ): CheckTarget | null {
@@ -124,10 +124,12 @@ function checkTarget(
   if (port !== null) {
     const otherPorts = instance.was_ready || instance.target ? undefined : process.otherPorts;
     const probe = { address: network.address, port, otherPorts, ...request, check: process.check };
+    const start = specOf(app, app.release)?.processes[instance.process] ? 'starts' : 'first';
     const image = container.allowsExec !== false && process.comparedImage;
     const fit =
       image &&
-      ((serves: boolean) => runCommand(tree, name, { words: fitCall(image, port, serves), timeoutMs: fitTimeoutMs }));
+      ((serves: boolean) =>
+        runCommand(tree, name, { words: fitCall(image, port, serves ? 'serves' : start), timeoutMs: fitTimeoutMs }));
     return { pid, probe, command, ...(fit && { fit }), hasPassed: network.door === 'open' };
   }
   if (command === null || !needsNoPort(process)) return null;

@@ -1,10 +1,10 @@
 // The comparison of PostgreSQL with its files. A changed record or catalog stands for files from another image.
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ask } from '../../../src/agent/databases/server.ts';
-import { fitCall, nextFit } from '../../../src/apps/databases/fit.ts';
+import { fitCall, nextFit, type Occasion } from '../../../src/apps/databases/fit.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
 import { installed, LocalServer } from './local-server.ts';
 
@@ -13,11 +13,11 @@ describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, 
   const record = () => join(server.data, 'stellwerk-needs');
   const recordOther = (library: RegExp) =>
     writeFileSync(record(), readFileSync(record(), 'utf8').replace(library, '$&0'));
-  async function meet(image: string, serves = false) {
-    const program = await server.exec(null, fitCall(image, server.port, serves));
+  async function meet(image: string, occasion: Occasion = 'starts') {
+    const program = await server.exec(null, fitCall(image, server.port, occasion));
     const [output, { code, errors }] = await Promise.all([text(program.output), program.ended]);
     expect(errors).toBe('');
-    return nextFit({ isAdmitted: serves, pauseMs: null }, code, output, 0);
+    return nextFit({ isAdmitted: occasion === 'serves', pauseMs: null }, code, output, 0);
   }
   const fits = { isAdmitted: true, pauseMs: null };
   const refused = (words: string) => ({ isAdmitted: false, misfit: { text: expect.stringContaining(words) } });
@@ -44,8 +44,8 @@ describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, 
     );
     rmSync(record());
     expect(await meet('a')).toMatchObject(refused('version 2.27'));
-    for (const serves of [true, false])
-      expect(await meet('a', serves)).toMatchObject({ isAdmitted: true, misfit: { code: 'other-collation' } });
+    for (const occasion of ['serves', 'starts'] as const)
+      expect(await meet('a', occasion)).toMatchObject({ isAdmitted: true, misfit: { code: 'other-collation' } });
     expect(await meet('b')).toMatchObject({ isAdmitted: false });
     await ask(server, 'reindex', ['a']);
     expect(await meet('a')).toEqual(fits);
@@ -74,6 +74,20 @@ describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, 
       UPDATE pg_collation SET oid = :oid WHERE collname = 'en-x-icu'`,
     );
     await expect(ask(server, 'reindex', ['b'])).rejects.toThrow('rows of capitals belong to another partition');
+    expect(await meet('b')).toMatchObject({ isAdmitted: false });
+  });
+
+  it('are rebuilt for a first release and for the return from it, but not for an old permit', async () => {
+    await server.sql(withIcu);
+    for (const [image, occasion] of [
+      ['b', 'first'],
+      ['a', 'starts'],
+    ] as const) {
+      recordOther(/ICU /);
+      expect(await meet(image, occasion)).toEqual(fits);
+    }
+    recordOther(/ICU /);
+    utimesSync(record(), 0, 0);
     expect(await meet('b')).toMatchObject({ isAdmitted: false });
   });
 

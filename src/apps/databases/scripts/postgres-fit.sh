@@ -4,7 +4,7 @@
 #   IMAGE      the last image that has served the files
 #   LIBC, ICU  the libraries that have sorted the indexes; empty if they are unknown
 #   STATE      fits, unfit, or the image that has rebuilt only a part of the indexes
-#   PERMIT     the image that may rebuild the indexes at its start
+#   PERMIT     the image that may rebuild the indexes if it starts within 15 minutes
 
 read_needs() {
   line=$(aside -c "SELECT pg_read_file('stellwerk-needs', 0, 4096, true)")
@@ -62,6 +62,7 @@ SQL
 }
 
 # Expressions and predicates may compare text too. ALTER DATABASE refuses a change to or from a library without versions.
+# The order is fixed, so that after a failure the former image rebuilds all that the new one has reached.
 rebuild_database() {
   sql << 'SQL'
 SET lock_timeout = 0;
@@ -72,7 +73,7 @@ AND oid IN (SELECT inhrelid FROM pg_inherits JOIN pg_partitioned_table ON partre
   AND partcollation::oid[] && ARRAY(SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) \gexec
 SELECT format('REINDEX INDEX %s', indexrelid::regclass) FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid
 WHERE relkind = 'i' AND relpersistence <> 't' AND indisvalid AND (indexprs IS NOT NULL OR indpred IS NOT NULL
-  OR indcollation::oid[] && ARRAY(SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) \gexec
+  OR indcollation::oid[] && ARRAY(SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) ORDER BY indexrelid \gexec
 UPDATE pg_collation SET collversion = pg_collation_actual_version(oid) WHERE collprovider <> 'd'
 AND (oid IN (SELECT unnest(indcollation::oid[]) FROM pg_index UNION SELECT attcollation FROM pg_attribute));
 SELECT 'UPDATE pg_database SET datcollversion = pg_database_collation_actual_version(oid) WHERE datname = current_database()'
@@ -106,29 +107,41 @@ is_unmet() {
   [ -n "$reason" ]
 }
 
-# The arguments are the image, and "serves" if clients reach the server already. fit.ts has the exit codes.
+is_recent() { [ "$(aside -c "SELECT modification > now() - interval '15 min' FROM pg_stat_file('stellwerk-needs', true)" 2> /dev/null)" = t ]; }
+
+# The arguments are the image and the occasion. fit.ts describes that, and the exit codes.
 do_fit() {
   export PGCONNECT_TIMEOUT=10
   quietly
-  pg_isready -q -d template1 || exit $(($? < 3 ? 30 : 5))
+  # Otherwise each query would fail if the image lacks the installed version.
+  PGOPTIONS="$PGOPTIONS -c timescaledb.disable_load=on"
+  pg_isready -q -t 30 -d template1 || exit $(($? == 1 ? 30 : 5))
   read_needs 2> /dev/null
   [ "$served|$state" != "$1|fits" ] || return 0
+  # A replica gets its indexes from the primary, but not this record. So only its catalogs count, and it stays admitted.
+  [ "$(aside -c 'SELECT pg_is_in_recovery()' 2> /dev/null)" = f ] || { served=$1 libc='' icu='' state='' && set -- "$1" serves; }
   read_libraries 2> /dev/null
   unmet=$(set -e; in_each unmet_needs 2> /dev/null)
-  before=$served$state code=0
+  before=$served$state code=0 way_back=
   [ -n "$served" ] || [ "$2" != serves ] || served=$1
   case $state in
-    '' | fits | unfit) ;;
+    '' | fits | unfit) [ -z "$permit" ] || is_recent || permit= ;;
     *)
       unmet=$(printf '%s\n' "$unmet" 'collation only a part of its indexes was rebuilt')
       # Another image has left its sort order in some indexes, as in an upgrade that has failed.
       [ "$state" = "$1" ] || permit=$1
       ;;
   esac
+  case $2 in
+    first) permit=$1 ;;
+    serves) [ "$served" != "$1" ] || permit= ;;
+  esac
   if is_unmet extension && [ "$served" != "$1" ]; then
     code=11
   elif is_unmet collation && [ "$permit" = "$1" ]; then
     write_needs
+    # The update can still fail.
+    way_back=$served
     reason=$(apart do_reindex "$1" 2>&1) || code=10
     read_needs 2> /dev/null
     permit=
@@ -143,7 +156,7 @@ do_fit() {
     skip 'a database does not answer'
   fi
   if [ "$code" = 0 ]; then
-    served=$1 libc=$own_libc icu=$own_icu state=fits permit=
+    served=$1 libc=$own_libc icu=$own_icu state=fits permit=$way_back
     write_needs || :
     return
   fi

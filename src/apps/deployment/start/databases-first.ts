@@ -8,9 +8,10 @@ import { poll } from '../../../client/poll.ts';
 import { keptImagesOf } from '../../changes/contents.ts';
 import { databasesFirst } from '../../databases/own-release.ts';
 import type { AppView } from '../../model/api.ts';
+import { imagePath, missingImages } from '../../model/missing-images.ts';
 import { packRelease } from '../../project/image/pack-release.ts';
 import type { Checked } from '../candidate.ts';
-import { appsView, appView } from '../cluster/requests.ts';
+import { appsView, appView, placedImagesOf } from '../cluster/requests.ts';
 import { send, signerOf } from '../send/send.ts';
 import { start } from './start.ts';
 
@@ -25,9 +26,12 @@ export async function deployDatabases(checked: Checked): Promise<Checked | numbe
   if (!first || !can((await appsView(cluster, '')).level ?? 0, 'database-releases')) return checked;
   const names = first.names.join(' and ');
   const own = { ...first.release, by: cluster.user, note: `only ${names}` };
+  const images = upload?.images.filter(({ id }) => keptImagesOf(own).includes(id)) ?? [];
+  const stored = keptImagesOf(own).flatMap((id) => (images.some((each) => each.id === id) ? [] : imagePath(app, id)));
+  // After a recovery, the cluster has lost the code that serves.
+  if (missingImages(stored, await placedImagesOf(cluster)).length > 0) return checked;
   const packed = packRelease(own);
   report.note(`r${plan.release} changes only ${names}, and stays if the rest of the deployment fails.`);
-  const images = upload?.images.filter(({ id }) => keptImagesOf(own).includes(id)) ?? [];
   await send(session, upload?.sign ?? (await signerOf(session)), packed, images);
   const interrupted = `${names} may change, but the rest has not been sent. Repeat the command.`;
   return observerOf(cluster).inSteps(interrupted, async () => {

@@ -13,6 +13,7 @@ import { type Selected, selectIn } from '../../../apps/databases/select.ts';
 import { upgradeNote } from '../../../apps/databases/upgrade.ts';
 import { needsCopy, renamingRefusal, sharesVolume } from '../../../apps/databases/versions.ts';
 import { buildRelease } from '../../../apps/deployment/build/build-release.ts';
+import { appsView } from '../../../apps/deployment/cluster/requests.ts';
 import { openProject } from '../../../apps/deployment/read/open-project.ts';
 import type { ReportEvent } from '../../../apps/deployment/report.ts';
 import type { Session, Workspace } from '../../../apps/deployment/session.ts';
@@ -23,6 +24,7 @@ import { stageOf } from '../../../apps/model/stages.ts';
 import type { RequestOptions } from '../../../apps/project/deploy-request.ts';
 import { Settings } from '../../../apps/project/settings.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
+import { can } from '../../../base/host-capabilities.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { type FollowOptions, followOperation, runningOperation, runOperation } from '../../remote/operations/run.ts';
@@ -119,6 +121,10 @@ async function inPlace(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
 }
 
 async function permitRebuild({ session, from, to }: Plan): Promise<void> {
+  if (!can((await appsView(session.cluster, '')).level ?? 0, 'database-releases'))
+    session.report.warn(
+      `A host before version 0.5.0 does not notice another sort order. Afterwards, run:  stellwerk db reindex ${from.title}`,
+    );
   await ask(serverIn(session.cluster, from), 'permit', [serverImageOf(to.process)]);
 }
 
