@@ -105,6 +105,16 @@ export function isHindered(run: { readonly text: string; readonly isHindered?: t
   return run.isHindered ?? /^(?:is out of reach|waits for its volume)$/.test(run.text);
 }
 
+export function warnsOfEndedConnection(
+  plan: { readonly warnings: readonly string[]; readonly ended?: readonly string[] },
+  app: string,
+  target: string,
+): boolean {
+  return (
+    plan.ended?.includes(target) ?? plan.warnings.some((text) => text.endsWith(`connections allow ${app} ${target}`))
+  );
+}
+
 // The released formats of the following texts have no field for a code, so all versions must keep these words.
 
 /** For the errors of recordings and of a host's status. */

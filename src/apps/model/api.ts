@@ -585,6 +585,8 @@ export interface PlanAnswer {
   readonly replaces?: readonly string[];
   /** The app from which it takes each address. */
   readonly takes?: Readonly<Record<string, string>>;
+  /** The targets of the ended connections that the warnings name. */
+  readonly ended?: readonly string[];
   /** Those of the warnings that are about volumes which the release leaves unused. */
   readonly unused?: readonly string[];
 }

@@ -16,7 +16,7 @@ import { exits } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { canAsk } from '../../terminal/ask.ts';
-import { plainText } from '../../terminal/plain.ts';
+import { tell, warn } from '../../terminal/tell.ts';
 import { inSteps, partlyDoneText } from '../remote/interrupt.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
@@ -187,7 +187,7 @@ export async function settle(
     kills.see(view);
     noImage = chosen(view).some(({ unplaced }) => unplaced !== null) ? await missingImageText(cluster, app) : null;
     for (const line of chosen(view).flatMap((each) => shortfallLines(app, { ...each, unplaced: null }, null))) {
-      if (!told.has(line)) process.stderr.write(plainText([line]));
+      if (!told.has(line)) tell(line);
       told.add(line);
     }
     return view;
@@ -200,7 +200,7 @@ export async function settle(
       now.revision >= revision &&
       (noImage !== null || chosen(now).every((each) => isComplete(each) || isStuck(each, now))),
   );
-  for (const text of await kills.warnings(cluster)) process.stderr.write(plainText([`warning: ${text}`]));
+  warn(...(await kills.warnings(cluster)));
   if (view.revision < revision) {
     print(
       { app, done: false },

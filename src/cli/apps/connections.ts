@@ -7,10 +7,10 @@ import { offered } from '../../client/capabilities.ts';
 import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { aligned } from '../../terminal/table.ts';
+import { warn } from '../../terminal/tell.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { exitStatus } from './commands.ts';
-import { warn } from './volume/requests.ts';
 
 export function connectionsCommand(): Command {
   const listing = withRemoteOptions(

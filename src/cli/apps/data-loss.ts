@@ -1,9 +1,10 @@
 // What `move` and `remove` say before they give data up.
+
 import type { AppView } from '../../apps/model/api.ts';
 import { type VolumesView, type VolumeView, volumesPath } from '../../apps/storage/model/view.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { confirm } from '../../terminal/ask.ts';
-import { plainText } from '../../terminal/plain.ts';
+import { tell } from '../../terminal/tell.ts';
 import type { Session } from '../remote/session.ts';
 
 interface Stored {
@@ -24,7 +25,7 @@ interface MoveWish {
 /** Asks only if there are lines. They go where the question goes, also if the output is redirected. */
 export async function confirmLoss(lines: readonly string[], question: string): Promise<void> {
   if (lines.length === 0) return;
-  process.stderr.write(plainText(lines));
+  tell(...lines);
   await confirm(question);
 }
 

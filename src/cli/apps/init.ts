@@ -14,7 +14,7 @@ import { wishesOf, withoutGeneratedBuild } from '../../apps/project/starter/wish
 import { withNotes } from '../../base/command-notes.ts';
 import { join, resolve } from '../../base/local-path.ts';
 import { attempt, exits, UsageError } from '../../client/exits.ts';
-import { plainText } from '../../terminal/plain.ts';
+import { tell } from '../../terminal/tell.ts';
 import { dockerfileIn } from '../../vagga/dockerfile/read.ts';
 
 const languages = starterRules.map(({ title }) => title);
@@ -90,7 +90,7 @@ async function init(folder: string, prints: boolean): Promise<readonly string[]>
     throw new Error(`no app is recognised in this folder. ${gap}`);
   }
   if (prints) {
-    process.stderr.write(plainText(starter.notes.map((note) => `note: ${note}`)));
+    tell(...starter.notes.map((note) => `note: ${note}`));
     return filesOf(starter).map(([name, text]) => `==> ${name} <==\n${text}`);
   }
   // With a Dockerfile in the folder, deploy no longer adds these keys, among which are the volumes.

@@ -10,13 +10,13 @@ import { groupOf } from '../../apps/storage/model/ways-out.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { canAsk } from '../../terminal/ask.ts';
+import { warn } from '../../terminal/tell.ts';
 import { sayOnInterrupt } from '../remote/interrupt.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
 import { confirmLoss, moveLoss } from './data-loss.ts';
 import { awayHostOf, holdingsOf, knownState, lostAmong, waysLines } from './lost-volumes.ts';
-import { warn } from './volume/requests.ts';
 
 export interface MoveOptions extends WaitOptions {
   readonly force: boolean;

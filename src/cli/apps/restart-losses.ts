@@ -2,7 +2,7 @@ import { lossWarnings, writtenOf } from '../../apps/deployment/cluster/written.t
 import type { WrittenData } from '../../apps/storage/model/written.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { canAsk, confirm } from '../../terminal/ask.ts';
-import { plainText } from '../../terminal/plain.ts';
+import { warn } from '../../terminal/tell.ts';
 
 /** Warns of the data that a restart discards. Rejects if the user then declines. */
 export async function confirmRestart(
@@ -12,6 +12,6 @@ export async function confirmRestart(
   yes: boolean,
 ): Promise<void> {
   const lost = (await writtenOf(cluster, app)).instances.filter(isLost);
-  process.stderr.write(plainText(lossWarnings(app, lost, 'The restart').map((text) => `warning: ${text}`)));
+  warn(...lossWarnings(app, lost, 'The restart'));
   if (lost.length > 0 && !yes && canAsk()) await confirm('Restart anyway?');
 }

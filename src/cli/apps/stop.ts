@@ -9,7 +9,7 @@ import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
 import { canAsk, confirm } from '../../terminal/ask.ts';
-import { plainText } from '../../terminal/plain.ts';
+import { warn } from '../../terminal/tell.ts';
 import { type WaitOptions, withWaiting } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { settle } from './change.ts';
@@ -54,7 +54,7 @@ async function stop({ cluster, print }: Session, app: string, { deadline, yes }:
   const before = appNamed(all, app);
   if (!before.stopped) requireOfHosts(cluster, all, 'app-stops');
   const lost = (await writtenOf(cluster, app)).instances.filter(({ isKept }) => !isKept);
-  warn(lossWarnings(app, lost, 'The stop'));
+  warn(...lossWarnings(app, lost, 'The stop'));
   if (lost.length > 0 && !yes && canAsk()) await confirm('Stop anyway?');
   const kills = new KillWatch();
   kills.see(before);
@@ -67,7 +67,7 @@ async function stop({ cluster, print }: Session, app: string, { deadline, yes }:
   );
   if (!view?.stopped && late.length === 0) throw new Error(`somebody has started or removed ${app} in the meantime`);
   kills.see(view);
-  warn(await kills.warnings(cluster));
+  warn(...(await kills.warnings(cluster)));
   const left = view === null ? [] : remaining(view);
   const unheard = [...instancesOf(before), ...before.runs].filter(
     ({ state, isAgentDown }) => isAgentDown || state === 'lost',
@@ -85,16 +85,12 @@ async function stop({ cluster, print }: Session, app: string, { deadline, yes }:
   return isDone ? exits.fine : exits.partly;
 }
 
-function warn(texts: readonly string[]): void {
-  process.stderr.write(plainText(texts.map((text) => `warning: ${text}`)));
-}
-
 async function start(session: Session, app: string, { deadline }: WaitOptions): Promise<number> {
   const { cluster, print } = session;
   const before = appNamed(await appsView(cluster, app), app);
   if (before.stopped || before.standby?.isAhead) await spreadAction(cluster, app, { action: 'start' }, deadline);
   if (before.standby?.isAhead)
-    warn([`the standby in ${before.standby.site} now gives up its later releases, settings and secrets of ${app}.`]);
+    warn(`the standby in ${before.standby.site} now gives up its later releases, settings and secrets of ${app}.`);
   const after = (await appView(cluster, app)) ?? before;
   if (after.release === null) {
     print({ app, stopped: false, done: false }, `No release of ${app} serves. See:  stellwerk status ${app}`);

@@ -5,7 +5,7 @@ import { AgentUnreachable } from '../../client/exits.ts';
 import { hasLocalAgent } from '../../client/local-agent.ts';
 import type { Observer } from '../../client/observer.ts';
 import { localAgent } from '../../client/target.ts';
-import { plainText } from '../../terminal/plain.ts';
+import { tell } from '../../terminal/tell.ts';
 import { changeKnown } from './clusters/file.ts';
 import { afterContact, type KnownCluster, standingOf, type View } from './clusters/known.ts';
 import { inSteps, sayOnInterrupt } from './interrupt.ts';
@@ -48,10 +48,6 @@ function clusterText({ targets, known, stage }: Destination, target: string): st
   const title = stage === undefined ? 'Cluster' : `Cluster of ${stage}`;
   if (known === undefined) return `${title}: ${target === localAgent ? 'that of this host' : target}`;
   return `${title}: ${known.name} (${target}${target === targets[0] ? '' : `, because ${targets[0]} cannot answer for it`})`;
-}
-
-function tell(line: string): void {
-  process.stderr.write(plainText([line]));
 }
 
 function judgeOf(known: KnownCluster, { written }: Destination): Judge {

@@ -3,10 +3,16 @@ import { join } from 'node:path';
 import { Ajv } from 'ajv';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { assembleManifest } from '../../../src/apps/project/manifest/assemble.ts';
 import { checkCron } from '../../../src/apps/project/manifest/cron.ts';
+import { manifestSchema } from '../../../src/apps/project/manifest/keys.ts';
 import type { Manifest } from '../../../src/apps/project/manifest/manifest.ts';
-import { manifestFromValues, readManifest } from '../../../src/apps/project/manifest/read.ts';
+import { errorOf } from '../../../src/apps/project/manifest/manifest.ts';
+import type { ManifestValues } from '../../../src/apps/project/manifest/read.ts';
+import { readManifest } from '../../../src/apps/project/manifest/read.ts';
 import { manifestJsonSchema } from '../../../src/apps/project/manifest/reference.ts';
+import type { SourceMap } from '../../../src/config/plain-values.ts';
+import { readValues } from '../../../src/config/plain-values.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 
 function read(text: string): Manifest {
@@ -147,3 +153,10 @@ describe('the times of a job', () => {
     '0 0 30 2 *',
   ])('may not be %s', (text) => expect(checkCron(text)).toHaveProperty('problem'));
 });
+
+/** As a converter does it. */
+function manifestFromValues(values: ManifestValues, map: SourceMap) {
+  const loaded = readValues(values, map, manifestSchema);
+  if (loaded.kind === 'refused') throw errorOf(loaded.problems);
+  return assembleManifest(loaded.value, loaded.problemAt);
+}

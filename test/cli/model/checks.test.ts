@@ -75,6 +75,9 @@ it('an unchanged promotion warns of an ended connection', async () => {
   await exits(0, 'deploy api');
   write('reaches: [api/web]\n');
   for (const line of ['deploy --stage qa', 'promote qa', 'apps remove api']) await exits(0, line);
+  const planned = await exits(0, 'promote qa --plan --json');
+  expect(planned).toContain('"ended":["api/web"]');
+  expect(planned).not.toContain('connection-ended');
   write('');
   // Without the right to act on shop, this does not open the connection again.
   expect((await run('deploy api', { cwd, as: 'anna' })).code).toBe(0);

@@ -8,7 +8,7 @@ import { production, stageOf } from '../../model/stages.ts';
 import { anyStage, matchingKeys } from '../../project/stages/select.ts';
 import { upgradeText } from '../../project/upgrade-text.ts';
 import type { Intent } from '../candidate.ts';
-import { appNamed, appsView, fetched } from '../cluster/requests.ts';
+import { appNamed, appsView, ownRights } from '../cluster/requests.ts';
 import type { Findings } from './finding.ts';
 import { findings } from './finding.ts';
 
@@ -43,8 +43,7 @@ export async function unfitDataSource({ session: { app, cluster, options } }: In
   if (source === app)
     return findings('error', 'data-source', '--data-from names the stage itself', { thrownAs: UsageError });
   appNamed(await appsView(cluster, source), source);
-  const person = await fetched<{ readonly scheduler_roles: string[] | null }>(cluster, '/v1/session');
-  const lack = refusalFor({ role: 'act', schedulerRoles: person.scheduler_roles }, source);
+  const lack = refusalFor({ ...(await ownRights(cluster)), role: 'act' }, source);
   return findings('error', 'data-source', lack && `--data-from needs the right to act on ${source}, but ${lack}`);
 }
 

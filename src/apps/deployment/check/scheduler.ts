@@ -1,5 +1,6 @@
 // Checks that ask the scheduler.
 
+import { warnsOfEndedConnection } from '../../../base/older-hosts.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { poll } from '../../../client/poll.ts';
 import type { PlanAnswer, PlanRequest } from '../../model/api.ts';
@@ -46,7 +47,7 @@ export function schedulerObjections({ kind, session, view, kept, plan }: Candida
 export async function endedConnections({ session: { app, cluster }, plan, isUnchanged }: Candidate): Promise<Findings> {
   const view = isUnchanged ? await fetchedOrNull<ConnectionsView>(cluster, connectionsPath) : null;
   const texts = view?.connections.flatMap(({ app: caller, target, state }) => {
-    const isTold = plan?.warnings.some((text) => text.endsWith(`connections allow ${app} ${target}`));
+    const isTold = plan && warnsOfEndedConnection(plan, app, target);
     return caller === app && state === 'ended' && !isTold ? endedText(app, target) : [];
   });
   return findings('warning', 'connection-ended', texts);

@@ -10,6 +10,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
 import { suggestion } from '../../../config/suggest.ts';
+import type { Grant } from '../../../http/access/rights.ts';
 import type {
   ActionAnswer,
   AllUsageView,
@@ -144,8 +145,7 @@ async function answerTo(
 
 /** Further lines for an error. Empty if the scheduler works, or if that is unknown. */
 async function schedulerFailure(cluster: Reader): Promise<string> {
-  const reply = await cluster.get('/v1/overview?brief').catch(() => null);
-  const { problems = [], nodes = [] } = reply?.status === 200 ? (reply.value as Partial<OverviewSubset>) : {};
+  const { problems = [], nodes = [] } = (await fetchedOrNull<OverviewSubset>(cluster, '/v1/overview?brief')) ?? {};
   const leader = nodes.find((node) => node.leader)?.hostname;
   const found = problems.find(({ kind, host }) => kind === 'scheduler-error' && host === leader);
   return found === undefined
@@ -274,4 +274,11 @@ export async function measuredApps(
   if (all === null)
     await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
   return { view, apps: apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null })) };
+}
+
+/** The rights of the person who is logged in. */
+export async function ownRights(cluster: Reader) {
+  type Answer = { readonly role: Grant['role'] | null; readonly scheduler_roles: Grant['schedulerRoles'] };
+  const { role, scheduler_roles: schedulerRoles } = await fetched<Answer>(cluster, '/v1/session');
+  return { role, schedulerRoles };
 }

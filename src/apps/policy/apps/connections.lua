@@ -103,7 +103,9 @@ end
 ---@param sender Sender
 ---@param warnings string[]
 ---@return string?
+---@return string[]? ended the targets of the ended connections that it has warned of
 function connections.refusal(round, app, spec, sender, warnings)
+  local ended = {}
   -- An app that `distrust` has stopped keeps those of its last trusted release.
   local way_back = not app.release and releases.find(app, app.previous)
   local existing, problems = targets_of(way_back and releases.file(round, app.name, way_back.id) or releases.spec(app, app.release)), {}
@@ -117,6 +119,7 @@ function connections.refusal(round, app, spec, sender, warnings)
       problems[#problems + 1] = ('%s may not reach %s (reaches). %s'):format(app.name, target, fix)
     elseif has_ended and not may_resume(round, target, sender) then
       warnings[#warnings + 1] = ('%s cannot reach %s, because %s was removed. %s'):format(app.name, target, owner, fix)
+      ended[#ended + 1] = target
     end
   end
   for _, each in ipairs(func.values(former_callers(round, app))) do
@@ -127,7 +130,7 @@ function connections.refusal(round, app, spec, sender, warnings)
           :format(each.app, each.target, app.name, each.app, each.target)
     end
   end
-  return problems[1] and table.concat(problems, '\n')
+  return problems[1] and table.concat(problems, '\n'), ended[1] and ended
 end
 
 --- Opens the ended connections from and to the app for which the sender may act on both sides. Call it for an accepted release.

@@ -164,7 +164,8 @@ function plan.of(round, app, spec, bytes, sender)
     result.unused = json.array(leftovers.unused(app, spec))
     -- Commands of version 0.2.0 print only the warnings.
     for _, text in ipairs(result.unused) do table.insert(result.warnings, text) end
-    local unreachable = connections.refusal(round, app, spec, sender, result.warnings)
+    local unreachable, ended = connections.refusal(round, app, spec, sender, result.warnings)
+    result.ended = ended
     local planned, ambiguity = with_existing(round, app, spec, result.warnings)
     local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)

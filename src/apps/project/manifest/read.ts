@@ -1,7 +1,6 @@
-// The two ways to a Manifest: the text of stellwerk.yaml, or the values that a converter computes from another format.
+// Reads the text of stellwerk.yaml.
 import type { Json } from '../../../base/json.ts';
-import { type LoadedConfig, type RefusedConfig, readConfig } from '../../../config/load.ts';
-import { readValues, type SourceMap } from '../../../config/plain-values.ts';
+import { type LoadedConfig, readConfig } from '../../../config/load.ts';
 import { assembleManifest } from './assemble.ts';
 import type { Keys } from './declaration.ts';
 import { type jobKeys, type ManifestKeys, manifestSchema, type processKeys, type topLevelKeys } from './keys.ts';
@@ -19,7 +18,8 @@ export type ManifestValues = Omit<Written<typeof topLevelKeys>, 'processes' | 'j
 
 /** Throws a ManifestError with all mistakes. */
 export function readManifest(bytes: Uint8Array): Manifest {
-  return manifestOf(readKeys(bytes));
+  const { value, problemAt } = readKeys(bytes);
+  return assembleManifest(value, problemAt);
 }
 
 /** Checks each key by itself. Throws a ManifestError with all mistakes. */
@@ -27,14 +27,4 @@ export function readKeys(bytes: Uint8Array): LoadedConfig<ManifestKeys> {
   const loaded = readConfig(manifestFile, bytes, manifestSchema);
   if (loaded.kind === 'refused') throw errorOf(loaded.problems);
   return loaded;
-}
-
-/** Applies the same checks as readManifest(). Errors and `deploy --plan` name the places that `map` gives. */
-export function manifestFromValues(values: ManifestValues, map: SourceMap): Manifest {
-  return manifestOf(readValues(values, map, manifestSchema));
-}
-
-function manifestOf(loaded: LoadedConfig<ManifestKeys> | RefusedConfig): Manifest {
-  if (loaded.kind === 'refused') throw errorOf(loaded.problems);
-  return assembleManifest(loaded.value, loaded.problemAt);
 }

@@ -1,6 +1,6 @@
 // Restores volumes from their backups into a running cluster.
 
-import { appView, patiently, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { appView, fetched, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { type AppsState, appsStateOf, identityOf, specOf } from '../../../apps/model/state.ts';
 import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
@@ -33,9 +33,7 @@ export interface RestoreOptions extends WaitOptions {
 }
 
 export async function stateOf(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<AppsState | null> {
-  const schedule = accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/schedule'))) as {
-    readonly data?: JsonObject;
-  } | null;
+  const schedule = await fetched<{ readonly data?: JsonObject } | null>(cluster, '/v1/schedule');
   return appsStateOf(schedule?.data);
 }
 

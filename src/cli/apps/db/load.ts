@@ -1,4 +1,5 @@
 // `stellwerk db load`. The dump fills a second database, which replaces the present one only when it is whole.
+
 import { randomBytes } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
@@ -9,10 +10,10 @@ import { partTitle, type Selected } from '../../../apps/databases/select.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { warn } from '../../../terminal/tell.ts';
 import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import { runningOperation, runOperation } from '../../remote/operations/run.ts';
 import type { Session } from '../../remote/session.ts';
-import { warn } from '../volume/requests.ts';
 import type { DatabaseOption } from './inspect.ts';
 import { Meter } from './meter.ts';
 import { busyError, requireSeparable, select, serverIn } from './select.ts';

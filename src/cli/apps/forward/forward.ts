@@ -8,7 +8,7 @@ import { errorOf } from '../../../client/agent.ts';
 import { lackIn } from '../../../client/capabilities.ts';
 import { type Cluster, liveLink } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
-import { plainText } from '../../../terminal/plain.ts';
+import { tell } from '../../../terminal/tell.ts';
 import { interrupted, listenLocally, loopback } from '../../remote/local-port.ts';
 import type { Session } from '../../remote/session.ts';
 
@@ -27,7 +27,7 @@ export async function forward(session: Session, given: string, wanted: number | 
     open.add(socket.once('close', () => open.delete(socket)).on('error', () => {}));
     carry(cluster, path, socket).catch((error: unknown) => {
       reset(socket);
-      if (!isStopping) process.stderr.write(plainText([`stellwerk apps forward: ${errorText(error)}`]));
+      if (!isStopping) tell(`stellwerk apps forward: ${errorText(error)}`);
     });
   });
   const port = await (wanted === undefined ? listenPreferring(server, remotePort) : listenLocally(server, wanted));
@@ -36,7 +36,7 @@ export async function forward(session: Session, given: string, wanted: number | 
     { app, process: processName, address: loopback, port },
     `${loopback}:${port} leads to ${name}. Ctrl-C ends this.`,
   );
-  if (remotePort === null) process.stderr.write(plainText([`${name} has no ready instance now.`]));
+  if (remotePort === null) tell(`${name} has no ready instance now.`);
   await stopped;
   isStopping = true;
   server.close();

@@ -5,7 +5,7 @@ import type { AppView, JobRunView } from '../../../apps/model/api.ts';
 import { endText, runName } from '../../../apps/model/job-view.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { plainText } from '../../../terminal/plain.ts';
+import { tell } from '../../../terminal/tell.ts';
 import { type RunLog, runLog } from './run-log.ts';
 
 export interface Followed {
@@ -33,19 +33,14 @@ export async function followRuns(cluster: Cluster, followed: Followed): Promise<
       if (!log) continue;
       // The run continues without its log, for example while an agent restarts.
       const printed = await log.printNew().catch((error: Error) => error);
-      if (printed instanceof Error && hasLog) note(`The output is not available at the moment: ${printed.message}`);
+      if (printed instanceof Error && hasLog) tell(`The output is not available at the moment: ${printed.message}`);
       hasLog = !(printed instanceof Error);
-      if ('isCut' in printed && printed.isCut) note(`Some lines of ${runName(run)} are left out.`);
-      if (run.end !== null && !hasLog) note(`For the rest of it:  stellwerk jobs logs ${app}/${runName(run)}`);
+      if ('isCut' in printed && printed.isCut) tell(`Some lines of ${runName(run)} are left out.`);
+      if (run.end !== null && !hasLog) tell(`For the rest of it:  stellwerk jobs logs ${app}/${runName(run)}`);
       logs.set(run.run, run.end === null ? log : null);
-      if (run.end !== null && (goesOn || run !== runs[0])) note(`${endText(app, run)} Another attempt follows.`);
+      if (run.end !== null && (goesOn || run !== runs[0])) tell(`${endText(app, run)} Another attempt follows.`);
     }
     const [newest = null] = runs;
     if (!goesOn && newest?.end !== null) return newest;
   }
-}
-
-/** Standard output belongs to the program. */
-export function note(text: string): void {
-  process.stderr.write(plainText([text]));
 }

@@ -10,9 +10,10 @@ import { causeIn } from '../../../base/older-hosts.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
+import { tell } from '../../../terminal/tell.ts';
 import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import type { Session } from '../../remote/session.ts';
-import { followRuns, note } from './follow.ts';
+import { followRuns } from './follow.ts';
 import { type Selection, wholeJobIn } from './select.ts';
 
 export interface RunOptions {
@@ -28,7 +29,7 @@ export async function runJob(session: Session, selection: Selection, { detach, j
   const [app, job] = [selection.app.name, wholeJobIn(selection).name];
   const run = await started(session, selection.all, app, { action: 'run-job', job });
   if (detach) return printStart(session, app, run);
-  note(
+  tell(
     `${app}/${runName(run)} on ${run.host}. It continues if this command ends; to end it:  stellwerk jobs cancel ${app}/${job}`,
   );
   sayOnInterrupt(`${app}/${runName(run)} continues. To end it:  stellwerk jobs cancel ${app}/${job}`);
@@ -40,9 +41,9 @@ export async function runJob(session: Session, selection: Selection, { detach, j
   });
   if (last === null) throw new Error(`the result is unknown, because ${app}/${job} has been removed`);
   if (json) session.print({ app, ...last }, endText(app, last));
-  else note(endText(app, last));
+  else tell(endText(app, last));
   const end = { app, name: job, end: last.text, cause: last.cause, output: [], program: undefined, processes: [] };
-  for (const hint of last.outcome === 'failed' ? hintsFor(end) : []) note(`hint: ${hint}`);
+  for (const hint of last.outcome === 'failed' ? hintsFor(end) : []) tell(`hint: ${hint}`);
   return last.outcome === 'done' ? exits.fine : exits.notFine;
 }
 

@@ -6,8 +6,9 @@ import { attachedRuns, endText, hasFailed, runName } from '../../../apps/model/j
 import { causeIn } from '../../../base/older-hosts.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
+import { tell } from '../../../terminal/tell.ts';
 import type { Session } from '../../remote/session.ts';
-import { followRuns, note } from './follow.ts';
+import { followRuns } from './follow.ts';
 import { type LoggedRun, runLog } from './run-log.ts';
 import { jobIn, runsIn, type Selection } from './select.ts';
 import { historyLines, jobTableLines } from './text.ts';
@@ -61,24 +62,24 @@ export async function logs({ cluster }: Session, selection: Selection, options: 
   if (run?.end === null && options.follow) {
     const isMeant = (each: LoggedRun): boolean => each.job === job && each.run === run.run;
     const last = await followRuns(cluster, { app, json: options.json, isMeant });
-    if (last !== null) note(endText(app, last));
+    if (last !== null) tell(endText(app, last));
     return exits.fine;
   }
   // A host may still have the log of a run that has left the history.
   const logged: LoggedRun = run ?? { job, run: selection.run ?? 0 };
   const log = runLog(cluster, app, logged, options.json, options.lines);
   const { notes, isCut } = await log.printNew();
-  for (const { host, text } of notes) note(`${host}: ${text}`);
+  for (const { host, text } of notes) tell(`${host}: ${text}`);
   if (isCut)
-    note(`These are only the last lines. To search all:  stellwerk logs ${app}/${runName(logged)} --grep PATTERN`);
+    tell(`These are only the last lines. To search all:  stellwerk logs ${app}/${runName(logged)} --grep PATTERN`);
   if (run === undefined && log.isEmpty())
     throw new Error(
       `no host has a log of ${titleOf(selection)}; for the runs, see:  stellwerk jobs history ${app}/${job}`,
     );
   if (run === undefined) return exits.fine;
   if (log.isEmpty() && run.end !== null)
-    note(`${run.host ?? 'Its host'} has no log of it, or has deleted it to make room.`);
+    tell(`${run.host ?? 'Its host'} has no log of it, or has deleted it to make room.`);
   const state = run.end === null ? `${app}/${runName(run)} ${run.text}.` : endText(app, run);
-  note(`${state} It ${causeIn(run)?.code === 'start-unknown' ? 'was to start' : 'started'} at ${timeText(run.start)}.`);
+  tell(`${state} It ${causeIn(run)?.code === 'start-unknown' ? 'was to start' : 'started'} at ${timeText(run.start)}.`);
   return exits.fine;
 }

@@ -1,13 +1,12 @@
 import { keptRelease, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
-import { patiently } from '../../../apps/deployment/cluster/requests.ts';
+import { ownRights, patiently } from '../../../apps/deployment/cluster/requests.ts';
 import type { VariablesView } from '../../../apps/model/api.ts';
-import { accepted } from '../../../client/agent.ts';
 import { offered, requireCapability } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
-import { type Grant, mayAct } from '../../../http/access/rights.ts';
+import { mayAct } from '../../../http/access/rights.ts';
 import type { Session } from '../../remote/session.ts';
 import { programNamed } from '../program-name.ts';
 import { variablesOf } from './environment.ts';
@@ -58,11 +57,6 @@ export async function listVariables(
 
 /** Asking for the values without the right would leave a refusal in the audit log. */
 async function mayActOn(cluster: Pick<Cluster, 'get' | 'clock'>, app: string): Promise<boolean> {
-  const { role, scheduler_roles: schedulerRoles } = accepted(
-    await patiently(clockOf(cluster), () => cluster.get('/v1/session')),
-  ) as {
-    readonly role: Grant['role'] | null;
-    readonly scheduler_roles: Grant['schedulerRoles'];
-  };
+  const { role, schedulerRoles } = await ownRights(cluster);
   return role !== null && mayAct({ role, schedulerRoles }, app);
 }

@@ -18,7 +18,7 @@ import { timeText } from '../../../base/time-text.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { decompressed } from '../../../oci/compression.ts';
 import { partsOf } from '../../../oci/place.ts';
-import { plainText } from '../../../terminal/plain.ts';
+import { tell } from '../../../terminal/tell.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { createWhole } from '../create-whole.ts';
@@ -43,7 +43,7 @@ async function reader(session: Session, word: string, { at }: ReadOptions, path?
 
 function report({ print }: Session, volume: VolumeView, { snapshot, atMs }: TarResult, file: string): number {
   const source = `${titleOf(volume)} as of ${timeText(atMs)}${snapshot === null ? '' : `, snapshot ${snapshot}`}`;
-  if (file === standardStream) process.stderr.write(plainText([`From ${source}.`]));
+  if (file === standardStream) tell(`From ${source}.`);
   else print({ app: volume.app, volume: volume.name, snapshot, atMs, file }, `${file} is from ${source}.`);
   return exits.fine;
 }

@@ -1,4 +1,5 @@
 // The subcommands that list volumes and snapshots, and take snapshots.
+
 import { randomUUID } from 'node:crypto';
 import { appNamed, appsView, requireSchedule } from '../../../apps/deployment/cluster/requests.ts';
 import { operate, titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
@@ -18,8 +19,9 @@ import { formatBytes } from '../../../base/quantities.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
+import { warn } from '../../../terminal/tell.ts';
 import type { Session } from '../../remote/session.ts';
-import { oneVolume, someVolumes, warn } from './requests.ts';
+import { oneVolume, someVolumes } from './requests.ts';
 
 const none = '-';
 

@@ -12,9 +12,10 @@ import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { warn } from '../../../terminal/tell.ts';
 import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
-import { oneVolume, unlistedText, volumeName, volumeNamed, warn } from './requests.ts';
+import { oneVolume, unlistedText, volumeName, volumeNamed } from './requests.ts';
 import type { ReplaceOptions } from './restore.ts';
 import { homeLast, walk } from './walk.ts';
 

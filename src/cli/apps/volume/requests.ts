@@ -6,12 +6,7 @@ import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.t
 import { timeText } from '../../../base/time-text.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
-import { plainText } from '../../../terminal/plain.ts';
 import type { Session } from '../../remote/session.ts';
-
-export function warn(text: string): void {
-  process.stderr.write(plainText([`warning: ${text}`]));
-}
 
 /** Reads `APP/VOLUME`, or `VOLUME` in a project folder. */
 export async function volumeName(session: Session, word: string): Promise<Pick<VolumeView, 'app' | 'name'>> {

@@ -13,12 +13,13 @@ import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { warn } from '../../../terminal/tell.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
 import { awayHostOf, knownState, lostAmong } from '../lost-volumes.ts';
-import { chosen, someVolumes, warn } from './requests.ts';
+import { chosen, someVolumes } from './requests.ts';
 
 export interface ReplaceOptions extends WaitOptions {
   readonly yes: boolean;

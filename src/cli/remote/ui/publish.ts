@@ -8,7 +8,7 @@ import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
 import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
-import { warn } from '../../apps/volume/requests.ts';
+import { warn } from '../../../terminal/tell.ts';
 import type { Session } from '../session.ts';
 
 export interface PublishOptions {
