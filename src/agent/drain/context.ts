@@ -5,7 +5,7 @@ import { isObject } from '../../base/json.ts';
 import { accepted } from '../../client/agent.ts';
 import { clockOf } from '../../client/clock.ts';
 import type { ClusterApi } from '../../client/cluster.ts';
-import type { OperationContext } from '../operations/kind.ts';
+import { Cancelled, type OperationContext } from '../operations/kind.ts';
 import type { DrainInput } from './model/api.ts';
 import { interruptedText } from './model/work.ts';
 
@@ -46,7 +46,7 @@ export function drainOf(context: OperationContext<Checkpoint>, input: DrainInput
   async function requireWanted(): Promise<void> {
     const drained = await fetchedOrNull(cluster, '/v1/drained');
     if (isObject(drained) && !Object.hasOwn(drained, host)) throw new Error(`${host} is no longer drained.`);
-    if (signal.aborted) throw new Error(`${errorText(signal.reason)}. ${interruptedText(host)}`);
+    if (signal.aborted) throw new Cancelled(`${errorText(signal.reason)}. ${interruptedText(host)}`);
   }
   return {
     ...{ ...context, ...input, saved: checkpoint, requireWanted },

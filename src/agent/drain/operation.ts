@@ -58,15 +58,17 @@ export const drainOperation: OperationKind<DrainInput, Checkpoint> = {
   title: ({ host }) => `hosts drain ${host}`,
   isSame: (running, given) => isDeepStrictEqual(running, { ...running, ...given }),
   async run(context, input) {
-    const { cluster, saved, warn } = context;
-    const { host, reason } = input;
-    const drain = drainOf(context, input);
-    if (saved !== null) await awaitReports(drain);
+    const { cluster, saved, signal, warn } = context;
+    if (saved !== null) await awaitReports(drainOf(context, input));
     const apps = await allApps(cluster);
     if (saved === null) {
-      await setDrained(cluster, { node: host, reason }, warn);
-      await drain.step(`${host} gets no more work`);
+      // A new leader never marks the host, because somebody may have undrained it meanwhile.
+      await context.step(`${input.host} gets no more work`, {});
+      signal.throwIfAborted();
     }
+    const host =
+      saved === null ? await setDrained(cluster, { node: input.host, reason: input.reason }, warn) : input.host;
+    const drain = drainOf(context, { ...input, host });
     return observerOf(cluster).inSteps(interruptedText(host), () => empty(drain, apps));
   },
 };

@@ -32,7 +32,10 @@ export type OperationSummary = Subject & {
   readonly startedMs: number;
   /** Those that have begun, in their order. */
   readonly steps: readonly string[];
+  /** Who has asked it to end. */
   readonly cancelledBy: string | null;
+  /** It has ended for that reason. */
+  readonly isCancelled: boolean;
   /** The exit code of the command. Null: it runs. */
   readonly exit: number | null;
   readonly endedMs: number | null;
@@ -67,11 +70,11 @@ export type StartRefusal =
   | { readonly error: string; readonly code: 'unsupported' | 'too-many' | 'used-id' }
   | { readonly error: string; readonly code: 'busy'; readonly running: OperationSummary };
 
-export function stateOf({ exit, cancelledBy }: OperationSummary): string {
+export function stateOf({ exit, cancelledBy, isCancelled }: OperationSummary): string {
   if (exit === null) return cancelledBy === null ? 'running' : 'cancelling';
   if (exit === 0) return 'done';
   if (exit === 4) return 'partly done';
-  return cancelledBy === null ? 'failed' : 'cancelled';
+  return isCancelled ? 'cancelled' : 'failed';
 }
 
 export function isOn(operation: Subject, { app, host }: Subject): boolean {

@@ -49,3 +49,6 @@ export class Deposed extends Error {
     super('this host no longer leads');
   }
 }
+
+/** The reason of `signal`. A kind throws one if it has given its work up. Any other end means that it was too late. */
+export class Cancelled extends Error {}

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { errorText } from '../../base/error-text.ts';
 import { lackOf } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
-import { type Grant, outputRefusal, refusalFor } from '../../http/access/rights.ts';
+import { type Grant, refusalFor } from '../../http/access/rights.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { failable, type HttpReply, json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import { followedLeader } from '../../verwalter/leader.ts';
@@ -33,7 +33,7 @@ const maxReplyBytes = 1024 * 1024;
 
 export function operationRoutes(options: RouteOptions): readonly Route[] {
   const route = (verb: Call['verb'], path: string, summary: string): Route => ({
-    ...(verb === 'follow' ? { method: 'GET', isOutput: true, unshared: true } : { method: 'POST' }),
+    ...(verb === 'follow' ? { method: 'GET', unshared: true } : { method: 'POST' }),
     path: operationsPath + path,
     access: 'act',
     byRole: true,
@@ -75,8 +75,9 @@ async function passOn(options: RouteOptions, call: Call): Promise<HttpReply> {
   // An able leader decides, because the operation may be running already.
   const lack =
     call.verb === 'follow' ? null : lackAmong(options, isLeader() ? [] : leader ? [leader] : peers.members());
-  if (lack !== null) return refused({ code: 'unsupported', error: lack });
-  if (isLeader()) return perform(options, call);
+  if (lack !== null && call.verb === 'start') return refused({ code: 'unsupported', error: lack });
+  // Under an older leader, a cancellation waits in the record.
+  if (lack !== null || isLeader()) return perform(options, call);
   const addr = leader?.addr;
   const timeoutMs = call.verb === 'follow' ? followMs : changeMs;
   const reply = addr && (await http.postJson(addr, peerPath, call, timeoutMs, maxReplyBytes).catch(() => null));
@@ -101,7 +102,8 @@ async function perform(options: RouteOptions, call: Call): Promise<HttpReply> {
     if (call.verb === 'start') return await start(options, call);
     const operation = await named(options, call.id);
     const { grant } = call;
-    const refusal = call.verb === 'follow' ? outputRefusal(grant, operation.app) : changeRefusal(grant, operation);
+    // The errors of a database can quote its rows, so the right to read logs is not enough.
+    const refusal = call.verb === 'follow' ? refusalFor(grant, operation.app) : changeRefusal(grant, operation);
     if (refusal !== null) return problem(403, refusal);
     if (call.verb === 'follow') return json(options.runner.view(operation, call.from));
     await options.runner.cancel(call.id, personOf(call));
@@ -149,8 +151,8 @@ async function start(options: RouteOptions, call: Call): Promise<HttpReply> {
   const wanted: Operation = {
     ...{ id, kind: name, ...subject, title: kind.title(input), input },
     ...{ by: personOf(call), starter: { principal, grant }, startedMs: Math.round(clock.wallMs()) },
-    ...{ steps: [], lines: [], from: 0, checkpoint: null, claim: null },
-    ...{ cancelledBy: null, exit: null, error: null, endedMs: null },
+    ...{ steps: [], lines: [], from: 0, checkpoint: null, claim: null, activeMs: clock.wallMs() },
+    ...{ cancelledBy: null, isCancelled: false, exit: null, error: null, endedMs: null },
   };
   const result = await runner.start(wanted, (running) => (kind.isSame ?? isDeepStrictEqual)(running, input));
   return 'code' in result ? refused(result) : json(summaryOf(result));

@@ -7,9 +7,10 @@ import type { ClusterApi } from '../../client/cluster.ts';
 import { exitOf } from '../../client/exits.ts';
 import type { RecordStore } from '../records/store.ts';
 import type { Progress } from './api.ts';
-import { Deposed, type OperationContext, type OperationKind } from './kind.ts';
+import { Cancelled, Deposed, type OperationContext, type OperationKind } from './kind.ts';
 import {
   bytesOf,
+  claimedAt,
   lastLines,
   maxErrorLength,
   maxStateBytes,
@@ -48,6 +49,7 @@ export class Run {
   readonly #cancel = new AbortController();
   readonly #programs = new Set<{ close(): void }>();
   #phase: 'claiming' | 'running' | 'over' = 'claiming';
+  #cancelledBy: string | null = null;
   #written: Operation | null = null;
   #writing: Promise<void> = Promise.resolve();
 
@@ -69,7 +71,11 @@ export class Run {
         .then((kind) => kind.run(this.#context(), this.operation.input))
         .then(
           (exit) => ({ exit }),
-          (error: unknown) => ({ exit: exitOf(error), error: errorText(error).slice(0, maxErrorLength) }),
+          (error: unknown) => ({
+            exit: exitOf(error),
+            isCancelled: error instanceof Cancelled,
+            error: errorText(error).slice(0, maxErrorLength),
+          }),
         );
       await this.#store({ ...result, endedMs: this.#options.clock.wallMs(), input: null, checkpoint: null });
     } catch (error) {
@@ -86,7 +92,12 @@ export class Run {
     if (this.#phase !== 'running') return;
     const stored = readOperation(records.get(this.#key));
     if (stored?.claim !== this.claim) this.#end();
-    else if (stored.cancelledBy !== null) this.#cancel.abort(new Error(`cancelled by ${stored.cancelledBy}`));
+    else if (stored.cancelledBy !== null) this.cancel(stored.cancelledBy);
+  }
+
+  cancel(by: string): void {
+    this.#cancelledBy ??= by;
+    this.#cancel.abort(new Cancelled(`cancelled by ${by}`));
   }
 
   #end(): void {
@@ -119,7 +130,7 @@ export class Run {
     const claimed = (value: Json): Json | undefined => {
       const stored = readOperation(value);
       if (stored?.id !== this.operation.id || stored.exit !== null) return undefined;
-      this.operation = { ...stored, claim: this.claim };
+      this.operation = claimedAt(stored, this.claim, this.#options.clock.wallMs());
       return jsonOf(this.operation);
     };
     await this.#withMajority(() => this.#options.records.advance(this.#key, claimed, claimDistance));
@@ -130,14 +141,18 @@ export class Run {
   /** Changes that arrive during a write share the next one. */
   #store(change: Partial<Omit<Operation, 'app' | 'host'>>): Promise<void> {
     if (this.isOver) return Promise.reject(new Deposed());
-    this.operation = { ...this.operation, ...change };
+    this.operation = { ...this.operation, ...change, activeMs: this.#options.clock.wallMs() };
     this.#writing = this.#writing.then(async () => {
       const { operation } = this;
       if (operation === this.#written) return;
       const next = (value: Json): Json | undefined => {
         const stored = readOperation(value);
         if (stored?.claim !== this.claim) return undefined;
-        return jsonOf({ ...operation, ...lastLines(operation, maxStoredOutputBytes), cancelledBy: stored.cancelledBy });
+        return jsonOf({
+          ...operation,
+          ...lastLines(operation, maxStoredOutputBytes),
+          cancelledBy: stored.cancelledBy ?? this.#cancelledBy,
+        });
       };
       await this.#withMajority(() => this.#options.records.advance(this.#key, next));
       this.#written = operation;

@@ -5,7 +5,16 @@ import { errorText } from '../../base/error-text.ts';
 import type { RecordStore } from '../records/store.ts';
 import { isOn, type OperationView, type StartRefusal } from './api.ts';
 import { claimDistance, jsonOf, Run, type RunOptions } from './run.ts';
-import { admit, linesFrom, type Operation, operationsIn, readOperation, type Slots, summaryOf } from './state.ts';
+import {
+  admit,
+  leastVersionOf,
+  linesFrom,
+  type Operation,
+  operationsIn,
+  readOperation,
+  type Slots,
+  summaryOf,
+} from './state.ts';
 
 export interface RunnerOptions extends RunOptions {
   readonly records: RunOptions['records'] & Pick<RecordStore, 'all'>;
@@ -44,9 +53,10 @@ export function operationRunner(options: RunnerOptions): Runner {
       return;
     }
     for (const [slot, operation] of slots()) {
-      // The kind of a newer version waits for a leader that knows it.
-      const load = operation?.exit === null ? kinds[operation.kind] : undefined;
-      if (operation === null || load === undefined) continue;
+      if (operation?.exit !== null) continue;
+      // The kind of a newer version waits for a leader that knows it, unless somebody cancels it.
+      const load = kinds[operation.kind] ?? (operation.cancelledBy === null ? undefined : unknownKind);
+      if (load === undefined) continue;
       if ([...runs].some(([name, run]) => !run.isOver && (name === slot || isOn(run.operation, operation)))) continue;
       const run = new Run(keyOf(slot), operation, options);
       runs.set(slot, run);
@@ -76,17 +86,32 @@ export function operationRunner(options: RunnerOptions): Runner {
           if (!('slot' in admission)) return 'existing' in admission ? admission.existing : admission;
           const key = keyOf(admission.slot);
           const seen = records.get(key);
-          await records.advance(key, (value) => (value === seen ? jsonOf(wanted) : undefined), claimDistance);
+          await records.advance(
+            key,
+            (value) => (value === seen ? jsonOf(wanted) : undefined),
+            claimDistance,
+            leastVersionOf(wanted),
+          );
         }
       }),
     async cancel(id, by) {
       const [slot] = [...slots()].find(([, each]) => each?.id === id) ?? [];
       if (slot === undefined) return;
-      await records.advance(keyOf(slot), (value) => {
+      const written = records.advance(keyOf(slot), (value) => {
         const stored = readOperation(value);
         if (stored?.id !== id || stored.exit !== null) return undefined;
         return jsonOf({ ...stored, cancelledBy: stored.cancelledBy ?? by });
       });
+      await written.catch((error: unknown) => {
+        // The operation itself may have filled the disk, and only its end makes room.
+        const run = runs.get(slot);
+        if (run?.operation.id !== id || run.isOver) throw error;
+        run.cancel(by);
+      });
     },
   };
+}
+
+function unknownKind(): Promise<never> {
+  return Promise.reject(new Error('the version of the leader does not know this operation, so nothing was undone'));
 }

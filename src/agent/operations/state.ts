@@ -23,6 +23,8 @@ export type Operation = OperationSummary &
     /** Each leader writes a new one before it acts, which ends the run of its predecessor. */
     readonly claim: string | null;
     readonly error: string | null;
+    /** The time of its last step or line. */
+    readonly activeMs: number;
   };
 
 /** By the name of the record. Null: this version cannot read it, and leaves it alone. */
@@ -49,9 +51,9 @@ export function readOperation(value: Json): Operation | null {
 }
 
 export function summaryOf(operation: Operation): OperationSummary {
-  const { id, kind, title, by, startedMs, steps, cancelledBy, exit, endedMs } = operation;
+  const { id, kind, title, by, startedMs, steps, cancelledBy, isCancelled, exit, endedMs } = operation;
   const subject = operation.app === undefined ? { host: operation.host } : { app: operation.app };
-  return { id, kind, title, ...subject, by, startedMs, steps, cancelledBy, exit, endedMs };
+  return { id, kind, title, ...subject, by, startedMs, steps, cancelledBy, isCancelled, exit, endedMs };
 }
 
 export function operationsIn(slots: Slots): readonly Operation[] {
@@ -80,6 +82,26 @@ export function admit(slots: Slots, wanted: OperationSummary, isSame: (input: un
   const slot = free ?? oldest?.name;
   if (slot !== undefined) return { slot };
   return { code: 'too-many', error: `${slotCount} operations are running. See:  stellwerk operations` };
+}
+
+const hourMs = 3_600_000;
+
+/** Nobody expects an operation to continue after a day without a leader that can run it. */
+export function claimedAt(operation: Operation, claim: string, nowMs: number): Operation {
+  const isStale = nowMs - operation.activeMs > 24 * hourMs;
+  return {
+    ...operation,
+    claim,
+    cancelledBy: operation.cancelledBy ?? (isStale ? 'the cluster after a day without progress' : null),
+  };
+}
+
+/**
+ * Restored hosts have lost the versions of the records, and a host that returns must not bring higher ones. Whole hours
+ * keep a clock that is slightly ahead from mattering.
+ */
+export function leastVersionOf({ startedMs }: Operation): number {
+  return startedMs - (startedMs % hourMs);
 }
 
 export function bytesOf(value: unknown): number {

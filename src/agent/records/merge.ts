@@ -81,10 +81,10 @@ export function advancedRecord(
   records: SharedRecords,
   key: string,
   value: Json,
-  distance: number,
+  versionAfter: (former: number) => number,
 ): SharedRecord {
   requireRoom(records, key, value);
-  return signed(keys, { key, value, at: (records.get(key)?.at ?? 0) + distance });
+  return signed(keys, { key, value, at: versionAfter(records.get(key)?.at ?? 0) });
 }
 
 /** Time of the newest record of this kind whose name has the prefix, including removed ones; 0 if there is none. */

@@ -40,8 +40,9 @@ export interface RecordStore {
   /**
    * Like `set`, for a record whose versions count instead of following a clock. So a writer that was frozen, or whose clock
    * is ahead, cannot undo a change with a greater `distance`. `next` gets the present value; undefined leaves it as it is.
+   * The new version is at least `least`.
    */
-  advance(key: string, next: (value: Json) => Json | undefined, distance?: number): Promise<void>;
+  advance(key: string, next: (value: Json) => Json | undefined, distance?: number, least?: number): Promise<void>;
   /** Whether this node has taken the newer records of another one since its start. */
   hasCompared(): boolean;
   /** Like `set`, but this node's disk is enough. For changes that are needed to regain a majority, or cannot be repeated. */
@@ -224,11 +225,13 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     return missing;
   }
 
-  async function advance(key: string, next: (value: Json) => Json | undefined, distance = 1): Promise<void> {
+  async function advance(key: string, next: (value: Json) => Json | undefined, distance = 1, least = 0): Promise<void> {
     const { reached, needed } = await compareWithMajority();
     const made = await store((present) => {
       const value = next(present.get(key)?.value ?? null);
-      return value === undefined ? [] : [advancedRecord(keys, present, key, value, distance)];
+      return value === undefined
+        ? []
+        : [advancedRecord(keys, present, key, value, (former) => Math.max(former + distance, least))];
     });
     const { count, missing } = await spread(made, reached, needed - 1);
     if (count < needed) throw unconfirmedFailure({ count, needed, missing });

@@ -96,3 +96,10 @@ it('a repeated command need not repeat the reason', () => {
   const isSame = (change: object) => drainOperation.isSame?.({ ...input, reason: 'kernel' }, { ...input, ...change });
   expect([{}, { reason: 'disk' }, { stopRest: true }].map(isSame)).toEqual([true, false, false]);
 });
+
+it('a drain that is cancelled before its first step does not mark the host', async () => {
+  const { state, run } = world();
+  state.cancel.abort(new Error('cancelled by ada'));
+  await expect(run(null)).rejects.toThrow('cancelled by ada');
+  expect(state.requests).toEqual([]);
+});

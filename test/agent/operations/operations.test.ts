@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { type OperationsView, operationsPath, stateOf } from '../../../src/agent/operations/api.ts';
 import { Deposed, type OperationContext, type OperationKind } from '../../../src/agent/operations/kind.ts';
 import { slotCount } from '../../../src/agent/operations/state.ts';
@@ -131,7 +131,8 @@ describe('an operation', () => {
       async ({ cluster }) => (await cluster.post('/change', 1)) && 4,
     );
     world.versions[older] = '0.4.0';
-    expect([await runOperation(ada, kind, {}), changes, states()]).toEqual([4, [1], []]);
+    expect([await runOperation(ada, kind, {}, ada), changes, states()]).toEqual([4, [1], []]);
+    expect(ada.lines.join()).toContain(`itself, because ${older} has version 0.4.0`);
   });
 
   it('waits for an election, but is refused by a minority', async () => {
@@ -142,6 +143,48 @@ describe('an operation', () => {
     world.away.clear();
     setTimeout(elect, 20, 'h2');
     expect(await runOperation(ada, kind, {})).toBe(0);
+  });
+});
+
+describe('a cancellation', () => {
+  async function waiting(run = (context: Context) => waitFor(context)) {
+    const all = withKind((context) => context.step('work', '').then(() => run(context)));
+    await all.start();
+    await expect.poll(() => all.hosts.h3.runner.list()[0]?.steps, soon).toEqual(['work']);
+    return all;
+  }
+
+  it('does not count if the operation fails in another way', async () => {
+    const { ada } = await waiting((context) => waitFor(context).catch(() => Promise.reject(new Error('switched'))));
+    await cancelOperation(ada.cluster, id);
+    expect(stateOf(await untilEnded(ada.cluster, id))).toBe('failed');
+  });
+
+  it('reaches the kind although the leader cannot store it', async () => {
+    const { ada, hosts } = await waiting();
+    vi.spyOn(hosts.h1.records, 'advance').mockRejectedValueOnce(new Error('no space left'));
+    await cancelOperation(ada.cluster, id);
+    expect(await untilEnded(ada.cluster, id)).toMatchObject({ isCancelled: true, cancelledBy: 'ada' });
+  });
+
+  it('is stored while an older host may lead', async () => {
+    const { ada, world, elect } = await waiting();
+    elect(null);
+    world.versions.h2 = '0.4.0';
+    await cancelOperation(ada.cluster, id);
+    elect('h1');
+    expect(stateOf(await untilEnded(ada.cluster, id))).toBe('cancelled');
+  });
+
+  it.each([
+    ['follows from a day without progress', { activeMs: 0 }, 'cancelled'],
+    ['ends an unknown kind', { kind: 'newer', cancelledBy: 'ada' }, 'failed'],
+  ])('%s', async (_, change, state) => {
+    const { ada, hosts, elect } = await waiting();
+    elect(null);
+    await hosts.h2.records.advance('operations/0', (value) => ({ ...(value as object), ...change }));
+    elect('h2');
+    expect(stateOf(await untilEnded(ada.cluster, id))).toBe(state);
   });
 });
 
@@ -215,7 +258,7 @@ describe('rights', () => {
     ['the deployer of another app', ofShop, { app: 'wiki' }, 1, 403, 403],
     ['one who sees only another app', { ...ofShop, sees: [] }, { app: 'wiki' }, 0, 403, 403],
     ['a viewer', viewer, { app: 'shop' }, 1, 403, 403],
-    ['a reader of its logs', { ...viewer, logs: ['shop'] }, { app: 'shop' }, 1, 200, 403],
+    ['a reader of its logs', { ...viewer, logs: ['shop'] }, { app: 'shop' }, 1, 403, 403],
     ['a deployer of all apps, on a host', { role: 'act', schedulerRoles: null }, {}, 1, 200, 403],
   ])('of %s', async (_, grant, subject, listed, follow, change) => {
     const { start, client } = withKind((context) => context.step('work', 'private').then(() => waitFor(context)));

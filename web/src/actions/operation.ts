@@ -12,7 +12,7 @@ import {
 import type { Progress } from './action.ts';
 import { get, post, randomToken, watch } from './requests.ts';
 
-/** It replaces a running one of the same kind that has another input. `lack`: why this cluster runs no operations. */
+/** It offers to replace a running one of the same kind that has another input. `lack`: why this cluster runs no operations. */
 export async function runOperation(
   progress: Progress,
   kind: string,
@@ -27,6 +27,8 @@ export async function runOperation(
       if (refusal?.code === 'unsupported') return { lack: refusal.error };
       if (refusal?.code !== 'busy' || refusal.running.kind !== kind) throw error;
       const { id, title, by } = refusal.running;
+      const effects = [`${by} has started "${title}" with other options. Replacing it makes that command fail.`];
+      await progress.ask({ verb: 'Replace', effects });
       progress.step(`Replacing "${title}", which ${by} has started`);
       await follow({ ...progress, step() {} }, await post<OperationSummary>(`${operationsPath}/${id}/cancel`, {}));
     }

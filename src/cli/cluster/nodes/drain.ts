@@ -30,7 +30,10 @@ const roundMs = 2_000;
 export async function drain(session: Session, node: string, options: DrainOptions): Promise<number> {
   const { reason, stopRest, keepVolumes, deadline: deadlineMs } = options;
   const host = (await overviewOf(session.cluster)).nodes.find(({ id }) => id === node)?.hostname ?? node;
-  return runOperation(session, drainOperation, { host, reason, stopRest, keepVolumes, deadlineMs }, { replaces: true });
+  const input = { host, reason, stopRest, keepVolumes, deadlineMs };
+  // The operation waits for a majority with room on its disks, but the mark takes effect without that.
+  const onUnconfirmed = () => setDrained(session.cluster, { node, reason }, () => {});
+  return runOperation(session, drainOperation, input, { replaces: true, onUnconfirmed });
 }
 
 export async function undrain({ cluster, print }: Session, node: string, { deadline }: WaitOptions): Promise<number> {

@@ -33,7 +33,7 @@ export function operationsCommand(): Command {
     }),
     withNotes(verb('cancel', 'Ask an operation to end, and wait for that', cancel), {
       text: ['The operation undoes what it can. The host of a cancelled drain stays drained.'],
-      exitStatus: exitStatus('it is cancelled', 'it was too late to cancel it'),
+      exitStatus: exitStatus('it is cancelled', 'it has ended in another way, usually because it was too late'),
     }),
   ]);
   return withNotes(command, {
@@ -68,7 +68,9 @@ async function cancel({ cluster, print }: Session, id: string): Promise<number> 
   const isCancelled = state === 'cancelled';
   print(
     { id, state, error },
-    isCancelled ? `"${title}" is cancelled.` : `It was too late to cancel "${title}". Its result: ${state}.`,
+    isCancelled
+      ? `"${title}" is cancelled.`
+      : `"${title}" has ended, but not by the cancellation. Its result: ${state}.`,
     ...(error === null ? [] : [error]),
   );
   return isCancelled ? exits.fine : exits.partly;

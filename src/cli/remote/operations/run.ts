@@ -12,7 +12,7 @@ import {
   type StartRequest,
   type Subject,
 } from '../../../agent/operations/api.ts';
-import type { OperationContext, OperationKind } from '../../../agent/operations/kind.ts';
+import { Cancelled, type OperationContext, type OperationKind } from '../../../agent/operations/kind.ts';
 import { patiently } from '../../../apps/deployment/cluster/requests.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { isObject } from '../../../base/json.ts';
@@ -37,6 +37,8 @@ export interface FollowOptions extends Partial<Pick<Display, 'warn' | 'progress'
 export interface StartOptions extends FollowOptions {
   /** Cancels a running operation of the same kind that has another input, instead of being refused. */
   readonly replaces?: true;
+  /** Called before the command ends because no majority has confirmed the start. */
+  readonly onUnconfirmed?: () => Promise<unknown>;
 }
 
 const askEveryMs = 200;
@@ -58,14 +60,20 @@ export async function runOperation<Input, Checkpoint>(
   for (;;) {
     const reply = await toLeader(cluster, operationsPath, { id, kind: kind.name, input } satisfies StartRequest);
     const refusal = reply.status === 409 ? (reply.value as StartRefusal) : null;
-    if (refusal?.code === 'unsupported' || lackIn(reply, 'operations') !== null) {
+    const lack = refusal?.code === 'unsupported' ? refusal.error : lackIn(reply, 'operations');
+    if (lack !== null) {
+      warn(`note: Keep this command running. It does the work itself, because ${lack}.`);
       sayOnInterrupt(before);
       return runHere(session, id, kind, input, options);
     }
     if (refusal?.code !== 'busy' || !options.replaces || refusal.running.kind !== kind.name) {
+      if (isObject(reply.value) && reply.value.unconfirmed === true) await options.onUnconfirmed?.();
       const started = accepted(reply) as OperationSummary;
-      if (started.id !== id) warn(`Following "${started.title}", which ${started.by} has started.`);
-      return followOperation(session, started.id, options);
+      if (started.id === id) return followOperation(session, id, options);
+      // Ctrl-C must not cancel the work of somebody else.
+      const { onInterrupt: _, ...watching } = options;
+      warn(`Following "${started.title}", which ${started.by} has started.`);
+      return followOperation(session, started.id, watching);
     }
     const { running } = refusal;
     warn(`Replacing "${running.title}", which ${running.by} has started.`);
@@ -167,7 +175,7 @@ function runHere<Input, Checkpoint>(
     exec: (place, argv) => startProgram(cluster, place, argv),
   };
   const run = () => kind.run(context, input).finally(() => display.progress(null));
-  if (options.onInterrupt) return cancellable(() => abort.abort(new Error('interrupted')), run);
+  if (options.onInterrupt) return cancellable(() => abort.abort(new Cancelled('interrupted')), run);
   return run();
 }
 

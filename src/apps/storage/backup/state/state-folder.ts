@@ -33,7 +33,7 @@ export interface FormerState {
  * - `peers.json` lists the nodes at backup time. The current file is preferred, and another machine must not count
  * them.
  * - Each shared value keeps its newest version, because the other nodes have that version too.
- * - An operation that ran during the backup must not continue, because its checkpoint does not describe the restored data.
+ * - Operations are dropped, because their checkpoints do not describe the restored data.
  */
 export function continueState(folder: string, { former, isSameMachine }: FormerState): void {
   const { uid, gid } = statSync(folder);
@@ -50,14 +50,15 @@ export function continueState(folder: string, { former, isSameMachine }: FormerS
   rmSync(join(folder, 'peers.json'), { force: true });
   if (peers !== null) put('peers.json', peers, 0o640);
 
-  const saved = recordsIn(join(folder, recordsFileName));
   // The agent keeps the last valid version of each value, and knows with which keys they must be signed.
-  const records = [
-    ...[unverifiedFileName, recordsFileName].flatMap((name) => recordsIn(join(former, name))),
-    ...saved.filter(({ key }) => !String(key).startsWith(`${operationsKind}/`)),
-  ];
+  const found = [
+    join(former, unverifiedFileName),
+    join(former, recordsFileName),
+    join(folder, recordsFileName),
+  ].flatMap(recordsIn);
+  const records = found.filter(({ key }) => !String(key).startsWith(`${operationsKind}/`));
   records.sort((a, b) => a.at - b.at);
-  if (records.length + saved.length > 0) put(recordsFileName, `${JSON.stringify({ version: 1, records })}\n`, 0o600);
+  if (found.length > 0) put(recordsFileName, `${JSON.stringify({ version: 1, records })}\n`, 0o600);
 }
 
 /** Names in the former folder that the backup does not contain and that continue to be used. */
