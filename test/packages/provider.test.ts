@@ -141,7 +141,9 @@ describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? 
       const [original, clone] = [await holder(), all[3]!];
       await clone.bootImage(await imageOf(original));
       await wait('the refusal of the agent', () =>
-        clone.must(`journalctl --unit stellwerk-agent | grep 'copy of the disk of ${original.name}'`),
+        clone.must(
+          `journalctl --unit stellwerk-agent | grep 'copy of the disk of ${original.name}' && stellwerk status 2>&1 | grep 'copy of the disk'`,
+        ),
       );
       expect((await treeOf(clone)).copy).toContain(`lacks the address ${original.ip}`);
       expect(await runningOn(clone)).toEqual([]);

@@ -54,8 +54,10 @@ export async function inSession(
 ): Promise<number> {
   const destination = await destinationOf(options, preference);
   const cluster = await connectTo(options, destination, announces).catch(async (error: Error) => {
-    if (error instanceof AgentUnreachable && options.to === undefined)
-      error.message += await otherSitesLine(destination);
+    if (error instanceof AgentUnreachable && options.to === undefined) {
+      const ofClone = destination.targets.length === 0 ? (await import('./clone-text.ts')).cloneText() : null;
+      error.message = ofClone ?? error.message + (await otherSitesLine(destination));
+    }
     throw error;
   });
   const { stage } = options;
