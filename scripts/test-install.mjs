@@ -59,8 +59,17 @@ function debianPackages(isLong) {
     ...common,
     ...(isUbuntu ? browserOfUbuntu : ['chromium', 'chromium-headless-shell']),
     ...(process.arch === 'x64' && !isUbuntu ? ['user-mode-linux'] : []),
+    ...cronOfPostgres(),
     ...(isLong ? ['qemu-system-x86'] : []),
   ];
+}
+
+/** @returns {string[]} Its name has the version of PostgreSQL. */
+function cronOfPostgres() {
+  const find = () =>
+    /postgresql-\d+/.exec(spawnSync('apt-cache', ['depends', 'postgresql'], { encoding: 'utf8' }).stdout ?? '')?.[0];
+  const server = find() ?? (succeeds('apt-get', ['update', '-qq']) ? find() : undefined);
+  return server === undefined ? [] : [`${server}-cron`];
 }
 
 /** @param {readonly string[]} packages */

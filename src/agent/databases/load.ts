@@ -34,6 +34,7 @@ type Loading = Load & OperationContext<LoadCheckpoint>;
 /** For the agent of the database's host to restart. */
 const absenceMs = 120_000;
 const retryMs = 1000;
+const maxNotes = 30;
 
 export const load: OperationKind<Load, LoadCheckpoint> = {
   name: 'db-load',
@@ -71,6 +72,13 @@ function sourceOf({ file }: Load): string {
 export function notLoaded(input: Load, reason: string): Error {
   return new Error(`${sourceOf(input)} was not loaded: ${reason}\nThe data of ${titleOf(input)} is unchanged.`);
 }
+
+export function needsMigration({ engine, release }: Selected, database: string | undefined): boolean {
+  return engine.family !== 'redis' && database === undefined && release.prepare !== undefined;
+}
+
+const unmigrated =
+  'prepare has not run on this data, and a deployment without changes does not run it. If the dump has an older schema, run the migration now.';
 
 export const leftoverText = 'a later load deletes what this one has left beside the data';
 
@@ -110,21 +118,26 @@ async function takeSnapshot(work: Loading, { app, name, view, process }: Selecte
   return `stellwerk volumes restore ${volumes.join(' ')} --at ${snapshots.map(({ id }) => id).join()}`;
 }
 
-async function replace(work: Loading, { engine }: Selected, undo: string | null): Promise<number> {
+async function replace(work: Loading, selected: Selected, undo: string | null): Promise<number> {
   const { app, name, file } = work;
   await work.step('replace', { step: 'replace', undo });
   const undoLines = undo === null ? [] : [`To return to the former data within a week:  ${undo}`];
-  await answerTo(work, 'commit').catch((error: Error) => {
+  const said = await answerTo(work, 'commit').catch((error: Error) => {
     if (error instanceof ToolFailure && error.code === scriptExits.failed) return discard(work, error.message);
     const unknown = `${titleOf(work)} may have its former data, the new data, or a part of it. Repeat the load.`;
     throw new PartlyDone([error.message, unknown, ...undoLines].join('\n'));
   });
   if (work.signal.aborted) work.warn('note: The replacement had begun, so the load could not be cancelled.');
+  const notes = [
+    ...(said.match(/.+/g) ?? []).slice(0, maxNotes),
+    ...(needsMigration(selected, work.database) ? [unmigrated] : []),
+  ];
   const closed = `Its connections were closed. If a program does not connect again:  stellwerk restart ${app}/PROCESS`;
   work.print(
-    { app, name, file, undo },
+    { app, name, file, undo, notes },
     `${titleOf(work)} has the data of ${sourceOf(work)}.`,
-    ...(engine.family === 'redis' ? [] : ['The GRANT statements of a dump are not applied.', closed]),
+    ...(selected.engine.family === 'redis' ? [] : ['The GRANT statements of a dump are not applied.', closed]),
+    ...notes,
     ...undoLines,
   );
   return exits.fine;

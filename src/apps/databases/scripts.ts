@@ -16,7 +16,7 @@ import redis from './scripts/redis.sh';
  * - `stage TOKEN FORMAT`: loads its input beside the data. It ends when it has read the input, and the load continues.
  * - `staged TOKEN`: waits for that load, and fails if it has failed. `discard TOKEN` ends and deletes it.
  * - `commit TOKEN`: makes it the data, also if the connection is lost. A repetition waits for the first call, and ends as that
- *   has. The data is unchanged after exit code 1, and may be incomplete after any other.
+ *   has. The data is unchanged after exit code 1, and may be incomplete after any other. It prints notes for the user.
  * - `export`: prints all that the server has. `import` reads that into a new server.
  * - `exportable`: fails if the server has something that `export` cannot take along. It changes nothing.
  * - `counts`: prints a line with name, tab and number of rows for each table.

@@ -18,7 +18,7 @@ import { skipped } from '../../support/skipped.ts';
 import { until } from '../../support/until.ts';
 
 const nobody = { uid: 65_534, gid: 65_534 };
-const tools = 'cat cut date df du find grep gzip head ln mkdir mv rm sed sleep tail tar touch tr'.split(' ');
+const tools = 'cat cut date dd df du find grep gzip head ln mkdir mv rm sed sleep tail tar touch tr wc'.split(' ');
 
 const programs: Readonly<Record<string, readonly string[]>> = {
   postgres: ['postgres', 'initdb', 'psql', 'pg_dump', 'pg_dumpall', 'pg_restore', 'pg_isready'],
@@ -185,7 +185,15 @@ export class LocalServer implements Server {
     return token;
   }
 
-  async load(dump: string | Buffer): Promise<void> {
-    await ask(this, 'commit', [await this.upload(dump)]);
+  /** Returns the notes for the user. */
+  async load(dump: string | Buffer): Promise<string> {
+    return ask(this, 'commit', [await this.upload(dump)]);
+  }
+
+  async run(...argv: readonly string[]): Promise<Buffer> {
+    const { output, ended } = await this.exec(null, argv);
+    const [bytes, { code, errors }] = await Promise.all([buffer(output), ended]);
+    if (code !== 0) throw new Error(errors);
+    return bytes;
   }
 }

@@ -114,6 +114,11 @@ stages: {"*": {environ: {MODE: test}}}
       });
     }
     expect(await count()).toBe('10');
+    const advised = /To run the migration: {2}stellwerk (.*)/.exec(
+      await output('db load', 'CREATE TABLE older ();'),
+    )?.[1];
+    await succeed(cluster.exec(['sh', '-c', `"$@" ${advised}`, 'sh', ...stellwerk], { cwd: at(''), env }));
+    expect(await count()).toBe('0');
     await output('db load shop.dump');
     expect(await count()).toBe('1000');
     await ask('DROP TABLE orders');

@@ -1,5 +1,6 @@
 // Adapts an SQL dump to another server, owner and database name, and checks that it is whole.
 import { type Dialect, type Piece, Splitter } from './statements.ts';
+import { unqualified } from './unqualified.ts';
 
 interface Rules {
   /** The comments with which the engine's own tool begins and ends a dump. */
@@ -10,14 +11,18 @@ interface Rules {
   /** Captures the database to which the script turns. */
   readonly turn: RegExp;
   readonly harmlessCommands: RegExp;
-  /** `database` is the one to which the script has turned. */
+  /** Captures the database from which the dump comes, if the script may never turn to it. */
+  readonly origin?: RegExp;
+  /** For a statement that needs another form here. Undefined: `foreign` decides. */
+  replacement?(statement: string): string | undefined;
+  /** `database` is that of the dump. */
   adapted(statement: string, database: string): string;
 }
 
 const name = String.raw`(?:"(?:[^"]|"")+"|[\w$\x80-\xff]+)`;
 const postgresForeign = [
   String.raw`(?:GRANT|REVOKE|ALTER DEFAULT PRIVILEGES|(?:RE)?SET SESSION AUTHORIZATION|SET ROLE)\s`,
-  String.raw`(?:CREATE|ALTER|DROP|COMMENT ON)\s+(?:DATABASE|ROLE|USER(?!\s+MAPPING))\s`,
+  String.raw`(?:CREATE|ALTER|DROP|COMMENT ON)\s+(?:DATABASE|SUBSCRIPTION|ROLE|USER(?!\s+MAPPING))\s`,
   String.raw`ALTER\s[^,]*(?:\([^;]*\))?\sOWNER\s+TO\s+${name}\s*;$`,
   // Older servers lack the first setting, and the tablespaces of the source do not exist here.
   String.raw`SET (?:transaction_timeout|default_tablespace)\s`,
@@ -26,15 +31,16 @@ const postgresForeign = [
 const account = String.raw`(?:\x60[^\x60]*\x60|'[^']*'|\w+)`;
 const definer = new RegExp(String.raw`^([^(]{0,120}?)\bDEFINER\s*=\s*${account}@${account}`, 'i');
 
-/** A view may name the database of its tables, which has another name here. */
-function unqualified(statement: string, database: string): string {
-  if (!/^[^(]*\bVIEW\b/i.test(statement)) return statement;
-  const marks = /'(?:[^'\\]|\\.)*'|\b((?:FROM|JOIN)[\s(]+)(\w+|`[^`]+`)\./gi;
-  const plain = (name: string): string => name.replaceAll('`', '');
-  return statement.replace(marks, (whole, start?: string, name = '') =>
-    start && plain(name) === plain(database) ? start : whole,
-  );
+/** The script of the engine defines this function. It applies a setting, or tells the user what is left out. */
+function carriedOver(statement: string): string {
+  return `SELECT pg_temp.carry_over($stellwerk$${statement}$stellwerk$);`;
 }
+
+const setting = new RegExp(String.raw`^ALTER\s+(?:ROLE\s+${name}\s+IN\s+)?DATABASE\s+${name}\s+SET\s`, 'i');
+const subscription = new RegExp(String.raw`^CREATE\s+SUBSCRIPTION\s+${name}`, 'i');
+/** pg_dump --clean replaces a view with a stand-in before it drops what the view needs. */
+const cleaning =
+  /^(?:DROP\s|ALTER\s.*\sDROP\s|SELECT pg_catalog\.lo_unlink|CREATE OR REPLACE VIEW .* AS\s+SELECT\s+NULL::)/;
 
 const rules: Readonly<Record<Dialect, Rules>> = {
   postgres: {
@@ -43,6 +49,11 @@ const rules: Readonly<Record<Dialect, Rules>> = {
     foreign: new RegExp(`^(?:${postgresForeign.join('|')})`, 'i'),
     turn: /^\\c(?:onnect)?\s+(.*)/,
     harmlessCommands: /^\\(?:(?:un)?restrict|encoding|q?echo|pset|timing|set ON_ERROR_STOP (?:on|1|true))\b/i,
+    replacement(statement) {
+      if (setting.test(statement)) return carriedOver(statement);
+      const [head] = subscription.exec(statement) ?? [];
+      return head && carriedOver(head) + blank(statement.slice(head.length));
+    },
     adapted: (statement) => statement.replace(/^CREATE SCHEMA (?=public;)/, '$&IF NOT EXISTS '),
   },
   mysql: {
@@ -52,8 +63,12 @@ const rules: Readonly<Record<Dialect, Rules>> = {
       /^(?:\/\*!\d+ )?(?:(?:CREATE|DROP|ALTER)\s+(?:DATABASE|SCHEMA|USER)\s|GRANT\s|FLUSH\s|SET @@(?:GLOBAL\.GTID_PURGED|SESSION\.SQL_LOG_BIN)\b)/i,
     turn: /^USE\s+(.*?)\s*;?$/i,
     harmlessCommands: /^(?:delimiter\s|\/\*M?!999999)/i,
+    // With locked tables, MariaDB cannot open the sequence of a default. Both statements also commit.
+    replacement: (statement) => (/^(?:UN)?LOCK TABLES\b.*;$/i.test(statement) ? 'COMMIT;' : undefined),
+    origin:
+      /^(?:-- Host: .* Database: |CREATE\s+(?:DATABASE|SCHEMA)\s+(?:\/\*.*?\*\/\s*|IF NOT EXISTS\s+)?)(`[^`]+`|[^\s;]+)/i,
     adapted: (statement, database) =>
-      /^(?:INSERT|REPLACE)/i.test(statement) ? statement : unqualified(statement.replace(definer, '$1'), database),
+      unqualified(/^(?:INSERT|REPLACE)/i.test(statement) ? statement : statement.replace(definer, '$1'), database),
   },
 };
 
@@ -65,13 +80,14 @@ function blank(text: string): string {
 /** Throws if the dump is bad, possibly after the last byte. Nothing that it has yielded may count before that. */
 export async function* adapted(dialect: Dialect, source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const { header, trailer, foreign, turn, harmlessCommands, ...own } = rules[dialect];
-  const seen = { isOpen: false, isInTransaction: false, hasCreated: false, database: '' };
+  const seen = { isOpen: false, isInTransaction: false, hasCreated: false, database: '', origin: '' };
 
   function passed({ kind, text }: Piece): string {
     if (kind === 'unfinished')
       throw new Error('it ends within a statement, so it is truncated, or its last statement lacks a semicolon');
     if (kind === 'gap' && header.test(text)) seen.isOpen = true;
     if (kind === 'gap' && trailer.test(text)) seen.isOpen = false;
+    seen.origin ||= own.origin?.exec(text)?.[1] ?? '';
     if (kind === 'gap' || kind === 'rows') return text;
     const database = turn.exec(text)?.[1];
     if (database !== undefined) {
@@ -85,13 +101,15 @@ export async function* adapted(dialect: Dialect, source: AsyncIterable<Buffer>):
       // Clients from before 2025 do not know these.
       return /^(?:\\(?:un)?restrict|\/)/.test(text) ? blank(text) : text;
     }
+    const replacement = own.replacement?.(text);
+    if (replacement !== undefined) return replacement;
     // The database is empty, so the statements of pg_dump --clean would fail.
-    const isCleaning = !seen.hasCreated && /^(?:DROP\s|ALTER\s.*\sDROP\s)/.test(text);
+    const isCleaning = !seen.hasCreated && cleaning.test(text);
     if (foreign.test(text) || isCleaning) return blank(text);
     if (/^(?:BEGIN|START TRANSACTION)\s*;/i.test(text)) seen.isInTransaction = true;
     if (/^(?:COMMIT|END)\s*;/i.test(text)) seen.isInTransaction = false;
     seen.hasCreated ||= /^(?:\/\*!\d+ )?CREATE\b/i.test(text);
-    return own.adapted(text, seen.database);
+    return own.adapted(text, seen.database || seen.origin);
   }
 
   const splitter = new Splitter(dialect);

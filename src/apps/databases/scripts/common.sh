@@ -102,10 +102,13 @@ do_stage() {
   cat 2> /dev/null | start_job staging "$@"
 }
 
-do_staged() { join_job staging "$1"; }
+do_staged() {
+  join_job staging "$1"
+  sed -n 's/.*stellwerk note: //p' "$record.errors"
+}
 
 do_commit() {
-  do_staged "$1" > /dev/null
+  do_staged "$1"
   start_job swap "$1" < /dev/null
   join_job swap "$1"
 }
@@ -129,6 +132,8 @@ await() {
     sleep 0.2
   done
 }
+
+refuse_empty() { fail "it $1, so a load would only empty the database. Check that the right database was dumped"; }
 
 pack() { gzip -1; }
 unpack() { gzip -dc; }

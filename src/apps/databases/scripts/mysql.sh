@@ -12,7 +12,7 @@ sql() { "$client" -u "$account" --default-character-set=utf8mb4 --max-allowed-pa
 dumper() {
   [ "${client##*/}" = mariadb ] || ! mysqldump --help | grep -q gtid-purged || set -- --set-gtid-purged=OFF "$@"
   "$(program mariadb-dump mysqldump)" -u "$account" --default-character-set=utf8mb4 --max-allowed-packet=1G \
-    --single-transaction --no-tablespaces --hex-blob "$@"
+    --single-transaction --no-tablespaces --hex-blob --skip-add-locks "$@"
 }
 # Appends each line of its first argument to the others.
 dump_each() {
@@ -58,7 +58,14 @@ sweep() {
   for token in $tokens; do drop "$token"; done
 }
 
-restore() { sql "$new" > /dev/null; }
+restore() {
+  said=$(sql "$new" 2>&1 > /dev/null) && return
+  case $said in
+    *'ERROR 1142 '* | *'ERROR 1044 '*) said="$said
+The dump names another database. If that is its own, begin the file with:  USE NAME;" ;;
+  esac
+  fail "$said"
+}
 
 # A dump can name any database, so it is loaded by an account that can change only the new one.
 fill() {
@@ -73,6 +80,8 @@ fill() {
     sql -e 'SET GLOBAL log_bin_trust_function_creators = 1'
   fi
   (account=$new MYSQL_PWD=Aa-$1; piped unpack restore)
+  sql "$new" -e "SELECT CONCAT('The table ', table_name, ' lacks its history, unless the dump was made with --dump-history.')
+    FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'SYSTEM VERSIONED'"
 }
 
 # Prints the statements that create the views, triggers, routines and events of a database. These cannot be renamed.
@@ -100,7 +109,11 @@ swap() {
   [ -z "$user" ] || definer="\`$user\`@\`%\`"
   before=$(programs_of "$database")
   after=$(programs_of "$new")
-  after=$(printf '%s\n' "$after" | sed "s/\`$new\`@\`localhost\`/$definer/g; s/\`$new\`\\.//g; s/ALTER DATABASE \`$new\`/ALTER DATABASE/")
+  # A default names the database of its sequence, and keeps that name when both are renamed.
+  defaults=$(sql "$new" -e "SELECT CONCAT('ALTER TABLE ', $(quoted table_name), ' ', GROUP_CONCAT('ALTER ', $(quoted column_name), ' SET DEFAULT (', column_default, ')'), ';')
+    FROM information_schema.columns JOIN (SELECT table_name FROM information_schema.tables WHERE table_schema = '$new' AND table_type <> 'VIEW') AS t USING (table_name)
+    WHERE table_schema = '$new' AND column_default LIKE '%$new%' GROUP BY table_name")
+  after=$(printf '%s\n' "$defaults" "$after" | sed "s/\`$new\`@\`localhost\`/$definer/g; s/\`$new\`\\.//g; s/ALTER DATABASE \`$new\`/ALTER DATABASE/")
   moves=$(sql "$database" -e "SET group_concat_max_len = 1 << 26; SELECT COALESCE(CONCAT('RENAME TABLE ', GROUP_CONCAT(
       IF(table_schema = '$new', '$new.', ''), $(quoted table_name), ' TO ', IF(table_schema = '$new', '', '$old.'), $(quoted table_name)
       ORDER BY table_schema = '$new')), 'DO 1')

@@ -22,7 +22,18 @@ do_console() {
   exec psql "$@"
 }
 
-dump() { pg_dump -w --format="$format"; }
+# pg_dump writes the settings of a database as SQL only with --create, which would tie the file to its name.
+dump() {
+  pg_dump -w --format="$format"
+  [ "$format" != plain ] || sql << 'SQL'
+SELECT format('DO %L;', format('BEGIN PERFORM set_config(%1$L, %2$L, true); EXECUTE format(%3$L, current_database(), %1$L); '
+  'EXCEPTION WHEN OTHERS THEN RAISE WARNING %4$L, %1$L, SQLERRM; END', split_part(line, '=', 1), substr(line, strpos(line, '=') + 1),
+  'ALTER DATABASE %I SET %I FROM CURRENT', 'stellwerk note: The setting % is left out: %.'))
+FROM pg_db_role_setting JOIN pg_database AS d ON d.oid = setdatabase, unnest(setconfig) AS line
+WHERE datname = current_database() AND setrole = 0;
+SQL
+}
+
 do_dump() {
   format=$1
   piped dump pack
@@ -32,40 +43,95 @@ do_dump() {
 sweep() {
   aside << 'SQL'
 SELECT format('DROP DATABASE IF EXISTS %I', datname) FROM pg_database AS d
-WHERE datname ~ '^stellwerk_(load|old)_[0-9a-f]+$' AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE datid = d.oid) \gexec
+WHERE (datname ~ '^stellwerk_(load|old)_[0-9a-f]+$' OR datname = 'contrib_regression' AND shobj_description(oid, 'pg_database') ~ '^stellwerk_load_')
+AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE datid = d.oid) \gexec
 SQL
 }
 
-restore() {
-  case $format in
-    plain) sql -f - > /dev/null ;;
-    *) pg_restore -w --format="$format" --no-owner --no-privileges --no-tablespaces --clean --if-exists --exit-on-error -d "$PGDATABASE" ;;
-  esac
+# It takes a statement of a dump about its database. Some settings of another server would lock the app out here.
+carry_over() {
+  cat << 'SQL'
+CREATE FUNCTION pg_temp.carry_over(statement text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE change text := substring(statement FROM '(?i)\sSET\s+(.*)'); name text := substring(change FROM '[\w.]+');
+BEGIN
+  IF statement ~* '^CREATE' THEN RAISE 'it would change the data while it is loaded'; END IF;
+  IF statement ~* '^ALTER\s+ROLE' THEN RAISE 'it belongs to a role'; END IF;
+  IF name ~* '^role$|read_only|preload_libraries|tablespace' THEN RAISE 'it could lock the app out'; END IF;
+  EXECUTE format('ALTER DATABASE %I SET %s', current_database(), change);
+EXCEPTION WHEN OTHERS THEN RAISE WARNING 'stellwerk note: % is left out: %.', coalesce('The setting ' || name, statement), SQLERRM;
+END $$;
+SQL
 }
 
+restore_sql() { sql -c "$(carry_over)" -f - > /dev/null; }
+
+# An archive begins with its table of contents. dd reads no more than it passes on.
+read_contents() {
+  blocks=16 bytes=
+  : > "$start"
+  until [ "$bytes" = "$(wc -c < "$start")" ]; do
+    bytes=$(wc -c < "$start")
+    dd bs=65536 count="$blocks" >> "$start" 2> /dev/null || fail "its table of contents does not fit into ${jobs%/*}"
+    ! pg_restore -l "$start" > /dev/null 2>&1 || break
+    blocks=$((blocks + blocks / 2))
+  done
+  pg_restore -l "$start"
+}
+
+restore_archive() {
+  trap 'rm -f "$start" "$start.list"' EXIT
+  contents=$(read_contents)
+  # A new database has that schema.
+  printf '%s\n' "$contents" | sed '/^[0-9; ]* SCHEMA - public /d' > "$start.list"
+  # shellcheck disable=SC2016
+  {
+    pg_restore --create -L /dev/null -f - "$start" | sed -n '/^ALTER .*DATABASE .* SET /p'
+    sed -n 's/^[0-9; ]* SUBSCRIPTION - \([^ ]*\).*/CREATE SUBSCRIPTION \1/p' "$start.list"
+  } | sed 's/.*/SELECT pg_temp.carry_over($stellwerk$&$stellwerk$);/' | restore_sql
+  cat "$start" - | pg_restore -w --format="$format" -L "$start.list" --no-owner --no-privileges --no-tablespaces \
+    --no-subscriptions --exit-on-error -d "$PGDATABASE"
+}
+
+restore() { if [ "$format" = plain ]; then restore_sql; else restore_archive; fi; }
+
 fill() {
-  format=$2
+  format=$2 new=stellwerk_load_$1 start=$jobs-$1.start
   owner=$(sql -c 'SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = current_database()')
+  found=$(sql -c 'SELECT min(subname::text) FROM pg_subscription JOIN pg_database AS d ON d.oid = subdbid WHERE datname = current_database()')
+  [ -z "$found" ] || fail "the database has the subscription $found, which would keep writing to the former data. First run DROP SUBSCRIPTION"
+  sql -c "SELECT format('The replication slot %s is left out.', slot_name) FROM pg_replication_slots WHERE database = current_database()"
+  # pg_cron can be created only in the database of its setting, and in one with this name.
+  PGDATABASE=$(sql -c "SELECT CASE current_setting('cron.database_name', true) WHEN current_database() THEN 'contrib_regression' ELSE '$new' END")
   sweep
-  aside -v new="stellwerk_load_$1" << 'SQL'
+  aside -v new="$new" -v name="$PGDATABASE" << 'SQL'
 SELECT format('CREATE DATABASE %I TEMPLATE template0 OWNER %I ENCODING %L LC_COLLATE %L LC_CTYPE %L',
   :'new', pg_get_userbyid(datdba), pg_encoding_to_char(encoding), datcollate, datctype)
 FROM pg_database WHERE datname = :'live' \gexec
+SELECT format('COMMENT ON DATABASE %1$I IS %1$L; ALTER DATABASE %1$I RENAME TO %2$I', :'new', :'name') WHERE :'new' <> :'name' \gexec
 SQL
-  PGDATABASE=stellwerk_load_$1 PGOPTIONS="$PGOPTIONS -c role=$(printf %s "$owner" | sed 's/[ \\]/\\&/g')"
-  piped unpack restore
+  (PGOPTIONS="$PGOPTIONS -c role=$(printf %s "$owner" | sed 's/[ \\]/\\&/g')"; piped unpack restore)
+  found=$(sql -c "SELECT 1 FROM (SELECT tableoid, oid FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'f')) AS c
+    WHERE oid > 16383 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') LIMIT 1")
+  [ -n "$found" ] || refuse_empty 'creates no table'
   sql -c ANALYZE 2> /dev/null
+  [ "$PGDATABASE" != "$new" ] || return 0
+  aside -c "ALTER DATABASE $PGDATABASE RENAME TO $new; COMMENT ON DATABASE $new IS NULL"
+  echo 'pg_cron may run no jobs until the database restarts. Check that the columns database and username of cron.job fit this server.'
 }
 
-# Waits up to 5 s for the sessions of the old database. New ones wait for its lock.
+# Waits up to 5 s for the sessions of the old database. New ones wait for its lock. Settings that the dump lacks stay.
 rename() {
   aside -v new="stellwerk_load_$1" -v old="stellwerk_old_$1" << 'SQL'
 BEGIN;
 SELECT format('REVOKE ALL ON DATABASE %I FROM PUBLIC', :'new') FROM pg_database WHERE datname = :'live' AND datacl IS NOT NULL \gexec
 SELECT format('GRANT %s ON DATABASE %I TO %s', privilege_type, :'new', CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END)
 FROM pg_database, aclexplode(datacl) WHERE datname = :'live' \gexec
-UPDATE pg_db_role_setting SET setdatabase = (SELECT oid FROM pg_database WHERE datname = :'new')
-WHERE setdatabase = (SELECT oid FROM pg_database WHERE datname = :'live');
+SELECT n.oid AS new_id, l.oid AS live_id FROM pg_database AS n, pg_database AS l WHERE n.datname = :'new' AND l.datname = :'live' \gset
+UPDATE pg_db_role_setting AS n SET setconfig = n.setconfig || ARRAY(SELECT line FROM unnest(l.setconfig) AS line
+  WHERE split_part(line, '=', 1) NOT IN (SELECT split_part(unnest(n.setconfig), '=', 1)))
+FROM pg_db_role_setting AS l WHERE n.setdatabase = :new_id AND l.setdatabase = :live_id AND l.setrole = n.setrole;
+UPDATE pg_db_role_setting SET setdatabase = :new_id
+WHERE setdatabase = :live_id AND setrole NOT IN (SELECT setrole FROM pg_db_role_setting WHERE setdatabase = :new_id);
 ALTER DATABASE :"live" RENAME TO :"old";
 ALTER DATABASE :"new" RENAME TO :"live";
 COMMIT;
@@ -84,8 +150,10 @@ swap() {
 }
 
 drop() {
-  aside -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'stellwerk_load_$1'" \
-    -c "DROP DATABASE IF EXISTS stellwerk_load_$1" > /dev/null
+  aside -v new="stellwerk_load_$1" > /dev/null << 'SQL'
+SELECT format('SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datid = %s', oid), format('DROP DATABASE IF EXISTS %I', datname)
+FROM pg_database WHERE :'new' IN (datname, shobj_description(oid, 'pg_database')) \gexec
+SQL
 }
 
 # The rules for logins belong to the passwords: a new server would refuse those that are stored as MD5.
@@ -114,6 +182,11 @@ dump_all() {
   printf '%s\n' '\connect template1' 'CREATE DATABASE stellwerk_load_0 TEMPLATE template0;'
   printf '%s\n' "$names" | while IFS= read -r PGDATABASE; do
     printf '%s\n' '\connect stellwerk_load_0'
+    # A worker such as that of pg_cron is connected to the database that the entry point has created.
+    sql << 'SQL'
+SELECT format('SELECT %L FROM pg_database WHERE datname = %L AND NOT datistemplate AND %s \gexec',
+  format('DROP DATABASE %I (FORCE)', current_database()), current_database(), $$current_setting('server_version_num')::int >= 130000$$);
+SQL
     pg_dump -w --create --clean --if-exists
     echo 'ANALYZE;'
   done

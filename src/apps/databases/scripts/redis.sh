@@ -34,7 +34,7 @@ drop() {
   rm -f "$folder/stellwerk-load-$1.rdb"
 }
 
-fill() {
+receive() {
   folder=$(config dir)
   file=$folder/stellwerk-load-$1.rdb
   rm -f "$folder"/stellwerk-load-*.rdb
@@ -45,6 +45,11 @@ fill() {
   needed=$(printf '%s\n' "$said" | sed -n "s/.*used-mem = '\([0-9]*\)'.*/\1/p") limit=$(config maxmemory)
   [ "$limit" = 0 ] || [ "${needed:-0}" -le "$limit" ] ||
     fail "the data needs $((needed >> 20)) MiB, but maxmemory is $((limit >> 20)) MiB; give the database more memory"
+}
+
+fill() {
+  receive "$1"
+  ! printf '%s\n' "$said" | grep -q ' 0 keys read' || refuse_empty 'has no keys'
 }
 
 is_other_ready() {
@@ -76,7 +81,7 @@ swap() {
 do_exportable() { :; }
 do_export() { do_dump; }
 do_import() {
-  fill 0
+  receive 0
   swap 0
 }
 

@@ -3,14 +3,24 @@
 import { randomBytes } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
-import { type Load, leftoverText, notLoaded, load as operation } from '../../../agent/databases/load.ts';
+import {
+  type Load,
+  leftoverText,
+  needsMigration,
+  notLoaded,
+  load as operation,
+} from '../../../agent/databases/load.ts';
 import { ask } from '../../../agent/databases/server.ts';
 import { stage } from '../../../agent/databases/stage.ts';
+import { containerOf, type ImageReader } from '../../../apps/changes/contents.ts';
 import { partTitle, type Selected } from '../../../apps/databases/select.ts';
+import { fetchedOrNull } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
+import type { ContentsView } from '../../../apps/model/api.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
-import { warn } from '../../../terminal/tell.ts';
+import { tell, warn } from '../../../terminal/tell.ts';
+import { quoted } from '../../install/shell.ts';
 import { sayOnInterrupt } from '../../remote/interrupt.ts';
 import { runningOperation, runOperation } from '../../remote/operations/run.ts';
 import type { Session } from '../../remote/session.ts';
@@ -49,7 +59,24 @@ export async function load(
       await ask(server, 'discard', [token]).catch(() => warn(leftoverText));
       throw notLoaded(wish, message);
     });
-  return runOperation(session, operation, wish, { onInterrupt: 'cancel' });
+  const code = await runOperation(session, operation, wish, { onInterrupt: 'cancel' });
+  if (needsMigration(selected, database)) await noteMigration(session, selected);
+  return code;
+}
+
+/** The output of the operation lacks the words of the program, because not every reader may see them. */
+async function noteMigration({ cluster }: Session, { app, view, release: { prepare } }: Selected): Promise<void> {
+  const contents = await fetchedOrNull<ContentsView>(
+    cluster,
+    `/v1/apps/${app}/releases/${view.release}/contents`,
+  ).catch(() => null);
+  const images: ImageReader = {
+    config: async (image, path) => contents?.configs[image + path] ?? null,
+    index: async () => null,
+  };
+  const config = prepare && !prepare.sealedWords ? await containerOf(images, prepare) : null;
+  const words = config ? [config.executable, ...config.arguments].map(quoted).join(' ') : 'PROGRAM';
+  tell(`To run the migration:  stellwerk run ${app} ${words}`);
 }
 
 async function opened(file: string): Promise<readonly [Readable, bytes?: number]> {

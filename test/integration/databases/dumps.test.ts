@@ -1,0 +1,159 @@
+// What `db dump` writes, `db load` reads.
+import { readFileSync } from 'node:fs';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { gunzipSync } from 'node:zlib';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { ask, outputOf } from '../../../src/agent/databases/server.ts';
+import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
+import { postgres } from '../../../src/apps/databases/postgres.ts';
+import { redis, valkey } from '../../../src/apps/databases/redis.ts';
+import { until } from '../../support/until.ts';
+import { installed, LocalServer } from './local-server.ts';
+
+const schemaOf = (family: string): string => readFileSync(new URL(`${family}.sql`, import.meta.url), 'utf8');
+
+describe.each(installed(postgres))('$title', (engine) => {
+  const server = new LocalServer(engine);
+  const empty = () => server.sql('DROP DATABASE app; CREATE DATABASE app', 'postgres');
+  const pgDump = (...words: readonly string[]) =>
+    server.run('pg_dump', '-h', '127.0.0.1', '-U', 'postgres', ...words, 'app');
+  const contents = async () => `${await pgDump('--create')}`.replace(/^\\(?:un)?restrict .*/gm, '');
+
+  beforeAll(() => server.start().then(() => {}));
+  beforeEach(empty);
+  afterAll(() => server.stop());
+
+  it.each([
+    ['our SQL', () => server.dump('plain')],
+    ['our custom format', () => server.dump('custom')],
+    ['the tar format', () => pgDump('-Ft')],
+    ['SQL with --create', () => pgDump('--create', '--inserts')],
+  ])('gets an equal database from %s', async (_, dump) => {
+    await server.sql(schemaOf('postgres'));
+    const [before, file] = [await contents(), await dump()];
+    await empty();
+    for (const target of ['empty', 'filled'])
+      expect([await server.load(file), await contents()], target).toEqual(['', before]);
+  });
+
+  it('loads SQL with --clean, and an archive that creates the schema public', async () => {
+    await server.sql(schemaOf('postgres'));
+    const before = await contents();
+    await server.load(await pgDump('--clean', '--if-exists'));
+    expect(await contents()).toBe(before);
+    await empty();
+    await server.sql('CREATE TABLE t AS SELECT md5(a::text) FROM generate_series(1, 100000) a');
+    for (const format of ['-Fc', '-Ft']) await server.load(await pgDump(format, '-n', 'public'));
+    expect(await server.sql('SELECT count(*) FROM t')).toBe('100000');
+  });
+
+  it.each(['-Fp', '-Fc'])(
+    'names what it leaves out of %s, and keeps the other settings of the database',
+    async (format) => {
+      await server.sql(`CREATE TABLE t (); ALTER ROLE postgres IN DATABASE app SET lock_timeout = 9000;
+      CREATE SUBSCRIPTION feed CONNECTION 'host=/none' PUBLICATION p WITH (connect = false, slot_name = NONE);
+      ALTER DATABASE app SET work_mem = '7MB'; ALTER DATABASE app SET default_transaction_read_only = on`);
+      const file = await pgDump(format, '--create');
+      await expect(server.load(file)).rejects.toThrow('the subscription feed');
+      await server.sql('SET default_transaction_read_only = off; DROP SUBSCRIPTION feed');
+      await empty();
+      await server.sql("ALTER DATABASE app SET work_mem = '1MB'; ALTER DATABASE app SET jit = off");
+      const notes = await server.load(file);
+      for (const name of ['default_transaction_read_only', 'lock_timeout', 'feed']) expect(notes).toContain(name);
+      expect(await server.sql('INSERT INTO t DEFAULT VALUES; SHOW work_mem; SHOW jit')).toBe('7MB\noff');
+    },
+  );
+
+  it.each(['-Fp', '-Fc', '-Ft'])('refuses a dump without tables in %s', async (format) => {
+    await server.sql('CREATE EXTENSION citext');
+    await expect(server.load(await pgDump(format))).rejects.toThrow('it creates no table');
+  });
+
+  it('takes the jobs of pg_cron through a load and an upgrade', async () => {
+    const [own, next] = [new LocalServer(engine), new LocalServer(engine)];
+    for (const each of [own, next]) {
+      onTestFinished(() => each.stop());
+      await each.start(['--shared_preload_libraries=pg_cron', '--cron.database_name=app']);
+      await until(() => each.sql("SELECT 1 FROM pg_stat_activity WHERE backend_type ~ 'pg_cron'"));
+    }
+    await own.sql("CREATE EXTENSION pg_cron; CREATE TABLE t (); SELECT cron.schedule('0 3 1 1 *', 'VACUUM')");
+    await expect(own.load('CREATE TABLE t (); SELECT 1 / 0;')).rejects.toThrow('division');
+    for (const format of ['plain', 'custom']) expect(await own.load(await own.dump(format))).toContain('pg_cron');
+    expect(await own.sql('SELECT datname FROM pg_database WHERE oid > 16383')).toBe('app');
+    await ask(next, 'import', [], outputOf(own, 'export'));
+    expect(await next.sql('SELECT command, database FROM cron.job')).toBe('VACUUM|app');
+  });
+});
+
+describe.each(installed(mariadb, mysql))('$title', (engine) => {
+  const server = new LocalServer(engine);
+  const empty = () => server.sql('DROP DATABASE app; CREATE DATABASE app', 'mysql');
+  const contents = async () => `${gunzipSync(await server.dump('plain'))}`.replace(/^-- Dump completed.*/m, '');
+
+  beforeAll(() => server.start().then(() => {}));
+  beforeEach(empty);
+  afterAll(() => server.stop());
+
+  it('gets an equal database from our dump', async () => {
+    await server.sql(schemaOf('mysql'));
+    const [before, file] = [await contents(), await server.dump('plain')];
+    await empty();
+    for (const target of ['empty', 'filled'])
+      expect([await server.load(file), await contents()], target).toEqual(['', before]);
+    const used =
+      await server.sql(`INSERT INTO invoices (customer) VALUES ('b'); INSERT INTO items (order_id, price) VALUES (7, 10);
+      SELECT max(no), (SELECT price FROM all_totals), (SELECT note FROM orders) FROM invoices`);
+    expect(used.split('\t')).toEqual([engine === mariadb ? '1001' : 'NULL', '28', 'Ä 😀 INTO `app`.`items`']);
+  });
+
+  it('gets an equal database from the usual dump of its tool, and from an upgrade', async () => {
+    await server.sql(schemaOf('mysql'));
+    const before = await contents();
+    await server.load(await server.run(engine === mysql ? 'mysqldump' : 'mariadb-dump', '-u', 'root', '-RE', 'app'));
+    const all = await buffer(outputOf(server, 'export'));
+    await empty();
+    await ask(server, 'import', [], Readable.from([all]));
+    expect(await contents()).toBe(before);
+  });
+
+  it('loads a file that writes its database before each table', async () => {
+    await server.load(`DROP SCHEMA IF EXISTS wind; CREATE SCHEMA IF NOT EXISTS \`wind\`;
+      CREATE TABLE IF NOT EXISTS \`wind\`.\`a\` (id int PRIMARY KEY);
+      CREATE TABLE wind.b (id int, FOREIGN KEY (id) REFERENCES wind.a (id)); CREATE INDEX i ON wind.b (id);
+      INSERT INTO wind.a VALUES (1); CREATE VIEW wind.v AS SELECT wind.a.id FROM wind.a;`);
+    expect(await server.sql('SELECT * FROM v')).toBe('1');
+  });
+
+  it('refuses a dump without tables, and one that needs another database', async () => {
+    await expect(server.load(await server.dump('plain'))).rejects.toThrow('it creates no table');
+    await expect(server.load('CREATE TABLE other.a (id int);')).rejects.toThrow('names another database');
+  });
+});
+
+describe.each(installed(redis, valkey))('$title', (engine) => {
+  const server = new LocalServer(engine);
+
+  beforeAll(() => server.start(['--enable-debug-command', 'yes']).then(() => {}));
+  afterAll(() => server.stop());
+
+  it('refuses a dump without keys, and gets equal data from any other', async () => {
+    const nothing = await server.dump('rdb');
+    await server.sql(String.raw`set text "\x00ü" exat 4000000000
+      rpush list a b
+      sadd set a
+      zadd sorted 1.5 a
+      hset hash a b
+      xadd stream 1-1 a b
+      xgroup create stream readers 0
+      function load "#!lua name=own\nredis.register_function('one', function() return 1 end)"
+      select 3
+      pfadd counted a`);
+    const contents = () => server.sql('debug digest\nexpiretime text\nxinfo groups stream\nfcall one 0\ndbsize');
+    const [before, file] = [await contents(), await server.dump('rdb')];
+    await expect(server.load(nothing)).rejects.toThrow('it has no keys');
+    await server.sql('flushall\nfunction flush\nset other 1');
+    await server.load(file);
+    expect([before, await contents()]).toEqual([expect.stringMatching(/4000000000.*readers.*\n1\n6$/s), before]);
+  });
+});
