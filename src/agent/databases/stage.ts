@@ -6,13 +6,23 @@ import { decompressed, peeked } from '../../oci/compression.ts';
 import { ask, type Server, through } from './server.ts';
 
 /** Returns when the server reads no more of the dump. The verb `staged` has the result. */
-export async function stage(server: Server, token: string, input: AsyncIterable<Buffer>): Promise<void> {
+export async function stage(
+  server: Server,
+  token: string,
+  input: AsyncIterable<Buffer>,
+  limitBytes = 0,
+): Promise<void> {
   const { family } = server.engine;
   try {
     const [head, whole] = await peeked(await decompressed(input), headBytes);
     const format = formatOf(server.engine, head);
     const dump = format === 'plain' && family !== 'redis' ? adapted(family, whole) : whole;
-    await ask(server, 'stage', [token, format], through(dump, createGzip({ level: format === 'custom' ? 0 : 1 })));
+    await ask(
+      server,
+      'stage',
+      [token, format, `${Math.floor(limitBytes / 1024)}`],
+      through(dump, createGzip({ level: format === 'custom' ? 0 : 1 })),
+    );
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     throw `${code}`.startsWith('Z_') ? new Error(`its compression is truncated or damaged (${message})`) : error;

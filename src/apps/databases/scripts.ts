@@ -13,7 +13,8 @@ import redis from './scripts/redis.sh';
  * - `login`: prints user, password and database, each ended by a null byte.
  * - `console ARGUMENT...`: starts the client.
  * - `dump FORMAT`: prints one database.
- * - `stage TOKEN FORMAT`: loads its input beside the data. It ends when it has read the input, and the load continues.
+ * - `stage TOKEN FORMAT KIB`: loads its input beside the data. It ends when it has read the input, and the load continues.
+ *   KIB is the limit of the volume, or 0.
  * - `staged TOKEN`: waits for that load, and fails if it has failed. `discard TOKEN` ends and deletes it.
  * - `commit TOKEN`: makes it the data, also if the connection is lost. A repetition waits for the first call, and ends as that
  *   has. The data is unchanged after exit code 1, and may be incomplete after any other. It prints notes for the user.

@@ -50,7 +50,7 @@ export class LocalServer implements Server {
   readonly host = '';
   readonly folder = mkdtempSync(join(tmpdir(), 'database-'));
   readonly data = join(this.folder, 'data');
-  readonly env: Record<string, string> = { PATH: join(this.folder, 'bin'), HOME: this.folder };
+  readonly env: Record<string, string> = { PATH: join(this.folder, 'bin'), HOME: this.folder, TMPDIR: this.folder };
   readonly engine: Engine;
   readonly #cleanups: (() => unknown)[] = [() => rmSync(this.folder, { recursive: true })];
   port = 0;
@@ -179,15 +179,15 @@ export class LocalServer implements Server {
   }
 
   /** Returns the token. */
-  async upload(dump: string | Buffer): Promise<string> {
+  async upload(dump: string | Buffer, limitBytes = 0): Promise<string> {
     const token = randomBytes(8).toString('hex');
-    await stage(this, token, Readable.from([Buffer.from(dump)]));
+    await stage(this, token, Readable.from([Buffer.from(dump)]), limitBytes);
     return token;
   }
 
   /** Returns the notes for the user. */
-  async load(dump: string | Buffer): Promise<string> {
-    return ask(this, 'commit', [await this.upload(dump)]);
+  async load(dump: string | Buffer, limitBytes = 0): Promise<string> {
+    return ask(this, 'commit', [await this.upload(dump, limitBytes)]);
   }
 
   async run(...argv: readonly string[]): Promise<Buffer> {

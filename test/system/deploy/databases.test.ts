@@ -54,7 +54,7 @@ describe.skipIf(skipped(obstacle === null, 'databases', obstacle ?? ''))('databa
       at('stellwerk.yaml'),
       `cluster: ${cluster.entry.addr}
 databases: {db: {image: "postgres:${version}", memory: 128Mi, ${quick}}, cache: {image: "redis:7", memory: 64Mi, update: {watch: 0s}}}
-storage: {db: {copies: 0}}
+storage: {db: {copies: 0, limit: 200Mi}}
 environ: {HOOK: "https://pay.test/\${API_KEY:url}"}
 prepare: psql "$DATABASE_URL" -c 'CREATE TABLE IF NOT EXISTS orders (id serial, note text)'
 run: httpd -f -p 8000 -h /www
@@ -127,6 +127,18 @@ stages: {"*": {environ: {MODE: test}}}
     );
     expect(await count()).toBe('1000');
     expect(await ask("SELECT count(*) FROM pg_database WHERE datname LIKE 'stellwerk%'")).toBe('0');
+  });
+
+  step('stops a load that does not fit, and keeps the database running', async () => {
+    const started = await ask('SELECT pg_postmaster_start_time()');
+    const rows = `${'0'.repeat(1000)}\n`.repeat(110_000);
+    writeFileSync(at('../big.sql'), `CREATE TABLE big (t text);\nCOPY big FROM stdin;\n${rows}\\.\n`);
+    expect(await run('db load ../big.sql')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('Raise its limit of 200 MiB'),
+    });
+    expect(await ask('UPDATE orders SET note = note; SELECT pg_postmaster_start_time()')).toBe(started);
+    expect(await output('logs shop/db')).not.toContain('quota exceeded');
   });
 
   step('dumps and loads Redis', async () => {

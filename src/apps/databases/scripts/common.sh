@@ -90,10 +90,46 @@ join_job() {
   return "$code"
 }
 
-# The script of the engine defines fill, swap and drop.
+# Sets $room to the KiB that a load may still take, and $fix to the way to more. The rest is for the live data.
+# df does not know the limit of a volume.
+measure_room() {
+  # shellcheck disable=SC2046
+  set -- $(df -Pk "$folder" | tail -n 1)
+  room=$(($4 - ($2 < 1048576 ? $2 / 4 : 262144))) fix='See:  stellwerk hosts disk'
+  [ "$limit" != 0 ] || return 0
+  below=$((limit - $(du -sk "$folder" 2> /dev/null | cut -f 1) - (limit < 196608 ? limit / 4 : 40960 + limit / 24)))
+  [ "$below" -ge "$room" ] || room=$below fix="Raise its limit of $((limit >> 10)) MiB in the key storage of stellwerk.yaml, and deploy."
+}
+
+refuse_size() {
+  fail "it needs more than the $((first > 0 ? first >> 10 : 0)) MiB that the volume can spare. A load needs room for the old data, the new data and its log. $fix"
+}
+
+# The script of the engine defines sweep, fill, swap and drop. A server ends if its volume is full, and the size of a dump says
+# little about that of its tables. So this watches the load, and stops it while there is room for twice its last growth.
 staging() {
-  apart fill "$@" && return
-  drop "$1" 2> /dev/null
+  limit=$3 folder=$(data_folder) growth=0
+  sweep
+  measure_room
+  first=$room
+  [ "$room" -gt 0 ] || refuse_size
+  export first fix
+  { apart fill "$@" <&3 3<&- & } 3<&0
+  exec < /dev/null
+  while kill -0 $! 2> /dev/null; do
+    if [ "$room" -le $((2 * growth)) ]; then
+      while kill -0 $! 2> /dev/null; do drop "$1" || sleep 0.1; done
+      drop "$1" || :
+      # The errors of the interrupted tools would hide the reason.
+      refuse_size 2> "$jobs-$1.staging.errors"
+    fi
+    if [ "$room" -lt 1048576 ]; then sleep 0.03; else sleep 0.3; fi
+    growth=$room
+    measure_room
+    growth=$((growth > room ? growth - room : 0))
+  done
+  wait $! && return
+  drop "$1" 2> /dev/null || :
   return 1
 }
 

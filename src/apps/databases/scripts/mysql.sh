@@ -72,7 +72,6 @@ fill() {
   needs_database
   new=stellwerk_load_$1
   traits=$(sql "$database" -e "SELECT CONCAT('COLLATE ', @@collation_database)")
-  sweep
   sql -e "CREATE DATABASE $new $traits; CREATE USER $new@localhost IDENTIFIED BY 'Aa-$1'; GRANT ALL ON $new.* TO $new@localhost"
   # With a binary log, only root could create triggers and functions.
   if [ "$(sql -e 'SELECT @@log_bin AND NOT @@log_bin_trust_function_creators')" = 1 ]; then

@@ -102,7 +102,6 @@ fill() {
   sql -c "SELECT format('The replication slot %s is left out.', slot_name) FROM pg_replication_slots WHERE database = current_database()"
   # pg_cron can be created only in the database of its setting, and in one with this name.
   PGDATABASE=$(sql -c "SELECT CASE current_setting('cron.database_name', true) WHEN current_database() THEN 'contrib_regression' ELSE '$new' END")
-  sweep
   aside -v new="$new" -v name="$PGDATABASE" << 'SQL'
 SELECT format('CREATE DATABASE %I TEMPLATE template0 OWNER %I ENCODING %L LC_COLLATE %L LC_CTYPE %L',
   :'new', pg_get_userbyid(datdba), pg_encoding_to_char(encoding), datcollate, datctype)

@@ -34,21 +34,30 @@ drop() {
   rm -f "$folder/stellwerk-load-$1.rdb"
 }
 
-receive() {
-  folder=$(config dir)
-  file=$folder/stellwerk-load-$1.rdb
+sweep() {
   rm -f "$folder"/stellwerk-load-*.rdb
   # Left by killed commands. A newer file may belong to a swap that has not opened it yet.
   find "$folder" -maxdepth 1 \( -name 'stellwerk-swap-*.rdb' -o -name 'stellwerk-dump-*.rdb' \) -mmin +60 -exec rm -f {} + 2> /dev/null || :
-  unpack > "$file"
+}
+
+check_file() {
   said=$("$(program valkey-check-rdb redis-check-rdb)" "$file" 2>&1) || fail "$(printf '%s\n' "$said" | grep -A 1 -e '--- RDB ERROR' | tail -n 1)"
   needed=$(printf '%s\n' "$said" | sed -n "s/.*used-mem = '\([0-9]*\)'.*/\1/p") limit=$(config maxmemory)
   [ "$limit" = 0 ] || [ "${needed:-0}" -le "$limit" ] ||
     fail "the data needs $((needed >> 20)) MiB, but maxmemory is $((limit >> 20)) MiB; give the database more memory"
 }
 
+bounded() {
+  head -c "$most"
+  [ "$(wc -c < "$file")" -lt "$most" ] || refuse_size
+}
+
 fill() {
-  receive "$1"
+  file=$(config dir)/stellwerk-load-$1.rdb
+  # The server writes the data twice more: as it receives it, and into its log.
+  most=$((first * 1024 / 3))
+  piped unpack bounded > "$file"
+  check_file
   ! printf '%s\n' "$said" | grep -q ' 0 keys read' || refuse_empty 'has no keys'
 }
 
@@ -81,7 +90,9 @@ swap() {
 do_exportable() { :; }
 do_export() { do_dump; }
 do_import() {
-  receive 0
+  file=$(config dir)/stellwerk-load-0.rdb
+  unpack > "$file"
+  check_file
   swap 0
 }
 

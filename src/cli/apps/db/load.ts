@@ -42,7 +42,7 @@ export async function load(
   if (running !== null) throw busyError(running);
   const server = serverIn(session.cluster, selected, database);
   const [input, totalBytes] = await opened(file);
-  const obstacle = await obstacleOf(session, selected);
+  const { obstacle, limitBytes } = await storageOf(session, selected);
   if (obstacle !== null) warn(`the load cannot be undone, because ${obstacle}`);
   if (!yes && file !== '-' && canAsk()) await confirm(`Replace all data of ${title} with ${file}?`);
 
@@ -50,7 +50,7 @@ export async function load(
   const wish: Load = { app, name, database, token, file, takesSnapshot: obstacle === null };
   sayOnInterrupt(`The data of ${title} is unchanged. A later load deletes what this one has left beside it.`);
   const meter = new Meter(`Loading ${title}`, totalBytes);
-  await stage(server, token, meter.count(input))
+  await stage(server, token, meter.count(input), limitBytes)
     .finally(() => {
       meter.end();
       input.destroy();
@@ -92,9 +92,17 @@ async function opened(file: string): Promise<readonly [Readable, bytes?: number]
   );
 }
 
-/** Why there will be no snapshot. Null: there will be one. */
-async function obstacleOf({ cluster }: Session, { app, process }: Selected): Promise<string | null> {
-  const { volumes } = await volumesOn(cluster, app);
-  const found = volumes.find(({ name, obstacle }) => process.volumes.includes(name) && obstacle !== null);
-  return found === undefined ? null : `${app}/${found.name} gets no snapshots: ${found.obstacle}`;
+/** `obstacle` says why there will be no snapshot. A limit of 0 is none. */
+async function storageOf(
+  { cluster }: Session,
+  { app, process }: Selected,
+): Promise<{ readonly obstacle: string | null; readonly limitBytes: number }> {
+  const own = (await volumesOn(cluster, app)).volumes.filter(({ name }) => process.volumes.includes(name));
+  const found = own.find(({ obstacle }) => obstacle !== null);
+  // It is not known which of several volumes has the data.
+  const limits = own.map(({ limitBytes }) => limitBytes ?? 0);
+  return {
+    obstacle: found === undefined ? null : `${app}/${found.name} gets no snapshots: ${found.obstacle}`,
+    limitBytes: found !== undefined || limits.includes(0) ? 0 : Math.max(0, ...limits),
+  };
 }
