@@ -111,10 +111,11 @@ describe.each(installed(mariadb, mysql))('$title', (engine) => {
     await server.sql(schemaOf('mysql'));
     const before = await contents();
     await server.load(await server.run(engine === mysql ? 'mysqldump' : 'mariadb-dump', '-u', 'root', '-RE', 'app'));
+    const rights = await server.sql('SHOW GRANTS FOR app');
     const all = await buffer(outputOf(server, 'export'));
     await empty();
     await ask(server, 'import', [], Readable.from([all]));
-    expect(await contents()).toBe(before);
+    expect([await contents(), await server.sql('SHOW GRANTS FOR app')]).toEqual([before, rights]);
   });
 
   it('loads a file that writes its database before each table', async () => {

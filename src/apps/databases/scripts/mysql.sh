@@ -144,7 +144,10 @@ dump_all() {
   printf '%s\n' "$roles" | sed 's/..*/CREATE ROLE IF NOT EXISTS &;/'
   printf '%s\n' "$users" | sed 's/..*/DROP USER IF EXISTS &;/'
   printf '%s\n' "$creations" | sed 's/..*/&;/'
+  # A view can call a function only if its definer may.
+  printf '%s\n' "$roles" "$users" | sed 's/..*/GRANT SELECT, EXECUTE ON *.* TO &;/'
   [ -z "$names" ] || dump_each "$names" --routines --events --add-drop-database --databases
+  printf '%s\n' "$roles" "$users" | sed 's/..*/REVOKE SELECT, EXECUTE ON *.* FROM &;/'
   printf '%s\n' "$grants" | sed 's/..*/&;/'
 }
 
