@@ -36,9 +36,10 @@ const createDatabase = `if [ ! -e "$PGDATA/PG_VERSION" ]; then
   echo "$POSTGRES_PASSWORD" > /tmp/password
   initdb --pwfile=/tmp/password --locale="\${LANG:-C}" --no-sync
   rm /tmp/password
+  printf '%s\\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" 'jit = off' >> "$PGDATA/postgresql.conf"
+  [ "$1" != postgres ] || (shift && postgres -C password_encryption "$@")
   [ -z "\${POSTGRES_DB:-}" ] || echo "CREATE DATABASE $POSTGRES_DB" | postgres --single -F template1 > /dev/null
   printf '%s\\n' 'host all all 127.0.0.1/32 trust' 'host all all all scram-sha-256' > "$PGDATA/pg_hba.conf"
-  printf '%s\\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" 'jit = off' >> "$PGDATA/postgresql.conf"
 fi`;
 
 function copyOf(path: string, name = path): TarEntry {

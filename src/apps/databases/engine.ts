@@ -56,12 +56,14 @@ export function shareOf(memoryBytes: number, share: number, least = 1): number {
   return Math.max(least, Math.floor((memoryBytes * share) / mebibyte));
 }
 
+export const passwordMark = '/dev/shm/has-password';
+
 /**
  * The entry points set the password only in a new database. So the first check after each start sets it again, and data
  * from a backup or from another stage needs no password of its own. /dev/shm is empty after each start.
  */
 export function afterPassword(setPassword: string, check: string): string {
-  return `[ -e /dev/shm/has-password ] || { ${setPassword} && : > /dev/shm/has-password; } && ${check}`;
+  return `[ -e ${passwordMark} ] || { ${setPassword} && : > ${passwordMark}; } && ${check}`;
 }
 
 /** The parts of the login must be encoded already. */

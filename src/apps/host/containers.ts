@@ -2,6 +2,7 @@ import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
+import { checkWithCompletion } from '../databases/first-start.ts';
 import { comparedImageOf, fitCall, fitTimeoutMs } from '../databases/fit.ts';
 import { sandboxOf } from '../model/names.ts';
 import { programIn } from '../model/programs.ts';
@@ -61,8 +62,10 @@ function checkedProcess(
     isReady: instance.ready === true,
     isWatched: update?.release === instance.release && (update.phase === 'first' || update.phase === 'switch'),
   };
+  const checkCommand = checkWithCompletion(stored);
   return {
     ...stored,
+    ...(checkCommand && { checkCommand }),
     hasRoutes,
     comparedImage: comparedImageOf(stored),
     portWaitMs: portWaitMs(spec, instance.process, stored, history),

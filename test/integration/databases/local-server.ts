@@ -126,7 +126,7 @@ export class LocalServer implements Server {
       return ['-k', folder, '-h', '127.0.0.1'];
     }
     const [socket, common] = [join(folder, 'socket'), ['--no-defaults', `--datadir=${data}`]];
-    writeFileSync(join(folder, '.my.cnf'), `[client]\nsocket=${socket}\n`);
+    writeFileSync(join(folder, '.my.cnf'), `[client]\nsocket=${socket}\nport=${port}\n`);
     if (engine.name === 'mysql') run('mysqld', ...common, '--initialize-insecure');
     else run('mariadb-install-db', ...common, '--auth-root-authentication-method=normal', '--skip-test-db');
     const settings = engine.settings(engine.memoryBytes).args.slice(1);

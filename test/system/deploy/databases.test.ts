@@ -80,6 +80,13 @@ stages: {"*": {environ: {MODE: test}}}
     ensureText(at('page'), page, 0o755);
     writeManifest(16);
     await output('secrets set API_KEY', 'a/b');
+    // All steps have a database whose first start has ended halfway.
+    writeFileSync(
+      at('stellwerk.yaml'),
+      readFileSync(at('stellwerk.yaml'), 'utf8').replace('memory: 128Mi', '$&, args: [--max_conections=9]'),
+    );
+    expect(await run('deploy')).toMatchObject({ code: 1, output: expect.stringContaining('max_conections') });
+    writeManifest(16);
     await output('deploy');
     await ask('INSERT INTO orders (note) SELECT md5(id::text) FROM generate_series(1, 1000) id');
   }, 400_000);
