@@ -222,7 +222,7 @@ export interface DatabaseFacts {
   readonly version?: string;
   /** It comes from the key `databases`, and this secret is its password. */
   readonly password?: string;
-  /** With `password`: the user's own `args`, which the server may need to open its files. */
+  /** With `password`: the options of its image and the user's own `args`, which the server may need to open its files. */
   readonly args?: readonly string[];
   /** With `password`: the variables that name the user and the database. The image reads them only at its first start. */
   readonly environ?: Readonly<Record<string, string>>;

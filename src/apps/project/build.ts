@@ -18,6 +18,7 @@ import { borrowedVolumes, withImageVolumes } from './program/image-volumes.ts';
 import type { ProgramInput } from './program/input.ts';
 import { refuseNewKeys } from './program/newer-keys.ts';
 import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
+import { withImageOptions } from './program/server-options.ts';
 import { inheritedVolumes, warnOfJob } from './program/sharing.ts';
 import { prepareTimeOf, runLimitsOf, startTimesOf } from './program/times.ts';
 import { type Routing, routingOf } from './routing.ts';
@@ -94,7 +95,7 @@ export async function buildVariants(
   const workshop: Workshop = { drafts, sourceOf, imageOf, plainImageOf, uses: [] };
   const finishes: Finish[] = [];
   for (const { settings, ...own } of variants) {
-    const project = withDatabases(own.project ?? context.project);
+    const project = withDatabases(own.project ?? context.project, context.secretNames ?? []);
     const isPromoted = own.project !== undefined && project.stage === undefined;
     const tools: Workshop = { ...workshop, sourceOf: (program) => sourceOf(program, isPromoted) };
     finishes.push(await addPrograms({ ...context, ...own, project }, settings, tools));
@@ -167,7 +168,7 @@ async function addPrograms(
     const source = await sourceOf(isLikeMain && context.project.kind === 'vagga' ? main : written);
     if (own.name !== 'run') uses.push({ program: own.name, source });
     const borrowed = await borrowedVolumes(written, daemons, sourceOf);
-    const declared = withImageVolumes(written, source, borrowed);
+    const declared = withImageOptions(context, withImageVolumes(written, source, borrowed), source);
     for (const path of borrowed.keys())
       if (!declared.keys.volumes?.has(path) && !written.keys.mounts?.has(path) && !written.keys.tmpfs?.has(path))
         context.warn(`${own.name} does not get the volume at ${path}, because it may have several instances.`);

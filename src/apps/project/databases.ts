@@ -30,8 +30,11 @@ export function passwordNameOf(database: string): string {
   return `${database.toUpperCase().replaceAll('-', '_').replace(/^\d/, '_$&')}_PASSWORD`;
 }
 
-/** Call it after the keys of a stage have been applied, because the settings follow them. Throws a ManifestError. */
-export function withDatabases(project: Project): Project {
+/**
+ * Call it after the keys of a stage have been applied, because the settings follow them. With `secretNames`, it fills in
+ * the URLs to which variables refer, unless a secret has that name. Throws a ManifestError.
+ */
+export function withDatabases(project: Project, secretNames?: readonly string[]): Project {
   const { manifest } = project;
   if (!manifest.keys.databases?.size) return project;
   const all = [...manifest.keys.databases].map(([name, entry]) => expanded(manifest, name, entry));
@@ -46,6 +49,16 @@ export function withDatabases(project: Project): Project {
     byVariable.set(each.variable, each);
   }
   const { environ, storage } = manifest.keys;
+  const urlFor = (reference: string, name: string): string =>
+    (secretNames?.includes(name) === false && !manifest.keys.secrets?.includes(name) && byVariable.get(name)?.url) ||
+    reference;
+  const filled = (variables: Iterable<readonly [string, string]>) =>
+    new Map([...variables].map(([name, value]) => [name, value.replace(/\$\{(\w+)\}/g, urlFor)]));
+  // In the variables of a Compose service, such a text is meant literally.
+  const withUrls = <T extends Declared>(each: T): T =>
+    each.keys.environ && !project.compose
+      ? { ...each, keys: { ...each.keys, environ: filled(each.keys.environ) } }
+      : each;
   const awaited = all.map(({ process }) => process.name);
   // A database may wait for a process, which then cannot wait for it.
   const first = all.flatMap(({ process }) => process.keys.after ?? []);
@@ -67,11 +80,11 @@ export function withDatabases(project: Project): Project {
     keys: {
       ...manifest.keys,
       databases: null,
-      environ: new Map([...all.map(({ variable, url }) => [variable, url] as const), ...(environ ?? [])]),
+      environ: new Map([...all.map(({ variable, url }) => [variable, url] as const), ...filled(environ ?? [])]),
       storage: storage && new Map([...storage].map(([name, value]) => [volumeOf.get(name) ?? name, value])),
     },
-    processes: [...manifest.processes.map(waiting), ...all.map(({ process }) => process)],
-    jobs: manifest.jobs,
+    processes: [...manifest.processes.map(withUrls).map(waiting), ...all.map(({ process }) => process)],
+    jobs: manifest.jobs.map(withUrls),
     originOf: (path) => manifest.originOf(located(path)),
     errorAt: (path, message) => manifest.errorAt(located(path), message),
   };

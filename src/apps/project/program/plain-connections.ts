@@ -8,8 +8,11 @@ import type { ProgramDraft } from './input.ts';
 /** Go lists the modules of a program in its file. */
 const listedDriver = '\ndep\tgithub.com/lib/pq\t';
 
-/** `words` may be a shell with its command line. */
-function usesDriver(words: readonly string[], { tree, workdir, path }: ProgramPlace): boolean {
+const maxScriptBytes = 20_000;
+
+/** `words` may be a shell with its command line, or a script that starts the program. */
+function usesDriver(words: readonly string[], place: ProgramPlace, seen = new Set<string>()): boolean {
+  const { tree, workdir, path } = place;
   const names = new Set(
     words.flatMap((word) => word.split(/[\s;&|"']+/)).filter((word) => /^[\w./][\w./+-]*$/.test(word)),
   );
@@ -17,7 +20,18 @@ function usesDriver(words: readonly string[], { tree, workdir, path }: ProgramPl
     .flatMap((name) => programCandidates(name, path).map((each) => posix.resolve(workdir, each)))
     .some((file) => {
       const item = tree.find(file);
-      return item?.kind === 'file' && item.isExecutable && tree.read(file)?.includes(listedDriver) === true;
+      if (item?.kind !== 'file' || seen.has(file) || !(item.isExecutable || file.endsWith('.sh'))) return false;
+      seen.add(file);
+      const content = tree.read(file);
+      if (content?.includes(listedDriver)) return true;
+      const script = item.size <= maxScriptBytes ? `${content}` : '';
+      // Its earlier commands may be tools such as a migration, beside a program with another driver.
+      const last = script
+        .replace(/^\s*#.*/gm, '')
+        .trim()
+        .split('\n')
+        .slice(-1);
+      return /^#!.*sh\b/.test(script) && usesDriver(last, place, seen);
     });
 }
 
@@ -30,14 +44,16 @@ export function withPlainConnections(
 ): ReadonlyMap<string, string> {
   const servers = project.manifest.processes.filter(({ database }) => database?.engine === 'postgres');
   const isOfServer = (url: string): boolean =>
-    servers.some(({ name, database }) => url.includes(`:\${${database?.password}:url}@${name}:`)) && !url.includes('?');
+    servers.some(({ name, database }) => url.includes(`:\${${database?.password}:url}@${name}:`)) &&
+    !url.includes('sslmode=');
   const old =
     declared.name === 'prepare' ? serving?.prepare : { ...serving?.processes, ...serving?.jobs }[declared.name];
   // A program that serves with the plain URL needs no other, which would restart it.
   const urls = [...environ].filter(([name, url]) => isOfServer(url) && old?.environTemplates?.[name] !== url);
   if (urls.length === 0 || environ.has('PGSSLMODE') || !usesDriver(words, place)) return environ;
   // Many programs append `?sslmode=disable` themselves. The last parameter takes that text without harm.
-  const query = `?sslmode=disable&application_name=${declared.name}`;
-  for (const [name, url] of urls) settings.below('environ').correct(name, url + query);
-  return new Map([...environ, ...urls.map(([name, url]) => [name, url + query] as const)]);
+  const plain = (url: string): string =>
+    url + (url.includes('?') ? '&sslmode=disable' : `?sslmode=disable&application_name=${declared.name}`);
+  for (const [name, url] of urls) settings.below('environ').correct(name, plain(url));
+  return new Map([...environ, ...urls.map(([name, url]) => [name, plain(url)] as const)]);
 }
