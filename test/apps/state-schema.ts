@@ -359,6 +359,7 @@ const instance = record<InstanceState>({
   was_ready: flag,
   of: optional(text),
   bare: flag,
+  stand_in: optional(list(text)),
   finished: flag,
   sleep_after: optional(number),
   older_host: optional(text),

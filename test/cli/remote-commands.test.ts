@@ -7,7 +7,7 @@ import { unreachableText } from '../../src/client/unreachable.ts';
 import { packageRoot } from '../../src/native/load.ts';
 import { remoteCommands } from './remote-samples.ts';
 
-const rawStreams = ['exec', 'run', 'db console'];
+const rawStreams = ['exec', 'run', 'db console', 'db shell'];
 const signedUploads = ['sync push', 'sync remove'];
 const page = readFileSync(join(packageRoot(), 'docs/reference/commands.md'), 'utf8');
 

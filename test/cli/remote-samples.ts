@@ -88,6 +88,7 @@ const unreachableCodes: Readonly<Record<string, number>> = {
   exec: 124,
   run: 124,
   'db console': 124,
+  'db shell': 124,
   'verwalter explain': 1,
   'verwalter diff': 2,
 };

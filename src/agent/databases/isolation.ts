@@ -14,7 +14,11 @@ import type { OperationContext } from '../operations/kind.ts';
 import type { Change, Side } from './change.ts';
 import { ask, type Server, ToolFailure } from './server.ts';
 
-type Owner = Change & Pick<OperationContext, 'id' | 'cluster' | 'signal' | 'exec'> & { readonly host: string };
+interface Owner extends Pick<Change, 'app' | 'name'>, Pick<OperationContext, 'id' | 'cluster' | 'signal' | 'exec'> {
+  readonly host: string;
+  readonly from: Pick<Side, 'volumes'>;
+  readonly to: Pick<Side, 'volumes'>;
+}
 
 /** The scheduler waits a minute longer than a program may take to stop. */
 const stopMs = 300_000;
@@ -67,15 +71,22 @@ export class Isolation {
     await Promise.all(actions.map((action) => sendAction(cluster, app, action, renewMs).catch(lapsed)));
   }
 
-  /** Returns when the server takes connections. `release` is an id or a number. */
-  async startServer({ engine, port, readyWithinMs }: Side, release: string | number): Promise<Server> {
-    const [{ cluster, app, name, host, exec }, { signal }] = [this.#owner, this];
+  /** `release` is an id or a number. With `idle`, the container does not start the server. */
+  async startContainer(release: string | number, idle = false): Promise<string> {
+    const [{ cluster, app, name, host }, { signal }] = [this.#owner, this];
     signal.throwIfAborted();
     const token = `${this.token}-${this.#containers.size}`;
-    const action = { action: 'run-isolated', release, process: name, host, token } as const;
+    const action = { action: 'run-isolated', release, process: name, host, token, ...(idle && { idle }) } as const;
     const { container = '', revision } = await sendAction(cluster, app, action, stopMs);
     this.#containers.add(container);
     await untilRunning(cluster, app, { container, host, revision }, () => signal.aborted);
+    return container;
+  }
+
+  /** Returns when the server takes connections. */
+  async startServer({ engine, port, readyWithinMs }: Side, release: string | number): Promise<Server> {
+    const [{ cluster, host, exec }, { signal }] = [this.#owner, this];
+    const container = await this.startContainer(release);
     const server: Server = { exec, container, host, engine: engineNamed(engine) as Engine, port, signal };
     const look = (): Promise<Error | string> => ask(server, 'ready').catch((error: Error) => error);
     // The clients have no exit code for a refused login.
@@ -86,7 +97,7 @@ export class Isolation {
     const result = await poll(clockOf(cluster), readyWithinMs, look, (each) => !isStarting(each));
     signal.throwIfAborted();
     if (typeof result === 'string') return server;
-    throw new Error(`the server has not started: ${result.message}\nSee:  stellwerk logs ${app}/run`);
+    throw new Error(`the server has not started: ${result.message}\nSee:  stellwerk logs ${this.#owner.app}/run`);
   }
 
   /** Returns when no program of the app runs, other than these servers. */
@@ -114,11 +125,11 @@ export class Isolation {
     return this.#renew();
   }
 
-  /** It finds them in the schedule, because a former leader may have started them. */
-  async endServers(): Promise<void> {
+  /** Without `isOwnOnly`, it also ends those in the schedule, which a former leader may have started. */
+  async endServers(isOwnOnly = false): Promise<void> {
     const { cluster, app, from, to } = this.#owner;
     const own = [...from.volumes, ...to.volumes];
-    const runs = (await appView(cluster, app))?.runs ?? [];
+    const runs = isOwnOnly ? [] : ((await appView(cluster, app))?.runs ?? []);
     const found = runs.filter(
       ({ by, attached, name, volumes = [] }) =>
         !by && !attached && name.startsWith('run.') && volumes.some((each) => own.includes(each)),
@@ -131,8 +142,8 @@ export class Isolation {
   }
 
   /** Ends the servers, and the stop unless somebody has taken it over. Returns the revision. */
-  async end(): Promise<number> {
-    await this.endServers();
+  async end(isOwnOnly = false): Promise<number> {
+    await this.endServers(isOwnOnly);
     return (await sendAction(this.#owner.cluster, this.#owner.app, { action: 'start', token: this.token })).revision;
   }
 }

@@ -40,7 +40,10 @@ export function serverOf(exec: Server['exec'], selected: Selected, database?: st
       elsewhereText(view.name, view.standby) ??
         `${view.name} is stopped. To start it:  stellwerk apps start ${view.name}`,
     );
-  if (!hasInstances) throw new Error(`${title} does not run. See:  stellwerk status ${view.name}`);
+  if (!hasInstances)
+    throw new Error(
+      `${title} does not run. See:  stellwerk status ${view.name}\nTo repair its files:  stellwerk db shell ${title}`,
+    );
   const { container, host } = instanceOf(view, name, undefined);
   return { exec, container, host, engine, port: portOf(selected), database };
 }

@@ -73,6 +73,8 @@ export type AppAction = { readonly by?: string } & (
       readonly process: string;
       readonly host: string;
       readonly token: string;
+      /** The container waits for `exec` instead of starting the program. */
+      readonly idle?: true;
     }
   /** Like `run`, but with the image and variables of a process, without its volumes, and without access to others. */
   | { readonly action: 'run-bare'; readonly process: string }

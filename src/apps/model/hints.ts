@@ -43,6 +43,11 @@ const shellVariable = '([A-Z_][A-Z\\d_]*)';
 
 /** The first rule that matches a line applies to it. */
 const outputRules: readonly Rule[] = [
+  [
+    /(?:redis|valkey)-check-aof --fix|could not locate a valid checkpoint record|innodb_force_recovery/,
+    ({ app, name }) =>
+      `The files of the database are damaged. Restore a snapshot, or repair them in \`${adviceText(stellwerk('db', 'shell', `${app}/${name}`))}\`.`,
+  ],
   [/read-only file system|\bEROFS\b/i, readOnly],
   [
     /(?:shared memory|\/dev\/shm).*no space left on device|no space left on device.*\/dev\/shm/i,

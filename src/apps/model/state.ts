@@ -364,6 +364,8 @@ export interface InstanceState extends ActiveRun {
   readonly of?: string;
   /** With `of`: it has only the image and the variables of that process. */
   readonly bare?: true;
+  /** With `of`: what runs in place of that program. */
+  readonly stand_in?: readonly string[];
   readonly release: number;
   readonly index: number;
   readonly host: string;

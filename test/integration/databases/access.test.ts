@@ -1,10 +1,12 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { afterPassword, type Engine } from '../../../src/apps/databases/engine.ts';
 import { checkWithCompletion } from '../../../src/apps/databases/first-start.ts';
 import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
+import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
 
 function started(engine: Engine, ...args: readonly string[]): Promise<LocalServer> {
@@ -55,3 +57,23 @@ describe('after a first start that has only created the files', () => {
     expect(`${await asApp('SELECT * FROM t')}`).toBe('1\n');
   });
 });
+
+it.each(installed(postgres))(
+  'the console and the dump work when the app has all connections of $title',
+  async (engine) => {
+    const server = await started(engine, '--max_connections=4');
+    const asApp = (sql: string) => server.run('psql', '-h', '127.0.0.1', '-U', 'postgres', '-c', sql, 'app');
+    await server.sql("CREATE TABLE t AS SELECT 'kept'");
+    await until(
+      async () => {
+        asApp('SELECT pg_sleep(600)').catch(() => {});
+        return (await server.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")) === '4';
+      },
+      { retryErrors: true },
+    );
+    await expect(asApp('')).rejects.toThrow('too many clients');
+    expect(`${gunzipSync(await server.dump('plain'))}`).toContain('kept');
+    await server.sql("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
+    await asApp('');
+  },
+);

@@ -72,7 +72,7 @@ stages: {"*": {environ: {MODE: test}}}
     const [server, ...others] = await Promise.all([
       postgresImage(postgres ?? '', ['psql', 'pg_dump', 'pg_dumpall', 'pg_restore']),
       psqlImage(postgres ?? ''),
-      redisImage(['redis-check-rdb']),
+      redisImage(['redis-check-rdb', 'redis-check-aof']),
     ]);
     const images = [server, { ...server, name: 'postgres:16' }, ...others];
     [env] = await Promise.all([serveImages(cluster, images), cluster.start({ pool: { bytes: 2 ** 31 } })]);
@@ -157,6 +157,24 @@ stages: {"*": {environ: {MODE: test}}}
     await output('db load cache cache.rdb');
     expect(await output('exec shop/cache ls /data')).not.toContain('stellwerk-');
     expect((await succeed(run('db console cache', 'set third 3\nexists kept later\n'))).stdout).toBe('OK\n1\n');
+  });
+
+  step('repairs a database that is down in its shell', async () => {
+    await output(
+      'db shell cache',
+      'for log in /data/appendonlydir/*.incr.aof; do printf "*1\\r\\nbad\\r\\n" >> $log; done',
+    );
+    await run('db console cache -- shutdown');
+    await cluster.until('the advice', async () =>
+      (await run('status')).output.includes('stellwerk db shell shop/cache'),
+    );
+    const repair = 'echo y | redis-check-aof --fix /data/appendonlydir/*.manifest && exit 7';
+    expect(await run('db shell cache', repair)).toMatchObject({
+      code: 7,
+      stderr: expect.stringContaining('shop is stopped'),
+    });
+    await cluster.until('the cache', async () => (await run('db console cache -- get third')).stdout === '3\n');
+    await cluster.until('the app', async () => (await count()) === '1000');
   });
 
   step(

@@ -16,16 +16,24 @@ databases() { aside -c "SELECT datname FROM pg_database WHERE datallowconn ORDER
 do_ready() { aside -c ''; }
 do_login() { printf '%s\0' "$PGUSER" "$PGPASSWORD" "$database"; }
 
+# The app is a superuser, so it can take the reserved connections too. Those for replication are counted apart, and can
+# run SQL. Prints the option that selects one, if only that works.
+way_in() {
+  sql -c '' 2> /dev/null || ! sql -d replication=database -c '' 2> /dev/null || echo --dbname=replication=database
+}
+
 do_console() {
+  way=$(way_in)
   unset PGOPTIONS
   [ -t 0 ] || set -- -v ON_ERROR_STOP=1 "$@"
-  exec psql "$@"
+  exec psql ${way:+"$way"} "$@"
 }
 
 # pg_dump writes the settings of a database as SQL only with --create, which would tie the file to its name.
 dump() {
-  pg_dump -w --format="$format"
-  [ "$format" != plain ] || sql << 'SQL'
+  way=$(way_in)
+  pg_dump -w --format="$format" ${way:+"$way"}
+  [ "$format" != plain ] || sql ${way:+"$way"} << 'SQL'
 SELECT format('DO %L;', format('BEGIN PERFORM set_config(%1$L, %2$L, true); EXECUTE format(%3$L, current_database(), %1$L); '
   'EXCEPTION WHEN OTHERS THEN RAISE WARNING %4$L, %1$L, SQLERRM; END', split_part(line, '=', 1), substr(line, strpos(line, '=') + 1),
   'ALTER DATABASE %I SET %I FROM CURRENT', 'stellwerk note: The setting % is left out: %.'))

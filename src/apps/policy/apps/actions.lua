@@ -288,7 +288,7 @@ of_app['run-isolated'] = function(round, app, button, sender)
   end
   variables.load_release(round, app, wish, spec)
   local instance = { kind = 'run', process = 'run', of = button.process, release = wish, token = button.token, reason = 'it was asked for' }
-  instance.expires = round.now + run_lease_ms
+  instance.expires, instance.stand_in = round.now + run_lease_ms, isolated.stand_in(button)
   instances.start(round, app, host, instance)
   return { container = instances.container(app, instance), host = host.name, release = wish }
 end

@@ -58,6 +58,7 @@ local capabilities = {}
 ---| 'volume-orders'
 ---| 'codes'
 ---| 'database-releases'
+---| 'database-shells'
 ---| 'forecasts'
 ---| 'operations'
 ---| 'purges'
@@ -119,6 +120,7 @@ local levels = {
   ['volume-orders'] = 3,
   ['codes'] = 4,
   ['database-releases'] = 4,
+  ['database-shells'] = 4,
   ['forecasts'] = 4,
   ['operations'] = 4,
   ['purges'] = 4,

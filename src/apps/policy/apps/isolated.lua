@@ -11,6 +11,12 @@ local isolated = {}
 ---@field process? any
 ---@field host? any
 ---@field token? any
+---@field idle? any
+
+--- A program that only waits, and also ends as process 1. Nil: the run has the program of its process.
+---@param button IsolatedButton
+---@return string[]?
+function isolated.stand_in(button) return button.idle and { 'sh', '-c', 'trap exit INT TERM QUIT; while sleep 1; do :; done' } or nil end
 
 --- The answer to a repetition, or nil.
 ---@param app AppState
@@ -37,7 +43,7 @@ function isolated.lacks_version(round) return capabilities.refusal(round.state.h
 ---@return Host? host
 ---@return Answer? refusal
 function isolated.host(round, app, spec, button)
-  local refused = isolated.lacks_version(round)
+  local refused = isolated.lacks_version(round) or button.idle and capabilities.refusal(round.state.hosts, 'database-shells')
   if refused then return nil, refused end
   local process, host = spec.processes[button.process or ''], round.hosts[button.host or '']
   if not (process and host and type(button.token) == 'string' and #button.token <= 64) then

@@ -57,7 +57,7 @@ local function process_config(round, app, instance)
     kind = instance.kind and 'Job',
     image = program.image,
     config = program.config,
-    argv = instance.argv,
+    argv = instance.argv or instance.stand_in,
     bare = instance.bare,
     environ = environ,
     ['secret-environ'] = next(sealed) and sealed,

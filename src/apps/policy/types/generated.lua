@@ -387,7 +387,7 @@
 ---@field version? string
 --- It comes from the key `databases`, and this secret is its password.
 ---@field password? string
---- With `password`: the user's own `args`, which the server may need to open its files.
+--- With `password`: the options of its image and the user's own `args`, which the server may need to open its files.
 ---@field args? string[]
 --- With `password`: the variables that name the user and the database. The image reads them only at its first start.
 ---@field environ? table<string, string>
@@ -598,6 +598,8 @@
 ---@field of? string
 --- With `of`: it has only the image and the variables of that process.
 ---@field bare? true
+--- With `of`: what runs in place of that program.
+---@field stand_in? string[]
 ---@field release number
 ---@field index number
 ---@field host string

@@ -5,7 +5,7 @@ import { exits, UsageError } from '../../../client/exits.ts';
 import { nameOf, noun } from '../../program/noun.ts';
 import { runOperation } from '../../remote/operations/run.ts';
 import { type RemoteOptions, withCluster, withRemoteOptions } from '../../remote/options.ts';
-import { inSession, onCluster } from '../../remote/session.ts';
+import { inSession, onCluster, type Session } from '../../remote/session.ts';
 import { collect } from '../arguments.ts';
 import { exitStatus } from '../commands.ts';
 import { builderOption, withIdentity } from '../deploy/release-options.ts';
@@ -14,6 +14,7 @@ import { dump } from './dump.ts';
 import { type DatabaseOption, list, openConsole, url } from './inspect.ts';
 import { load } from './load.ts';
 import { databaseAndFile, databaseAndWords, select } from './select.ts';
+import { openShell } from './shell.ts';
 import type { UpgradeOptions } from './upgrade.ts';
 
 type Options = RemoteOptions & DatabaseOption;
@@ -39,19 +40,43 @@ function listCommand(): Command {
   return withNotes(withRemoteOptions(command), { exitStatus: exitStatus('success') });
 }
 
+/** Ends the process with the exit code of a program in a container. */
+async function runProgram(
+  command: Command,
+  run: (session: Session, words: ReturnType<typeof databaseAndWords>) => Promise<number>,
+): Promise<void> {
+  const { notStarted } = await import('../../cluster/containers/exec.ts');
+  const words = databaseAndWords(command.args, process.argv);
+  const code = await inSession(command.opts<Options>(), (session) => run(session, words)).catch((error: Error) => {
+    process.stderr.write(`stellwerk db ${command.name()}: ${error.message}\n`);
+    return error instanceof UsageError ? exits.usage : notStarted;
+  });
+  // Standard input may keep the event loop alive.
+  process.exit(code);
+}
+
+function shellCommand(): Command {
+  const command: Command = new Command('shell')
+    .description('Open a shell with the image and the volume of a database, also if it is down')
+    .argument('[name]', oneDatabase)
+    .argument('[ARGUMENT...]', 'a program and its arguments, after -- (default: sh)')
+    .option('-y, --yes', 'do not ask on a terminal', false)
+    .action(() => runProgram(command, (session, words) => openShell(session, words, command.opts())));
+  return withNotes(withCluster(command), {
+    text: ['If the database is not ready, the app is stopped until the shell ends, so that no server has the files.'],
+    exitStatus: [
+      ['N', 'that of the program'],
+      ['124', 'the program could not be started'],
+      ['255', 'the connection was lost'],
+    ],
+    examples: [['stellwerk db shell shop/cache', 'Open a shell, for example to run redis-check-aof.']],
+  });
+}
+
 function consoleCommand(): Command {
   const command: Command = forDatabase('console', "Start the engine's client in the container of the database")
     .argument('[ARGUMENT...]', 'arguments of the client, after --')
-    .action(async (_name: Word, _rest: readonly string[], options: Options) => {
-      const { notStarted } = await import('../../cluster/containers/exec.ts');
-      const words = databaseAndWords(command.args, process.argv);
-      const code = await inSession(options, (session) => openConsole(session, words, options)).catch((error: Error) => {
-        process.stderr.write(`stellwerk db console: ${error.message}\n`);
-        return error instanceof UsageError ? exits.usage : notStarted;
-      });
-      // Standard input may keep the event loop alive.
-      process.exit(code);
-    });
+    .action(() => runProgram(command, (session, words) => openConsole(session, words, command.opts())));
   return withNotes(withCluster(command), {
     text: [
       'The client is logged in as the administrator of the server. Without a terminal, it reads statements from standard input.',
@@ -164,7 +189,16 @@ function reindexCommand(): Command {
 }
 
 export function dbCommand(): Command {
-  const verbs = [listCommand, consoleCommand, urlCommand, dumpCommand, loadCommand, upgradeCommand, reindexCommand];
+  const verbs = [
+    listCommand,
+    consoleCommand,
+    shellCommand,
+    urlCommand,
+    dumpCommand,
+    loadCommand,
+    upgradeCommand,
+    reindexCommand,
+  ];
   const command = noun(
     'db',
     'Open, dump, load and upgrade the databases of apps',

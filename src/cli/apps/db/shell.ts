@@ -1,0 +1,72 @@
+// `stellwerk db shell`. A server that keeps restarting has no container to enter, and would write to the files under repair.
+import { randomBytes } from 'node:crypto';
+import { Isolation } from '../../../agent/databases/isolation.ts';
+import { overviewOf } from '../../../agent/overview/client.ts';
+import { requireActive } from '../../../apps/deployment/cluster/requests.ts';
+import { lackOf } from '../../../base/host-capabilities.ts';
+import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { plainText } from '../../../terminal/plain.ts';
+import { startProgram } from '../../cluster/containers/cp/program.ts';
+import { exec } from '../../cluster/containers/exec.ts';
+import { inSteps, sayOnInterrupt } from '../../remote/interrupt.ts';
+import { runningOperation } from '../../remote/operations/run.ts';
+import type { Session } from '../../remote/session.ts';
+import { busyError, select } from './select.ts';
+
+const say = (text: string): void => void process.stderr.write(plainText([text]));
+
+/** Returns the exit code of the program. */
+export async function openShell(
+  session: Session,
+  [word, ...words]: readonly [string | undefined, ...string[]],
+  { yes }: { readonly yes?: boolean },
+): Promise<number> {
+  const { cluster } = session;
+  const { app, name, title, view, process: own } = await select(session, word);
+  const enter = (container: string, host: string): Promise<number> =>
+    exec(cluster, {
+      ...{ container, host, argv: words.length > 0 ? words : ['sh'] },
+      terminal: process.stdin.isTTY === true && process.stdout.isTTY === true,
+      complain: (text) => say(`stellwerk db shell: ${text}`),
+    });
+  const { instances = [], volumes = [] } = view.processes.find((each) => each.name === name) ?? {};
+  const ready = instances.find(({ state }) => state === 'ready');
+  if (ready !== undefined && !view.stopped) {
+    say(`note: The server of ${title} runs. To change its files, first run:  stellwerk apps stop ${app}`);
+    return enter(ready.container, ready.host);
+  }
+
+  requireActive(view);
+  const running = await runningOperation(cluster, { app });
+  if (running !== null) throw busyError(running);
+  const host = volumes[0]?.host;
+  if (!host) throw new Error(`no host has the volume of ${title}. See:  stellwerk status ${app}`);
+  for (const { hostname, version } of (await overviewOf(cluster)).nodes) {
+    const lack = lackOf(version ?? undefined, 'database-shells');
+    if (lack !== null) throw new Error(`${hostname} ${lack}`);
+  }
+  const stops = `${title} is not ready. ${app} is stopped until the shell ends.`;
+  if (!view.stopped) await (!yes && canAsk() ? confirm(`${stops} Continue?`) : say(stops));
+
+  const owner = { app, name, host, cluster, from: own, to: own, id: randomBytes(6).toString('hex') };
+  const { signal } = new AbortController();
+  const isolation = new Isolation({ ...owner, signal, exec: (place, argv) => startProgram(cluster, place, argv) }, 1);
+  const lapses = `The cluster ends the shell${view.stopped ? '' : ` and starts ${app}`} within two minutes.`;
+  let code = 0;
+  try {
+    await isolation.during(async () => {
+      const container = await inSteps(lapses, async () => {
+        if (!view.stopped) await isolation.stopApp(`a shell in ${name}`);
+        return isolation.startContainer(view.release ?? 0, true);
+      });
+      sayOnInterrupt(null);
+      code = await enter(container, host);
+    });
+  } finally {
+    await isolation.end(true).then(
+      () => view.stopped || say(`The stop of ${app} for this shell has ended. See:  stellwerk status ${app}`),
+      ({ message }: Error) => say(`${message}\n${lapses}`),
+    );
+  }
+  return code;
+}
