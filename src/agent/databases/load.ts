@@ -1,4 +1,4 @@
-// The operation of `stellwerk db load`. It begins when the database has received all of the dump.
+// The operation of `stellwerk db load`. It begins when the database has received all of the dump, or the URL of its origin.
 
 import { randomUUID } from 'node:crypto';
 import { scriptExits, type Verb } from '../../apps/databases/scripts.ts';
@@ -100,7 +100,7 @@ async function answerTo(work: Loading, verb: Verb, signal?: AbortSignal): Promis
 /** Returns the command that undoes the load. */
 async function prepare(work: Loading, selected: Selected): Promise<string | null> {
   await work.step('load', { step: 'load' });
-  work.progress({ text: `Loading ${titleOf(work)}: the last statements` });
+  work.progress({ text: `Loading ${titleOf(work)}` });
   await answerTo(work, 'staged', work.signal).finally(() => work.progress(null));
   const undo = work.takesSnapshot ? await takeSnapshot(work, selected) : null;
   work.signal.throwIfAborted();

@@ -1,7 +1,9 @@
 // The upload of `stellwerk db load`.
+import { Readable } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import { adapted } from '../../apps/databases/dumps/adapt.ts';
 import { formatOf, headBytes } from '../../apps/databases/dumps/format.ts';
+import type { Origin } from '../../apps/databases/origin.ts';
 import { decompressed, peeked } from '../../oci/compression.ts';
 import { ask, type Server, through } from './server.ts';
 
@@ -27,4 +29,14 @@ export async function stage(
     const { code, message } = error as NodeJS.ErrnoException;
     throw `${code}`.startsWith('Z_') ? new Error(`its compression is truncated or damaged (${message})`) : error;
   }
+}
+
+/** Returns when the server has begun to copy the other one. */
+export async function fetchFrom(server: Server, token: string, { lines }: Origin, limitBytes = 0): Promise<void> {
+  await ask(
+    server,
+    'fetch',
+    [token, 'custom', `${Math.floor(limitBytes / 1024)}`],
+    Readable.from([Buffer.from(lines)]),
+  );
 }

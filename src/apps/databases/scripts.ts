@@ -15,6 +15,7 @@ import redis from './scripts/redis.sh';
  * - `dump FORMAT`: prints one database.
  * - `stage TOKEN FORMAT KIB`: loads its input beside the data. It ends when it has read the input, and the load continues.
  *   KIB is the limit of the volume, or 0.
+ * - `fetch TOKEN FORMAT KIB`: like `stage`, but its input names another server, which it dumps.
  * - `staged TOKEN`: waits for that load, and fails if it has failed. `discard TOKEN` ends and deletes it.
  * - `commit TOKEN`: makes it the data, also if the connection is lost. A repetition waits for the first call, and ends as that
  *   has. The data is unchanged after exit code 1, and may be incomplete after any other. It prints notes for the user.
@@ -37,6 +38,7 @@ export type Verb =
   | 'console'
   | 'dump'
   | 'stage'
+  | 'fetch'
   | 'staged'
   | 'commit'
   | 'discard'

@@ -3,9 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { maxMessageBytes } from '../../../src/agent/exec/messages.ts';
 import { engines } from '../../../src/apps/databases/engines.ts';
 import common from '../../../src/apps/databases/scripts/common.sh';
-import { scriptCall } from '../../../src/apps/databases/scripts.ts';
+import { scriptCall, type Verb } from '../../../src/apps/databases/scripts.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
 
+const largeVerbs = ['stage', 'fetch', 'commit', 'export', 'import', 'trial', 'fit'] as const;
 const shells = [['sh'], ['bash'], ['busybox', 'sh']].filter(([name = '']) => findProgram(name));
 
 describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s', (_, [shell = '', ...words]) => {
@@ -13,7 +14,7 @@ describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s',
     spawnSync(shell, [...words, '-c', common + script, 'test', '1', ''], { encoding: 'utf8' });
 
   it.each(engines)('the script for $name has valid syntax', (engine) => {
-    const text = scriptCall({ engine, port: 1 }, 'ready')[4] ?? '';
+    const text = largeVerbs.map((verb) => scriptCall({ engine, port: 1 }, verb)[4]).join('\n');
     expect(spawnSync(shell, [...words, '-n', '-c', text], { encoding: 'utf8' })).toMatchObject({
       status: 0,
       stderr: '',
@@ -29,6 +30,8 @@ describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s',
 });
 
 it.each(engines)('the script for $name fits into one message', (engine) => {
-  const argv = scriptCall({ engine, port: engine.port }, 'console');
-  expect(JSON.stringify({ start: { argv } }).length).toBeLessThan(maxMessageBytes / 1.5);
+  const lengthOf = (verb: Verb) =>
+    JSON.stringify({ start: { argv: scriptCall({ engine, port: engine.port }, verb) } }).length;
+  expect(lengthOf('console')).toBeLessThan(maxMessageBytes / 3);
+  for (const verb of largeVerbs) expect(lengthOf(verb), verb).toBeLessThan(maxMessageBytes - 1000);
 });

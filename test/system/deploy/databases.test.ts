@@ -136,6 +136,20 @@ stages: {"*": {environ: {MODE: test}}}
     expect(await ask("SELECT count(*) FROM pg_database WHERE datname LIKE 'stellwerk%'")).toBe('0');
   });
 
+  step('copies from a running server, and shows its password nowhere', async () => {
+    await output(
+      'db console',
+      "CREATE USER u1 PASSWORD 'very-secret'; CREATE DATABASE old TEMPLATE app; GRANT pg_read_all_data TO u1;",
+    );
+    await ask('DELETE FROM orders');
+    const said = await output('db load --from -', 'postgres://u1:very-secret@db/old\n');
+    expect([said, await count()]).toEqual([expect.stringContaining('has the data of postgres://db/old'), '1000']);
+    expect(
+      said + cluster.entry.log('agent') + cluster.entry.log('tree') + (await output('logs shop/db')),
+    ).not.toContain('very-secret');
+    await output('db console', 'DROP DATABASE old; DROP USER u1;');
+  });
+
   step('stops a load that does not fit, and keeps the database running', async () => {
     const started = await ask('SELECT pg_postmaster_start_time()');
     const rows = `${'0'.repeat(1000)}\n`.repeat(110_000);

@@ -67,6 +67,24 @@ The dump names another database. If that is its own, begin the file with:  USE N
   fail "$said"
 }
 
+dump_origin() {
+  case ${client##*/}:$from_options in
+    mysql:*) set -- --loose-column-statistics=0 ${from_options:+"--ssl-mode=$from_options"} ;;
+    *:?*) set -- --ssl --ssl-verify-server-cert ;;
+  esac
+  account=$from_user MYSQL_PWD=$from_password
+  dumper "$@" --protocol=tcp -h "$from_host" -P "$from_port" --routines --events "$from_database" || exit
+}
+
+# Our own call of the tool writes accounts and its database only in these places.
+without_origin() {
+  own_name=$(printf %s "$from_database" | sed 's/[].[*^$/\\]/\\&/g')
+  LC_ALL=C sed -e '/^ALTER DATABASE `/d' -e '/^\/\*!5\|^CREATE DEFINER/s/DEFINER=`[^`]*`@`[^`]*`//' \
+    -e '/^  `/s/val(`'"$own_name"'`\./val(/g' -e '/^\/\*!50001 VIEW /s/\([ (]\)`'"$own_name"'`\.\(`[^`]*`[.(]\)/\1\2/g' || exit
+}
+
+pull() { piped dump_origin without_origin; }
+
 # A dump can name any database, so it is loaded by an account that can change only the new one.
 fill() {
   needs_database
@@ -78,7 +96,9 @@ fill() {
     trap 'sql -e "SET GLOBAL log_bin_trust_function_creators = 0"' EXIT
     sql -e 'SET GLOBAL log_bin_trust_function_creators = 1'
   fi
-  (account=$new MYSQL_PWD=Aa-$1; piped unpack restore)
+  (account=$new MYSQL_PWD=Aa-$1; piped incoming restore)
+  found=$(sql "$new" -e 'SHOW TABLES')
+  [ -n "$found" ] || refuse_empty 'creates no table'
   sql "$new" -e "SELECT CONCAT('The table ', table_name, ' lacks its history, unless the dump was made with --dump-history.')
     FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'SYSTEM VERSIONED'"
 }

@@ -83,7 +83,7 @@ read_contents() {
     ! pg_restore -l "$start" > /dev/null 2>&1 || break
     blocks=$((blocks + blocks / 2))
   done
-  pg_restore -l "$start"
+  [ -s "$start" ] && pg_restore -l "$start"
 }
 
 restore_archive() {
@@ -102,6 +102,11 @@ restore_archive() {
 
 restore() { if [ "$format" = plain ]; then restore_sql; else restore_archive; fi; }
 
+pull() {
+  PGHOST=$from_host PGPORT=$from_port PGUSER=$from_user PGPASSWORD=$from_password PGDATABASE=$from_database PGOPTIONS='' \
+    pg_dump -w --format=custom --compress=0 --lock-wait-timeout=60000 -d "postgresql://?$from_options"
+}
+
 fill() {
   format=$2 new=stellwerk_load_$1 start=$jobs-$1.start
   owner=$(sql -c 'SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = current_database()')
@@ -116,7 +121,7 @@ SELECT format('CREATE DATABASE %I TEMPLATE template0 OWNER %I ENCODING %L LC_COL
 FROM pg_database WHERE datname = :'live' \gexec
 SELECT format('COMMENT ON DATABASE %1$I IS %1$L; ALTER DATABASE %1$I RENAME TO %2$I', :'new', :'name') WHERE :'new' <> :'name' \gexec
 SQL
-  (PGOPTIONS="$PGOPTIONS -c role=$(printf %s "$owner" | sed 's/[ \\]/\\&/g')"; piped unpack restore)
+  (PGOPTIONS="$PGOPTIONS -c role=$(printf %s "$owner" | sed 's/[ \\]/\\&/g')"; piped incoming restore)
   found=$(sql -c "SELECT 1 FROM (SELECT tableoid, oid FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'f')) AS c
     WHERE oid > 16383 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') LIMIT 1")
   [ -n "$found" ] || refuse_empty 'creates no table'

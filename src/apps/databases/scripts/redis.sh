@@ -47,6 +47,12 @@ check_file() {
     fail "the data needs $((needed >> 20)) MiB, but maxmemory is $((limit >> 20)) MiB; give the database more memory"
 }
 
+pull() {
+  unset REDISCLI_AUTH
+  [ -z "$from_password" ] || export REDISCLI_AUTH="$from_password"
+  "$client" -h "$from_host" -p "$from_port" ${from_user:+--user "$from_user"} ${from_options:+--tls --sni "$from_host"} --rdb -
+}
+
 bounded() {
   head -c "$most"
   [ "$(wc -c < "$file")" -lt "$most" ] || refuse_size
@@ -56,7 +62,7 @@ fill() {
   file=$(config dir)/stellwerk-load-$1.rdb
   # The server writes the data twice more: as it receives it, and into its log.
   most=$((first * 1024 / 3))
-  piped unpack bounded > "$file"
+  piped incoming bounded > "$file"
   check_file
   ! printf '%s\n' "$said" | grep -q ' 0 keys read' || refuse_empty 'has no keys'
 }

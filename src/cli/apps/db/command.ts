@@ -12,7 +12,7 @@ import { builderOption, withIdentity } from '../deploy/release-options.ts';
 import { withStage } from '../stage-option.ts';
 import { dump } from './dump.ts';
 import { type DatabaseOption, list, openConsole, url } from './inspect.ts';
-import { load } from './load.ts';
+import { type LoadOptions, load } from './load.ts';
 import { databaseAndFile, databaseAndWords, select } from './select.ts';
 import { openShell } from './shell.ts';
 import type { UpgradeOptions } from './upgrade.ts';
@@ -123,8 +123,9 @@ function dumpCommand(): Command {
 function loadCommand(): Command {
   const command: Command = forDatabase('load', 'Replace all data of a database with a dump')
     .argument('[file]', 'the dump, or - for standard input (default: -)')
+    .option('--from <url>', 'copy from this running server instead; - reads the URL from standard input')
     .option('-y, --yes', 'do not ask on a terminal', false)
-    .action((first: Word, second: Word, options: Options & { readonly yes: boolean }) =>
+    .action((first: Word, second: Word, options: Options & LoadOptions) =>
       onCluster(nameOf(command), options, (session) => load(session, databaseAndFile(first, second), options)),
     );
   return withNotes(withRemoteOptions(command), {
@@ -139,6 +140,7 @@ function loadCommand(): Command {
     ),
     examples: [
       ['stellwerk db load latest.dump', 'Bring in the data from another provider.'],
+      ['stellwerk db load --from - < old-url.txt', 'Let the cluster copy from a running server.'],
       ['stellwerk db dump shop/db | stellwerk db load shop_staging/db', "Give a stage production's data."],
     ],
   });

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import {
   type Load,
   leftoverText,
@@ -11,8 +12,9 @@ import {
   load as operation,
 } from '../../../agent/databases/load.ts';
 import { ask } from '../../../agent/databases/server.ts';
-import { stage } from '../../../agent/databases/stage.ts';
+import { fetchFrom, stage } from '../../../agent/databases/stage.ts';
 import { containerOf, type ImageReader } from '../../../apps/changes/contents.ts';
+import { originOf } from '../../../apps/databases/origin.ts';
 import { partTitle, type Selected } from '../../../apps/databases/select.ts';
 import { fetchedOrNull } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
@@ -28,12 +30,23 @@ import type { DatabaseOption } from './inspect.ts';
 import { Meter } from './meter.ts';
 import { busyError, requireSeparable, select, serverIn } from './select.ts';
 
+export interface LoadOptions extends DatabaseOption {
+  readonly yes: boolean;
+  readonly from?: string;
+}
+
 export async function load(
   session: Session,
-  [word, file]: readonly [string | undefined, string],
-  { database, yes }: DatabaseOption & { readonly yes: boolean },
+  [word, given]: readonly [string | undefined, string],
+  { database, yes, from }: LoadOptions,
 ): Promise<number> {
-  if (file === '-' && process.stdin.isTTY) throw new UsageError('name a file, or redirect the input');
+  if (given.includes('://') || word?.includes('://'))
+    throw new UsageError('to copy from a running server, write --from before its URL');
+  if (from !== undefined && given !== '-') throw new UsageError('name a file or --from, not both');
+  if ((from ?? given) === '-' && process.stdin.isTTY)
+    throw new UsageError(`name a ${from ? 'URL' : 'file'}, or redirect the input`);
+  // The title replaces the arguments in the list of processes.
+  if (from !== undefined) process.title = 'stellwerk db load';
   const selected = await select(session, word);
   requireSeparable(selected, database);
   const { app, name } = selected;
@@ -41,7 +54,9 @@ export async function load(
   const running = await runningOperation(session.cluster, { app });
   if (running !== null) throw busyError(running);
   const server = serverIn(session.cluster, selected, database);
-  const [input, totalBytes] = await opened(file);
+  const origin = from === undefined ? null : originOf(selected.engine, from === '-' ? await text(process.stdin) : from);
+  const file = origin?.title ?? given;
+  const source = origin ?? (await opened(file));
   const { obstacle, limitBytes } = await storageOf(session, selected);
   if (obstacle !== null) warn(`the load cannot be undone, because ${obstacle}`);
   if (!yes && file !== '-' && canAsk()) await confirm(`Replace all data of ${title} with ${file}?`);
@@ -49,16 +64,19 @@ export async function load(
   const token = randomBytes(8).toString('hex');
   const wish: Load = { app, name, database, token, file, takesSnapshot: obstacle === null };
   sayOnInterrupt(`The data of ${title} is unchanged. A later load deletes what this one has left beside it.`);
-  const meter = new Meter(`Loading ${title}`, totalBytes);
-  await stage(server, token, meter.count(input), limitBytes)
-    .finally(() => {
+  const upload = (input: Readable, totalBytes?: number): Promise<void> => {
+    const meter = new Meter(`Loading ${title}`, totalBytes);
+    return stage(server, token, meter.count(input), limitBytes).finally(() => {
       meter.end();
       input.destroy();
-    })
-    .catch(async ({ message }: Error) => {
+    });
+  };
+  await ('lines' in source ? fetchFrom(server, token, source, limitBytes) : upload(...source)).catch(
+    async ({ message }: Error) => {
       await ask(server, 'discard', [token]).catch(() => warn(leftoverText));
       throw notLoaded(wish, message);
-    });
+    },
+  );
   const code = await runOperation(session, operation, wish, { onInterrupt: 'cancel' });
   if (needsMigration(selected, database)) await noteMigration(session, selected);
   return code;
