@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createGzip } from 'node:zlib';
 import { countsIn, countsText } from '../../apps/databases/counts.ts';
 import { type Database, portOf } from '../../apps/databases/of-release.ts';
-import { scriptCall } from '../../apps/databases/scripts.ts';
+import { scriptCall, scriptExits } from '../../apps/databases/scripts.ts';
 import type { ActionAnswer, AppAction } from '../../apps/model/api.ts';
 import type { DatabaseTrial, TrialResult } from '../../apps/storage/backup/upkeep.ts';
 import type { StorageOptions } from '../../apps/storage/context.ts';
@@ -36,7 +36,13 @@ export function databaseTrial(options: Options): DatabaseTrial {
         act(options, app, { action, container: place.container }).catch(() => {});
       const renewal = setInterval(lease, renewMs, 'keep-run');
       try {
-        await repeated(signal, () => start(options, place, ['sh', '-c', ':']).ended);
+        await repeated(signal, () =>
+          start(options, place, ['sh', '-c', ':']).ended.catch(async (error: Error) => {
+            // The scheduler refuses this if it has ended the run, for example for a new password.
+            await act(options, app, { action: 'keep-run', container: place.container });
+            throw error;
+          }),
+        );
         return await tried(
           options,
           database,
@@ -50,7 +56,7 @@ export function databaseTrial(options: Options): DatabaseTrial {
       }
     } catch (error) {
       signal.throwIfAborted();
-      return { outcome: 'skipped', text: errorText(error) };
+      return { outcome: 'skipped', text: errorText(error), isPassing: true };
     }
   };
 }
@@ -80,9 +86,15 @@ async function tried(
     ]);
     if (code === 0) return { outcome: 'started', text: countsText(engine, countsIn(output)) };
     const said = errors.trim().split('\n').slice(-3).join(' ');
-    return { outcome: code === 1 ? 'failed' : 'skipped', text: said || `its container on ${place.host} was ended` };
+    const isPassing = code !== scriptExits.unable;
+    return {
+      outcome: code === scriptExits.failed ? 'failed' : 'skipped',
+      text: said || `its container on ${place.host} was ended`,
+      isPassing,
+    };
   } catch (error) {
-    throw signal.aborted ? new Error(`it has not finished within ${formatDuration(longestMs)}`) : error;
+    if ((signal.reason as Error | undefined)?.name !== 'TimeoutError') throw error;
+    return { outcome: 'skipped', text: `it has not finished within ${formatDuration(longestMs)}` };
   } finally {
     signal.removeEventListener('abort', program.close);
     program.close();

@@ -1,3 +1,5 @@
+import { isEntry } from '../../apps/databases/engines.ts';
+import { type AppState, type AppsState, specOf } from '../../apps/model/state.ts';
 import { keptText, totalOf } from '../../apps/storage/model/disk.ts';
 import type { KeeperList } from '../../apps/storage/pool/api.ts';
 import { worthwhileBytes } from '../../apps/storage/pool/space.ts';
@@ -15,7 +17,7 @@ const maxNamed = 3;
 /** A host without room for images, a full pool, and volumes near their limits. */
 export function diskFindings({ sync, apps }: Pick<NodeFacts, 'sync' | 'apps'>): readonly Finding[] {
   const kept = apps?.kept ?? null;
-  return [...roomFindings(sync), ...(kept === null ? [] : [...poolFindings(kept), ...limitFindings(kept)])];
+  return [...roomFindings(sync), ...(kept === null ? [] : [...poolFindings(kept), ...limitFindings(kept, apps?.held)])];
 }
 
 function roomFindings(sync: NodeFacts['sync']): readonly Finding[] {
@@ -52,7 +54,13 @@ function poolFindings({ pool, shortage }: KeeperList): readonly Finding[] {
   return [share < lowShare ? { ...finding, afterMs: 0 } : finding];
 }
 
-function limitFindings({ volumes }: KeeperList): readonly Finding[] {
+/** The project names the volume of an entry of `databases` without its version. */
+function storageKey(app: AppState | undefined, volume: string): string {
+  const processes = Object.entries((app && specOf(app, app.release))?.processes ?? {});
+  return processes.find(([, { database, volumes }]) => isEntry(database) && volumes[0] === volume)?.[0] ?? volume;
+}
+
+function limitFindings({ volumes }: KeeperList, state?: AppsState | null): readonly Finding[] {
   return Object.entries(volumes).flatMap(([title, { live, limitBytes }]): readonly Finding[] => {
     const bytes = live?.chargedBytes;
     if (bytes === undefined || limitBytes === null || bytes < nearShare * limitBytes) return [];
@@ -62,6 +70,14 @@ function limitFindings({ volumes }: KeeperList): readonly Finding[] {
     const message = isReached
       ? `The volume ${title} has reached its limit of ${formatBytes(limitBytes)}, so writes fail`
       : `The volume ${title} has ${formatBytes(bytes)}, and writes fail at its limit of ${formatBytes(limitBytes)}`;
-    return [{ ...declared('volume-limit', { volume, isReached }), role: app, app, subject: title, message }];
+    return [
+      {
+        ...declared('volume-limit', { volume: storageKey(state?.apps[app], volume), isReached }),
+        role: app,
+        app,
+        subject: title,
+        message,
+      },
+    ];
   });
 }

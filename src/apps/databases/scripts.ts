@@ -20,7 +20,7 @@ import redis from './scripts/redis.sh';
  * - `commit TOKEN`: makes it the data, also if the connection is lost. A repetition waits for the first call, and ends as that
  *   has. The data is unchanged after exit code 1, and may be incomplete after any other. It prints notes for the user.
  * - `export`: prints all that the server has. `import` reads that into a new server.
- * - `exportable`: fails if the server has something that `export` cannot take along. It changes nothing.
+ * - `exportable`: fails if the server has something that `export` cannot take along. It changes nothing, and prints warnings.
  * - `counts`: prints a line with name, tab and number of rows for each table.
  * - `trial KIB ARGUMENT...`: unpacks a tar stream of a volume, starts a server on it, and prints its `counts`. Exit code 1
  *   means that this data does not work. Any other means that the container cannot tell.

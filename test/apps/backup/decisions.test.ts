@@ -40,6 +40,7 @@ import { backupRoutes, backupsView } from '../../../src/apps/storage/backup/rout
 import { runNext } from '../../../src/apps/storage/backup/runner.ts';
 import { originOfNewSeries } from '../../../src/apps/storage/backup/setup.ts';
 import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
+import { dueText } from '../../../src/cli/apps/backups/show.ts';
 import { chooseState, olderStateLines } from '../../../src/cli/host/backup/choose-state.ts';
 import { wishesOf } from '../../../src/cli/host/backup/recover.ts';
 
@@ -426,6 +427,21 @@ describe('the tasks', () => {
     const app = wiki({}, { release: 2, specs: { r2: wiki().specs.r1 } });
     expect(due(plan(start + minute, done(start), {}, app))).toEqual(['state']);
     expect(due(plan(start, done(start), {}, wiki({ id: 'new' })))).toEqual(['wiki/data']);
+  });
+
+  it('repeat a test restore soon whose container was ended', () => {
+    const last = {
+      atMs: start,
+      bytes: 1,
+      databases: { 'wiki/data': { skipped: 'it was ended', repeats: true as const } },
+    };
+    const results = { ...done(start), verify: { ...done(start).verify!, last } };
+    expect([1, 5].map((count) => due(plan(start + count * minute, results)))).toEqual([[], ['verify']]);
+  });
+
+  it('say with which others they take turns', () => {
+    const tasks = Object.entries(plan(start, done(start, ['state', 'wiki/data'])));
+    expect(dueText('verify', tasks, start)).toBe('running, or waiting for pruning');
   });
 
   it('are repeated after a failure, but do not stop programs again and again', () => {

@@ -28,7 +28,8 @@ export async function serveImages(cluster: Cluster, images: readonly OneLayerIma
   ensureText(file, JSON.stringify({ version: 0.1, storage, http: { addr } }));
   cluster.exec(['docker-registry', 'serve', file]);
   await cluster.until('the registry', async () => (await fetch(`http://${addr}/v2/`)).ok);
-  await Promise.all(images.map((image) => push(`http://${addr}`, image)));
+  // The registry refuses a manifest while another upload rewrites the link to one of its blobs.
+  for (const image of images) await push(`http://${addr}`, image);
   return { STELLWERK_REGISTRY_MIRRORS: `http://${addr}` };
 }
 

@@ -280,12 +280,14 @@ stages: {"*": {environ: {MODE: test}}}
         await new Promise((resolve) => setTimeout(resolve, 200));
       }
     })();
+    await ask("SELECT pg_create_physical_replication_slot('feed')");
     const text = await output('db upgrade').finally(() => {
       isDone = true;
     });
     await writing;
     const copied = Number(/both have 1 table with (\d+) rows/.exec(text)?.[1]);
     expect(copied).toBeGreaterThan(1000);
+    expect(text).toContain('The replication slot feed is not copied');
     await cluster.until('the new data', async () => Number(await count()) >= acknowledged);
     const before = await containerOf('db');
     await output('deploy');

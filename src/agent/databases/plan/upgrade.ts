@@ -20,7 +20,10 @@ export async function checkUpgrade(plan: Plan, server: Server): Promise<Omit<Upg
   const { session, from, to, release } = plan;
   const { app, cluster, report } = session;
   const refusal =
-    refusalOf(plan) ?? copyRefusal(plan) ?? (await exportRefusal(server)) ?? (await spaceRefusal(session, server));
+    refusalOf(plan) ??
+    copyRefusal(plan) ??
+    (await exportRefusal(session, server)) ??
+    (await spaceRefusal(session, server));
   if (refusal !== null) throw new Error(`${refusal}\nNothing was changed.`);
   const taken = await leftovers(plan);
   const clients = Object.entries({ ...release.processes, ...release.jobs }).filter(
@@ -64,9 +67,12 @@ function copyRefusal({ from, to, release }: Plan): string | null {
 }
 
 /** The export checks this again, but by then the app is stopped. */
-async function exportRefusal(server: Server): Promise<string | null> {
+async function exportRefusal({ report }: Session, server: Server): Promise<string | null> {
   return ask(server, 'exportable').then(
-    () => null,
+    (said) => {
+      for (const line of said.match(/.+/g) ?? []) report.warn(line);
+      return null;
+    },
     (error: Error) => (error instanceof ToolFailure ? error.message : Promise.reject(error)),
   );
 }

@@ -213,6 +213,8 @@ untar() {
 # The script of the engine defines find_data, which prints its folder below a path, and serve, which starts on $data.
 do_trial() {
   top=/stellwerk-trial
+  # The user of the image may not be root.
+  [ -w / ] || top=/tmp$top
   for name in tar docker-entrypoint.sh; do command -v "$name" > /dev/null || skip "the image has no $name"; done
   mkdir "$top" 2> /dev/null || skip 'the container cannot write files'
   [ "$(free_kibibytes "$top")" -gt $(($1 * 2)) ] || skip 'its host has less than twice its size free'

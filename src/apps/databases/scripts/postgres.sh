@@ -207,6 +207,7 @@ SQL
 }
 
 do_exportable() {
+  aside -c "SELECT format('The replication slot %s is not copied. Create it again after the upgrade.', slot_name) FROM pg_replication_slots WHERE NOT temporary"
   closed=$(aside -c "SELECT datname FROM pg_database WHERE NOT datallowconn AND datname <> 'template0' LIMIT 1")
   [ -z "$closed" ] || fail "the database $closed allows no connections; allow them, or drop it"
   names=$(databases)
@@ -217,7 +218,7 @@ do_exportable() {
 }
 
 do_export() {
-  do_exportable
+  do_exportable > /dev/null
   sweep
   piped dump_all pack
 }

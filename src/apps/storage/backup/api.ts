@@ -82,6 +82,8 @@ export type DatabaseTest = {
   readonly last?: { readonly atMs: number; readonly text: string };
   /** Why the last test restore has not started it. */
   readonly skipped?: string;
+  /** The test restore is repeated soon because of that. */
+  readonly repeats?: true;
 };
 
 export type Failure = {

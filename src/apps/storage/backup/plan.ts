@@ -152,6 +152,7 @@ function nextRunMs(
   if (isRequested) return nowMs;
   if (failure !== undefined) return failure.atMs + (failure.hasStopped ? everyMs : Math.min(retryMs.failed, everyMs));
   if (last === undefined) return nowMs;
+  if (Object.values(last.databases ?? {}).some(({ repeats }) => repeats)) return last.atMs + retryMs.failed;
   const periodicMs = (Math.floor(last.atMs / everyMs) + 1) * everyMs;
   return isChanged ? Math.min(periodicMs, last.atMs + changeMs) : periodicMs;
 }

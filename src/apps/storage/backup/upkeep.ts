@@ -13,6 +13,8 @@ export interface TrialResult {
   /** `skipped`: it says nothing about the backup. */
   readonly outcome: 'started' | 'failed' | 'skipped';
   readonly text: string;
+  /** The reason for a skip may be gone at another attempt. */
+  readonly isPassing?: boolean;
 }
 
 /** Starts a database on the tar stream of its volume. It need not read all of it. */
@@ -68,9 +70,13 @@ export async function verifyBackups(wish: Verification): Promise<Success> {
       if (!database || !tried) continue;
       const { outcome, text } = tried;
       if (outcome === 'failed') failures.push(`${database.engine.title} does not work with ${title}: ${text}`);
-      const { last } = before?.databases?.[subject] ?? {};
+      const { last, repeats } = before?.databases?.[subject] ?? {};
+      // Each attempt reads all backups.
+      const again = tried.isPassing === true && !repeats && ({ repeats: true } as const);
       results[subject] =
-        outcome === 'started' ? { last: { atMs: Date.now(), text } } : { ...(last && { last }), skipped: text };
+        outcome === 'started'
+          ? { last: { atMs: Date.now(), text } }
+          : { ...(last && { last }), skipped: text, ...again };
     }
   }
   if (failures.length > 0) throw new Error(failures.join('; '));

@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { type Access, sealAccess } from '../../../apps/storage/backup/access.ts';
+import type { TaskView } from '../../../apps/storage/backup/api.ts';
 import {
   type BackupsView,
   type BackupView,
@@ -19,9 +20,10 @@ import { exits, UsageError } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
+import { tell } from '../../../terminal/tell.ts';
 import type { Session } from '../../remote/session.ts';
 import { type AccessOptions, readAccess } from './credentials.ts';
-import { backupLines, backupsView, databaseLines, policyText, repositoryMs, taskLines } from './show.ts';
+import { backupLines, backupsView, databaseLines, dueText, policyText, repositoryMs, taskLines } from './show.ts';
 
 export interface PolicyOptions extends Partial<Omit<Policy, 'everyMs'>> {
   readonly every?: number;
@@ -115,6 +117,9 @@ export async function switchOff({ cluster, print }: Session): Promise<number> {
   return exits.fine;
 }
 
+/** Without a terminal. */
+const reminderMs = 20_000;
+
 export async function runTasks({ cluster, print }: Session, kind: RequestKind, wait: boolean): Promise<number> {
   accepted(await post(cluster, 'run', { kind }));
   if (!wait) {
@@ -122,19 +127,25 @@ export async function runTasks({ cluster, print }: Session, kind: RequestKind, w
     return exits.fine;
   }
   const progress = progressLine(process.stderr);
-  const look = async () =>
-    Object.entries((await backupsView(cluster)).tasks).filter(
-      ([name]) => (name === 'verify' || name === 'prune' ? name : 'backup') === kind,
-    );
+  let everything: readonly (readonly [string, TaskView])[] = [];
+  let toldMs = performance.now();
+  const look = async () => {
+    everything = Object.entries((await backupsView(cluster)).tasks);
+    return everything.filter(([name]) => (name === 'verify' || name === 'prune' ? name : 'backup') === kind);
+  };
   const tasks = await poll(clockOf(cluster), Number.POSITIVE_INFINITY, look, (all) => {
     const awaited = all.filter(([, { isRequested, isOverdue, obstacle, isDelayed, failure }]) => {
       return isRequested && (obstacle === null || isDelayed) && !(isOverdue && failure?.isWaiting);
     });
     const names = awaited.map(([name, { obstacle, failure }]) => {
       const reason = obstacle ?? (failure?.isWaiting && failure.text);
-      return reason ? `${name} (${reason})` : name;
+      return `${name} (${reason || dueText(name, everything, Date.now())})`;
     });
     progress.show(`waiting for ${names}`);
+    if (!progress.isLive && names.length > 0 && performance.now() - toldMs >= reminderMs) {
+      toldMs = performance.now();
+      tell(`waiting for ${names}`);
+    }
     return awaited.length === 0;
   }).finally(progress.clear);
   if (tasks.length === 0) throw new Error('backups were switched off');

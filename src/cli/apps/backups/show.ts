@@ -44,10 +44,22 @@ export function policyText({ policy, isAppendOnly }: BackupsView): string {
   return `Every ${formatDuration(everyMs)}. Keeps the last ${keepLast}, and ${keepDaily} daily, ${keepWeekly} weekly and ${keepMonthly} monthly ones.`;
 }
 
+/** A host does one task at a time, and tells only its result. Any host may be the leader, which has those without a host. */
+export function dueText(name: string, tasks: readonly (readonly [string, TaskView])[], nowMs: number): string {
+  const own = tasks.find(([each]) => each === name)?.[1].host ?? null;
+  const others = tasks.flatMap(([each, { host, nextMs, obstacle }]) =>
+    each !== name && nextMs <= nowMs && obstacle === null && (own === null || (host ?? own) === own)
+      ? (titles[each] ?? each)
+      : [],
+  );
+  if (others.length === 0) return 'running, or about to start';
+  return `running, or waiting for ${others.length > 3 ? `${others.length} other tasks` : others.join(', ')}`;
+}
+
 export function taskLines(tasks: readonly (readonly [string, TaskView])[], excluded: readonly string[] = []) {
   const nowMs = Date.now();
   const rows = tasks.map(([name, { host, last, failure, nextMs, isOverdue, obstacle, left }]) => {
-    const next = nextMs <= nowMs ? 'due' : `next in ${formatDuration(nextMs - nowMs)}`;
+    const next = nextMs <= nowMs ? `due: ${dueText(name, tasks, nowMs)}` : `next in ${formatDuration(nextMs - nowMs)}`;
     const failed = failure && `${failure.isWaiting ? 'waits' : 'failed'} ${failure.text}`;
     return [
       titles[name] ?? name,

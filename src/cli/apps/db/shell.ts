@@ -5,15 +5,13 @@ import { overviewOf } from '../../../agent/overview/client.ts';
 import { requireActive } from '../../../apps/deployment/cluster/requests.ts';
 import { lackOf } from '../../../base/host-capabilities.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
-import { plainText } from '../../../terminal/plain.ts';
+import { tell } from '../../../terminal/tell.ts';
 import { startProgram } from '../../cluster/containers/cp/program.ts';
 import { exec } from '../../cluster/containers/exec.ts';
 import { inSteps, sayOnInterrupt } from '../../remote/interrupt.ts';
 import { runningOperation } from '../../remote/operations/run.ts';
 import type { Session } from '../../remote/session.ts';
 import { busyError, select } from './select.ts';
-
-const say = (text: string): void => void process.stderr.write(plainText([text]));
 
 /** Returns the exit code of the program. */
 export async function openShell(
@@ -27,12 +25,12 @@ export async function openShell(
     exec(cluster, {
       ...{ container, host, argv: words.length > 0 ? words : ['sh'] },
       terminal: process.stdin.isTTY === true && process.stdout.isTTY === true,
-      complain: (text) => say(`stellwerk db shell: ${text}`),
+      complain: (text) => tell(`stellwerk db shell: ${text}`),
     });
   const { instances = [], volumes = [] } = view.processes.find((each) => each.name === name) ?? {};
   const ready = instances.find(({ state }) => state === 'ready');
   if (ready !== undefined && !view.stopped) {
-    say(`note: The server of ${title} runs. To change its files, first run:  stellwerk apps stop ${app}`);
+    tell(`note: The server of ${title} runs. To change its files, first run:  stellwerk apps stop ${app}`);
     return enter(ready.container, ready.host);
   }
 
@@ -46,7 +44,7 @@ export async function openShell(
     if (lack !== null) throw new Error(`${hostname} ${lack}`);
   }
   const stops = `${title} is not ready. ${app} is stopped until the shell ends.`;
-  if (!view.stopped) await (!yes && canAsk() ? confirm(`${stops} Continue?`) : say(stops));
+  if (!view.stopped) await (!yes && canAsk() ? confirm(`${stops} Continue?`) : tell(stops));
 
   const owner = { app, name, host, cluster, from: own, to: own, id: randomBytes(6).toString('hex') };
   const { signal } = new AbortController();
@@ -64,8 +62,8 @@ export async function openShell(
     });
   } finally {
     await isolation.end(true).then(
-      () => view.stopped || say(`The stop of ${app} for this shell has ended. See:  stellwerk status ${app}`),
-      ({ message }: Error) => say(`${message}\n${lapses}`),
+      () => view.stopped || tell(`The stop of ${app} for this shell has ended. See:  stellwerk status ${app}`),
+      ({ message }: Error) => tell(`${message}\n${lapses}`),
     );
   }
   return code;
