@@ -6,6 +6,7 @@ import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluste
 import { volumesOn } from '../../apps/deployment/cluster/volumes.ts';
 import { Report } from '../../apps/deployment/report.ts';
 import { follow, rollOut } from '../../apps/deployment/start/follow.ts';
+import type { AppView } from '../../apps/model/api.ts';
 import { appNamePattern } from '../../apps/model/names.ts';
 import { requireIdle } from '../../apps/model/progress.ts';
 import type { DatabaseFacts } from '../../apps/model/release.ts';
@@ -101,6 +102,16 @@ export async function switchOver(work: Work, token?: string): Promise<number | A
     if (update === undefined) return own.some(({ state }) => state !== 'superseded') ? exits.partly : error;
     return (await follow(wish, { revision, update: update.id, release: update.release, id })) ?? exits.partly;
   }
+}
+
+/** A restore or a deployment may have come between two leaders. */
+export async function switchedView({ cluster, app, name, to }: Work): Promise<AppView> {
+  const view = await appView(cluster, app);
+  const used = view?.processes.find((each) => each.name === name)?.volumes ?? [];
+  if (view !== null && to.volumes.every((volume) => used.some((each) => each.name === volume))) return view;
+  throw new PartlyDone(
+    `${app}/${name} no longer uses the volume "${to.volumes[0]}", so no volume is removed. See:  stellwerk status ${app}`,
+  );
 }
 
 /** The volumes of `own` that `other` lacks, as far as they exist. */

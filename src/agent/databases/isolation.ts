@@ -1,13 +1,13 @@
 // Servers that no program can reach, and the stop of their app. The scheduler ends both if nobody renews them.
 
+import { once } from 'node:events';
 import type { Engine } from '../../apps/databases/engine.ts';
 import { engineNamed } from '../../apps/databases/engines.ts';
 import { scriptExits } from '../../apps/databases/scripts.ts';
 import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
-import { untilRunning } from '../../apps/deployment/cluster/runs.ts';
+import { renewMs, untilRunning } from '../../apps/deployment/cluster/runs.ts';
 import { spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
 import { remaining } from '../../apps/model/progress.ts';
-import { renewMs } from '../../apps/storage/replication/lease.ts';
 import { clockOf } from '../../client/clock.ts';
 import { poll } from '../../client/poll.ts';
 import type { OperationContext } from '../operations/kind.ts';
@@ -22,6 +22,7 @@ interface Owner extends Pick<Change, 'app' | 'name'>, Pick<OperationContext, 'id
 
 /** The scheduler waits a minute longer than a program may take to stop. */
 const stopMs = 300_000;
+const storeMs = 60_000;
 const cleanupMs = 10_000;
 
 export class Isolation {
@@ -51,11 +52,19 @@ export class Isolation {
     if (signal.aborted) interrupt();
     try {
       await work(this);
-      this.signal.throwIfAborted();
     } finally {
       clearInterval(renewal);
       signal.removeEventListener('abort', interrupt);
     }
+  }
+
+  /** A full disk holds up a checkpoint without a limit, and must not keep the app stopped. */
+  async untilStored(store: () => Promise<unknown>): Promise<void> {
+    this.signal.throwIfAborted();
+    const reason = 'the hosts cannot store the state of the operation. See:  stellwerk hosts disk';
+    const timer = setTimeout(() => this.#abort.abort(new Error(reason)), storeMs);
+    await Promise.race([once(this.signal, 'abort'), store()]).finally(() => clearTimeout(timer));
+    this.signal.throwIfAborted();
   }
 
   async #renew(): Promise<void> {
@@ -65,10 +74,14 @@ export class Isolation {
       ...(this.#isStopped ? [{ action: 'keep-stopped', token: this.token } as const] : []),
     ];
     const why = 'somebody has ended its stop or its servers, or they were not renewed for two minutes';
-    const lapsed = (error: Error): void => {
-      if (error instanceof ActionRefused) this.#abort.abort(new Error(`${why}: ${error.message}`));
+    const lapsed = (action: (typeof actions)[number], error: Error): void => {
+      const isNeeded = !('container' in action) || this.#containers.has(action.container);
+      if (isNeeded && error instanceof ActionRefused && !error.isPassing)
+        this.#abort.abort(new Error(`${why}: ${error.message}`));
     };
-    await Promise.all(actions.map((action) => sendAction(cluster, app, action, renewMs).catch(lapsed)));
+    await Promise.all(
+      actions.map((action) => sendAction(cluster, app, action, renewMs).catch((error) => lapsed(action, error))),
+    );
   }
 
   /** `release` is an id or a number. With `idle`, the container does not start the server. */

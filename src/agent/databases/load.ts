@@ -9,7 +9,7 @@ import { checked, oneOf, optional, text } from '../../base/checks.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
-import type { OperationContext, OperationKind } from '../operations/kind.ts';
+import { Cancelled, type OperationContext, type OperationKind } from '../operations/kind.ts';
 import { ask, serverOf, ToolFailure } from './server.ts';
 
 export interface Load {
@@ -34,6 +34,8 @@ type Loading = Load & OperationContext<LoadCheckpoint>;
 /** For the agent of the database's host to restart. */
 const absenceMs = 120_000;
 const retryMs = 1000;
+const maxAttempts = 3;
+const maxSnapshotAgeMs = 15_000;
 const maxNotes = 30;
 
 export const load: OperationKind<Load, LoadCheckpoint> = {
@@ -52,12 +54,21 @@ export const load: OperationKind<Load, LoadCheckpoint> = {
   async run(context, input) {
     const [work, { saved }] = [{ ...input, ...context }, context];
     if (saved?.step === 'discard') return discard(work, saved.reason);
-    const selected = await selectIn(work.cluster, work.app, work.name);
-    if (saved?.step === 'replace') return replace(work, selected, saved.undo);
-    const undo = await prepare(work, selected).catch(({ message }: Error) =>
-      discard(work, work.signal.aborted ? 'interrupted' : message),
-    );
-    return replace(work, selected, undo);
+    if (saved?.step === 'replace' && (await hasBegun(work, saved.undo))) return finish(work, saved.undo);
+    // The app writes until the replacement begins, so each attempt needs its own snapshot.
+    for (let attempt = 0; attempt < maxAttempts; attempt++) {
+      const undo = await prepare(work).catch(({ message }: Error) =>
+        discard(work, work.signal.aborted ? 'interrupted' : message),
+      );
+      const clock = clockOf(work.cluster);
+      const takenMs = clock.nowMs();
+      await work.step('replace', { step: 'replace', undo });
+      if (work.signal.aborted) return discard(work, 'interrupted');
+      if (clock.nowMs() - takenMs > maxSnapshotAgeMs) continue;
+      const result = await askOnce(work, 'commit');
+      if (isAnswer(result) || (await hasBegun(work, undo))) return finish(work, undo, result);
+    }
+    return discard(work, 'the database was not reached in time after its snapshot');
   },
 };
 
@@ -82,27 +93,36 @@ const unmigrated =
 
 export const leftoverText = 'a later load deletes what this one has left beside the data';
 
+function askOnce(
+  { cluster, exec, app, name, database, token }: Loading,
+  verb: Verb,
+  signal?: AbortSignal,
+): Promise<string | Error> {
+  return selectIn(cluster, app, name)
+    .then((selected) => ask({ ...serverOf(exec, selected, database), ...(signal && { signal }) }, verb, [token]))
+    .catch((error: Error) => error);
+}
+
+function isAnswer(result: string | Error): boolean {
+  return typeof result === 'string' || (result instanceof ToolFailure && result.code !== null);
+}
+
 /** The work of these verbs outlasts a connection, so it asks again until the script itself answers. */
-async function answerTo(work: Loading, verb: Verb, signal?: AbortSignal): Promise<string> {
-  const { cluster, exec, app, name, database, token } = work;
-  const attempt = (): Promise<string | Error> =>
-    selectIn(cluster, app, name)
-      .then((selected) => ask({ ...serverOf(exec, selected, database), ...(signal && { signal }) }, verb, [token]))
-      .catch((error: Error) => error);
-  const isFinal = (result: string | Error): boolean =>
-    typeof result === 'string' || (result instanceof ToolFailure && result.code !== null) || signal?.aborted === true;
-  const first = await attempt();
-  const result = isFinal(first) ? first : await poll(clockOf(cluster), absenceMs, attempt, isFinal, retryMs);
+async function answerTo(work: Loading, verb: Verb, signal?: AbortSignal, known?: string | Error): Promise<string> {
+  const attempt = () => askOnce(work, verb, signal);
+  const isFinal = (result: string | Error): boolean => isAnswer(result) || signal?.aborted === true;
+  const first = known ?? (await attempt());
+  const result = isFinal(first) ? first : await poll(clockOf(work.cluster), absenceMs, attempt, isFinal, retryMs);
   if (typeof result !== 'string') throw result;
   return result;
 }
 
 /** Returns the command that undoes the load. */
-async function prepare(work: Loading, selected: Selected): Promise<string | null> {
+async function prepare(work: Loading): Promise<string | null> {
   await work.step('load', { step: 'load' });
   work.progress({ text: `Loading ${titleOf(work)}` });
   await answerTo(work, 'staged', work.signal).finally(() => work.progress(null));
-  const undo = work.takesSnapshot ? await takeSnapshot(work, selected) : null;
+  const undo = work.takesSnapshot ? await takeSnapshot(work, await selectIn(work.cluster, work.app, work.name)) : null;
   work.signal.throwIfAborted();
   return undo;
 }
@@ -118,27 +138,39 @@ async function takeSnapshot(work: Loading, { app, name, view, process }: Selecte
   return `stellwerk volumes restore ${volumes.join(' ')} --at ${snapshots.map(({ id }) => id).join()}`;
 }
 
-async function replace(work: Loading, selected: Selected, undo: string | null): Promise<number> {
-  const { app, name, file } = work;
-  await work.step('replace', { step: 'replace', undo });
-  const undoLines = undo === null ? [] : [`To return to the former data within a week:  ${undo}`];
-  const said = await answerTo(work, 'commit').catch((error: Error) => {
-    if (error instanceof ToolFailure && error.code === scriptExits.failed) return discard(work, error.message);
-    const unknown = `${titleOf(work)} may have its former data, the new data, or a part of it. Repeat the load.`;
-    throw new PartlyDone([error.message, unknown, ...undoLines].join('\n'));
-  });
+function undoLines(undo: string | null): readonly string[] {
+  return undo === null ? [] : [`To return to the former data within a week:  ${undo}`];
+}
+
+function unknownResult(work: Loading, undo: string | null, { message }: Error): never {
+  const unknown = `${titleOf(work)} may have its former data, the new data, or a part of it. Repeat the load.`;
+  throw new PartlyDone([message, unknown, ...undoLines(undo)].join('\n'));
+}
+
+function hasBegun(work: Loading, undo: string | null): Promise<boolean> {
+  return answerTo(work, 'committing').then(Boolean, (error: Error) => unknownResult(work, undo, error));
+}
+
+async function finish(work: Loading, undo: string | null, known?: string | Error): Promise<number> {
+  const { cluster, app, name, file } = work;
+  const said = await answerTo(work, 'commit', undefined, known).catch((error: Error) =>
+    error instanceof ToolFailure && error.code === scriptExits.failed
+      ? discard(work, error.message)
+      : unknownResult(work, undo, error),
+  );
+  const selected = await selectIn(cluster, app, name).catch(() => null);
   if (work.signal.aborted) work.warn('note: The replacement had begun, so the load could not be cancelled.');
   const notes = [
     ...(said.match(/.+/g) ?? []).slice(0, maxNotes),
-    ...(needsMigration(selected, work.database) ? [unmigrated] : []),
+    ...(selected && needsMigration(selected, work.database) ? [unmigrated] : []),
   ];
   const closed = `Its connections were closed. If a program does not connect again:  stellwerk restart ${app}/PROCESS`;
   work.print(
     { app, name, file, undo, notes },
     `${titleOf(work)} has the data of ${sourceOf(work)}.`,
-    ...(selected.engine.family === 'redis' ? [] : ['The GRANT statements of a dump are not applied.', closed]),
+    ...(selected?.engine.family === 'redis' ? [] : ['The GRANT statements of a dump are not applied.', closed]),
     ...notes,
-    ...undoLines,
+    ...undoLines(undo),
   );
   return exits.fine;
 }
@@ -146,5 +178,6 @@ async function replace(work: Loading, selected: Selected, undo: string | null): 
 async function discard(work: Loading, reason: string): Promise<never> {
   await work.step('discard', { step: 'discard', reason });
   await answerTo(work, 'discard').catch(() => work.warn(`warning: ${leftoverText}`));
-  throw notLoaded(work, reason);
+  const error = notLoaded(work, reason);
+  throw work.signal.aborted ? new Cancelled(error.message) : error;
 }

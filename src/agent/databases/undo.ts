@@ -1,11 +1,12 @@
 // The operation of `stellwerk db upgrade --undo`.
 
 import { titleOf } from '../../apps/databases/engines.ts';
+import { appView } from '../../apps/deployment/cluster/requests.ts';
 import { checked, list, whole } from '../../base/checks.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
-import type { OperationKind } from '../operations/kind.ts';
+import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import {
   type Change,
   changeChecks,
@@ -15,6 +16,7 @@ import {
   reportOf,
   requireUnchanged,
   retire,
+  switchedView,
   switchOver,
   volumeDeadlineMs,
   volumesOnlyOf,
@@ -46,7 +48,9 @@ export const undo: OperationKind<Undo, UndoCheckpoint> = {
       await enter({ step: 'undo', reason });
       for (const volume of input.removed)
         await order(work, 'remove-volume', volume).catch(({ message }: Error) => report.warn(message));
-      throw new Error(`${reason}\n${app}/${name} still has ${titleOf(from)} and all its data.`);
+      throw new (signal.aborted ? Cancelled : Error)(
+        `${reason}\n${app}/${name} still has ${titleOf(from)} and all its data.`,
+      );
     };
 
     if (saved?.step === 'undo') return giveUp(saved.reason);
@@ -54,15 +58,16 @@ export const undo: OperationKind<Undo, UndoCheckpoint> = {
     if (saved === null || saved.step === 'restore') {
       await enter({ step: 'restore' });
       for (const volume of to.volumes) await bringBack(work, volume);
-      if (signal.aborted) return giveUp('interrupted');
       await enter({ step: 'switch' });
     }
     if (saved?.step !== 'retire') {
+      if (signal.aborted && !(await hasSwitched(work))) return giveUp('interrupted');
       const result = await switchOver(work);
       if (result instanceof Error) return giveUp(result.message);
       if (result !== exits.fine) return result;
       await enter({ step: 'retire' });
     }
+    await switchedView(work);
     if (signal.aborted) report.note('The switch had begun, so it could not be cancelled.');
     report.print({ kind: 'undone', app, name, givenUpSince: input.sinceMs || null }, [
       `${app}/${name} has ${titleOf(to)} again. Write that version in the project before the next deployment.`,
@@ -71,6 +76,11 @@ export const undo: OperationKind<Undo, UndoCheckpoint> = {
     return exits.fine;
   },
 };
+
+async function hasSwitched({ cluster, app, release, serving }: Work): Promise<boolean> {
+  const { releases = [] } = (await appView(cluster, app)) ?? {};
+  return releases.some(({ id, number }) => id === release && number > serving);
+}
 
 async function bringBack(work: Work, name: string): Promise<void> {
   const { app, cluster } = work;

@@ -13,7 +13,7 @@ import { formatBytes } from '../../base/quantities.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
-import type { OperationContext, OperationKind } from '../operations/kind.ts';
+import { Cancelled, type OperationContext, type OperationKind } from '../operations/kind.ts';
 import type { Work } from './change.ts';
 import {
   type Change,
@@ -24,6 +24,7 @@ import {
   reportOf,
   requireUnchanged,
   retire,
+  switchedView,
   switchOver,
   volumeDeadlineMs,
   volumesOnlyOf,
@@ -73,8 +74,9 @@ export const upgrade: OperationKind<Upgrade, UpgradeCheckpoint> = {
   },
 };
 
-function enter<T extends UpgradeCheckpoint>(work: Upgrading, checkpoint: T): Promise<T> {
-  return work.step(checkpoint.step, checkpoint).then(() => checkpoint);
+function enter(work: Upgrading, checkpoint: UpgradeCheckpoint, isolation?: Isolation): Promise<void> {
+  const store = (): Promise<void> => work.step(checkpoint.step, checkpoint);
+  return isolation ? isolation.untilStored(store) : store();
 }
 
 async function begin(work: Upgrading, attempt: number): Promise<number> {
@@ -85,7 +87,8 @@ async function begin(work: Upgrading, attempt: number): Promise<number> {
   return switchAfter(work, attempt, async (isolation) => {
     for (const { name } of taken) await order(work, 'remove-volume', name);
     const filled = await copy(work, isolation, attempt);
-    await protect(work, isolation, await enter(work, { step: 'protect', attempt, ...filled }));
+    await enter(work, { step: 'protect', attempt, ...filled }, isolation);
+    await protect(work, isolation, filled);
   });
 }
 
@@ -114,11 +117,13 @@ async function switchAfter(
   fill: (isolation: Isolation) => Promise<void>,
 ): Promise<number> {
   try {
-    await new Isolation(work, attempt).during(fill);
+    await new Isolation(work, attempt).during(async (isolation) => {
+      await fill(isolation);
+      await enter(work, { step: 'switch', attempt }, isolation);
+    });
   } catch (error) {
     return giveUp(work, attempt, errorText(error));
   }
-  await enter(work, { step: 'switch', attempt });
   return switchAndFinish(work, attempt);
 }
 
@@ -137,13 +142,13 @@ async function copy(work: Upgrading, isolation: Isolation, attempt: number): Pro
   const target = await isolation.startServer(to, work.release);
   report.step('start', `${titleOf(to)} on ${host}, with the new volume "${to.volumes[0]}"`);
 
-  await enter(work, { step: 'stop', attempt });
+  await enter(work, { step: 'stop', attempt }, isolation);
   report.progress('stop', app);
   await isolation.stopApp(`the upgrade of ${name}`);
   const source = await isolation.startServer(from, work.serving);
   report.step('stop', `no program of ${app} runs, and nothing else reaches ${titleOf(from)}`);
 
-  await enter(work, { step: 'copy', attempt });
+  await enter(work, { step: 'copy', attempt }, isolation);
   let bytes = 0;
   async function* shown(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
@@ -157,7 +162,7 @@ async function copy(work: Upgrading, isolation: Isolation, attempt: number): Pro
   );
   report.step('copy', `${formatBytes(bytes)} compressed`);
 
-  await enter(work, { step: 'compare', attempt });
+  await enter(work, { step: 'compare', attempt }, isolation);
   report.progress('compare', 'counting rows');
   const [old, copied] = await Promise.all([ask(source, 'counts').then(countsIn), ask(target, 'counts').then(countsIn)]);
   const differences = countDifferences(old, copied);
@@ -208,8 +213,8 @@ function undoCommand({ app, name }: Change): string {
 
 /** The old volume is removed only when the new one serves, and has the copies that protect it. */
 async function finish(work: Upgrading): Promise<number> {
-  const { app, name, cluster, report, from, to } = work;
-  const hasCopies = copiesOf(await appView(cluster, app), to.volumes).some(({ state }) => state === 'current');
+  const { app, name, report, from, to } = work;
+  const hasCopies = copiesOf(await switchedView(work), to.volumes).some(({ state }) => state === 'current');
   const stays = `No other host has the new data yet, so the volume "${from.volumes[0]}" stays until you remove it. See:  stellwerk volumes list ${app}`;
   const lines = work.isProtected && !hasCopies ? [stays] : await retire(work);
   if (work.signal.aborted) report.note('The switch had begun, so the upgrade could not be cancelled.');
@@ -223,7 +228,8 @@ async function finish(work: Upgrading): Promise<number> {
 
 async function giveUp(work: Upgrading, attempt: number, reason: string): Promise<never> {
   work.report.note('The upgrade is given up.');
-  await enter(work, { step: 'undo', attempt, reason: reason.slice(0, maxReasonLength) });
+  // The new volume may have filled the disk. A leader with an earlier checkpoint cannot switch once the app has run.
+  enter(work, { step: 'undo', attempt, reason: reason.slice(0, maxReasonLength) }).catch(() => {});
   throw failure(work, reason, await returnToOld(work, attempt, reason));
 }
 
@@ -232,7 +238,9 @@ function keptText({ app, name, from }: Change): string {
 }
 
 function failure(work: Upgrading, reason: string, runs: boolean): Error {
-  return new Error(`${reason}\n${keptText(work)} ${runs ? `${work.app} runs.` : `See:  stellwerk status ${work.app}`}`);
+  return new (work.signal.aborted ? Cancelled : Error)(
+    `${reason}\n${keptText(work)} ${runs ? `${work.app} runs.` : `See:  stellwerk status ${work.app}`}`,
+  );
 }
 
 /** Returns whether the app runs as before. */

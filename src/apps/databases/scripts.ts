@@ -19,6 +19,7 @@ import redis from './scripts/redis.sh';
  * - `staged TOKEN`: waits for that load, and fails if it has failed. `discard TOKEN` ends and deletes it.
  * - `commit TOKEN`: makes it the data, also if the connection is lost. A repetition waits for the first call, and ends as that
  *   has. The data is unchanged after exit code 1, and may be incomplete after any other. It prints notes for the user.
+ * - `committing TOKEN`: prints a line if `commit` has begun. It fails if the container no longer knows.
  * - `export`: prints all that the server has. `import` reads that into a new server.
  * - `exportable`: fails if the server has something that `export` cannot take along. It changes nothing, and prints warnings.
  * - `counts`: prints a line with name, tab and number of rows for each table.
@@ -41,6 +42,7 @@ export type Verb =
   | 'fetch'
   | 'staged'
   | 'commit'
+  | 'committing'
   | 'discard'
   | 'export'
   | 'exportable'

@@ -35,7 +35,7 @@ describe('a load', () => {
   });
 
   it('cannot be cancelled during the replacement', async () => {
-    expect(await run([['step replace', 'cancel']])).toMatchObject({
+    expect(await run([['exec commit', 'cancel']])).toMatchObject({
       code: 0,
       output: expect.stringContaining('could not be cancelled'),
     });
@@ -47,6 +47,30 @@ describe('a load', () => {
       changes: expect.stringMatching(/discard$/),
       output: unchanged(`${verb} has failed`),
     });
+  });
+
+  it.each([
+    ['step replace', 2],
+    ['exec commit', 1],
+  ])('after a new leader at %s has taken %d snapshots', async (effect, count) => {
+    const model = await Model.serving('17');
+    const { output } = await model.operate(load, input, [[effect, 'depose']]);
+    expect(model.effects.filter((each) => each === 'snapshot')).toHaveLength(count);
+    expect(output).toContain(
+      model
+        .home('db-17')!
+        .pool!.of('db-17')
+        .findLast(({ reason }) => reason === 'manual')!.id,
+    );
+  });
+
+  it('can be cancelled if its leader was lost just before the replacement', async () => {
+    expect(
+      await run([
+        ['step replace', 'depose'],
+        ['step replace', 'cancel'],
+      ]),
+    ).toMatchObject({ code: 1, changes: 'snapshot discard' });
   });
 
   it('asks again after a lost connection', async () => {

@@ -31,6 +31,8 @@ export type Faults = readonly (readonly [after: string, fault: 'depose' | 'cance
 
 export class Model extends OrderCluster {
   effects: string[] = [];
+  /** The steps whose checkpoint no majority confirms. */
+  unstored: readonly string[] = [];
   /** The output or the exit code of a verb. An Error is a lost connection. */
   scripts: Partial<Record<Verb, (container: string) => string | number | Error>> = {};
   readonly #clock = new ModelClock(this, (button) => this.round(button));
@@ -119,7 +121,7 @@ export class Model extends OrderCluster {
         step: (name, checkpoint) =>
           led(() => {
             saved = JSON.parse(JSON.stringify(checkpoint));
-          }, `step ${name}`),
+          }, `step ${name}`).then(() => (this.unstored.includes(name) ? new Promise<void>(() => {}) : undefined)),
         print: (_facts, ...more) => leads && lines.push(...more),
         warn: (line) => leads && lines.push(line),
         exec: ({ container }, argv) => {
@@ -160,6 +162,7 @@ export class Model extends OrderCluster {
     const usual: Partial<Record<Verb, string>> = {
       counts: 'orders\t5\n',
       export: 'rows',
+      committing: this.effects.includes('exec commit') ? 'begun' : '',
       stamp: `${this.nowMs / 1000}`,
     };
     const result = this.#runs(container)

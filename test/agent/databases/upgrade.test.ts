@@ -155,6 +155,26 @@ describe('an upgrade', () => {
     expect([(await run()).code, model.effects]).toEqual([1, []]);
   });
 
+  it('is undone although its checkpoints cannot be stored', async () => {
+    const { model, run } = await start();
+    model.unstored = ['compare', 'undo'];
+    expect(await run([['step compare', 'cancel']])).toMatchObject({ code: 1, outcome: old });
+  });
+
+  it('removes no volume if the old one serves again', async () => {
+    const { model, run } = await start();
+    const back = async () => {
+      await model.round({ ...model.upload(withVersion('17')), allowVersionChange: true });
+      await model.pass(20);
+    };
+    expect(
+      await run([
+        ['step retire', 'depose'],
+        ['step retire', back],
+      ]),
+    ).toMatchObject({ code: 4, outcome: 'pg17 web; db-17 db-18' });
+  });
+
   it('names a wrong field of its input', () => {
     expect(() => upgrade.read({ app: '../other' })).toThrow('"app"');
   });
@@ -174,6 +194,18 @@ describe('the return from an upgrade', () => {
       expect(await run([[effect, 'depose']])).toEqual([0, old]);
     },
   );
+
+  it.each([
+    ['step switch', 1, upgraded],
+    ['switch', 0, old],
+  ])('that is cancelled without a leader after %s ends with %d', async (effect, ...result) => {
+    expect(
+      await run([
+        [effect, 'depose'],
+        [effect, 'cancel'],
+      ]),
+    ).toEqual(result);
+  });
 
   it('is undone if it is cancelled before the switch', async () => {
     expect(

@@ -24,7 +24,9 @@ describe.each(installed(postgres, mariadb, mysql))('a load into $title', (engine
 
   it('continues after the upload, and replaces the data only once', async () => {
     const token = await server.upload(sleep(1) + dump(2));
+    expect(await ask(server, 'committing', [token])).toBe('');
     await Promise.all([1, 2].map(() => ask(server, 'commit', [token])));
+    expect(await ask(server, 'committing', [token])).toBe('begun\n');
     await server.sql('UPDATE t SET a = a + 1');
     await ask(server, 'commit', [token]);
     expect(await state()).toEqual(['3']);

@@ -167,6 +167,11 @@ do_commit() {
   join_job swap "$1"
 }
 
+do_committing() {
+  do_staged "$1" > /dev/null
+  ! has_begun swap "$1" || echo begun
+}
+
 do_discard() {
   while is_running staging "$1"; do
     drop "$1" 2> /dev/null || :

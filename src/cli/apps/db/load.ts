@@ -71,13 +71,13 @@ export async function load(
       input.destroy();
     });
   };
-  await ('lines' in source ? fetchFrom(server, token, source, limitBytes) : upload(...source)).catch(
-    async ({ message }: Error) => {
-      await ask(server, 'discard', [token]).catch(() => warn(leftoverText));
-      throw notLoaded(wish, message);
-    },
-  );
-  const code = await runOperation(session, operation, wish, { onInterrupt: 'cancel' });
+  const refuse = async (reason: string): Promise<never> => {
+    await ask(server, 'discard', [token]).catch(() => warn(leftoverText));
+    throw notLoaded(wish, reason);
+  };
+  const sent = 'lines' in source ? fetchFrom(server, token, source, limitBytes) : upload(...source);
+  await sent.catch(({ message }: Error) => refuse(message));
+  const code = await runOperation(session, operation, wish, { onInterrupt: 'cancel', onRefused: refuse });
   if (needsMigration(selected, database)) await noteMigration(session, selected);
   return code;
 }

@@ -52,7 +52,9 @@ export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'w
     if (running !== null) {
       if (running.title !== commandOf(from, options.undo)) throw busyError(running);
       session.report.note(`Following "${running.title}", which ${running.by} has started.`);
-      return followOperation(followerOf(session), running.id, shownIn(session));
+      // Ctrl-C must not cancel the work of somebody else.
+      const { onInterrupt: _, ...watching } = shownIn(session);
+      return followOperation(followerOf(session), running.id, watching);
     }
     requireIdle(from.view);
     const build = (): Promise<Source> => builtSource(workspace, from, options);

@@ -37,6 +37,8 @@ export interface FollowOptions extends Partial<Pick<Display, 'warn' | 'progress'
 export interface StartOptions extends FollowOptions {
   /** Cancels a running operation of the same kind that has another input, instead of being refused. */
   readonly replaces?: true;
+  /** Called before the command ends because the leader has refused the start. */
+  readonly onRefused?: (reason: string) => Promise<unknown>;
   /** Called before the command ends because no majority has confirmed the start. */
   readonly onUnconfirmed?: () => Promise<unknown>;
 }
@@ -68,6 +70,7 @@ export async function runOperation<Input, Checkpoint>(
     }
     if (refusal?.code !== 'busy' || !options.replaces || refusal.running.kind !== kind.name) {
       if (isObject(reply.value) && reply.value.unconfirmed === true) await options.onUnconfirmed?.();
+      if (reply.status >= 400 && reply.status < 500) await options.onRefused?.(errorOf(reply));
       const started = accepted(reply) as OperationSummary;
       if (started.id === id) return followOperation(session, id, options);
       // Ctrl-C must not cancel the work of somebody else.
