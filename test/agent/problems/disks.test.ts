@@ -18,6 +18,14 @@ function ofKeeper(more: Partial<KeeperList>) {
 }
 
 describe('the problems of a disk', () => {
+  it('name the limit of a database as its project does', () => {
+    const db = { volumes: ['db-17'], database: { engine: 'postgres', password: 'DB_PASSWORD' } };
+    const held = { apps: { shop: { release: 1, specs: { r1: { processes: { db } } } } } } as never;
+    const volumes = { 'shop/db-17': { live: { chargedBytes: mebibyte }, limitBytes: mebibyte } } as never;
+    const [found] = diskFindings({ apps: { host: [], router: [], state: null, held, kept: { pool, volumes } } });
+    expect(found?.advice).toContain('storage.db.limit');
+  });
+
   it.each([
     [[], 100, ['pool-full warning 0', 'disk-full /srv']],
     [[], 10, ['pool-full error 0', 'disk-full /srv']],
