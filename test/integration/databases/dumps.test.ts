@@ -37,6 +37,14 @@ describe.each(installed(postgres))('$title', (engine) => {
       expect([await server.load(file), await contents()], target).toEqual(['', before]);
   });
 
+  it('loads archives with a large schema', async () => {
+    await server.sql(
+      "SELECT format('CREATE VIEW v%s AS SELECT %L', n, repeat('x', 50000)) FROM generate_series(1, 100) n \\gexec",
+    );
+    for (const format of ['-Ft', '-Fc']) await server.load(await pgDump(format));
+    expect(await server.sql("SELECT count(*) FROM pg_views WHERE schemaname = 'public'")).toBe('100');
+  });
+
   it('loads SQL with --clean, and an archive that creates the schema public', async () => {
     await server.sql(schemaOf('postgres'));
     const before = await contents();
@@ -145,12 +153,16 @@ describe.each(installed(redis, valkey))('$title', (engine) => {
       sadd set a
       zadd sorted 1.5 a
       hset hash a b
+      hexpireat hash 4000000001 fields 1 a
       xadd stream 1-1 a b
       xgroup create stream readers 0
       function load "#!lua name=own\nredis.register_function('one', function() return 1 end)"
       select 3
       pfadd counted a`);
-    const contents = () => server.sql('debug digest\nexpiretime text\nxinfo groups stream\nfcall one 0\ndbsize');
+    const contents = () =>
+      server.sql(
+        'debug digest\nexpiretime text\nhexpiretime hash fields 1 a\nxinfo groups stream\nfcall one 0\ndbsize',
+      );
     const [before, file] = [await contents(), await server.dump('rdb')];
     await expect(server.load(nothing)).rejects.toThrow('it has no keys');
     await server.sql('flushall\nfunction flush\nset other 1');

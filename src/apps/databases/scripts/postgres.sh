@@ -98,6 +98,8 @@ restore_archive() {
   } | sed 's/.*/SELECT pg_temp.carry_over($stellwerk$&$stellwerk$);/' | restore_sql
   cat "$start" - | pg_restore -w --format="$format" -L "$start.list" --no-owner --no-privileges --no-tablespaces \
     --no-subscriptions --exit-on-error -d "$PGDATABASE"
+  # A tar archive ends with a script that pg_restore does not read.
+  cat > /dev/null
 }
 
 restore() { if [ "$format" = plain ]; then restore_sql; else restore_archive; fi; }

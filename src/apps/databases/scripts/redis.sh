@@ -22,10 +22,22 @@ do_ready() { ask ping > /dev/null; }
 do_login() { printf '%s\0' '' "$password" "$database"; }
 do_console() { exec "$client" -p "$port" ${database:+-n "$database"} "$@"; }
 
+is_idle() { ! info persistence '\(rdb_bgsave\|aof_rewrite\)_in_progress' | grep -q 1; }
+
+# Valkey 9 sends its client an older format, and fails if a field of a hash has an expiry. Its own file has all data.
+save_dump() {
+  # A server that never saves would load this file at a later start.
+  case $(config save)$(config appendonly) in *[0-9]* | *yes) ;; *) fail "$said" ;; esac
+  { await $$ is_idle && (ask bgsave) > /dev/null && await $$ is_idle; } || fail "$said"
+  [ "$(info persistence rdb_last_bgsave_status)" = ok ] || fail "$said"
+  saved=${file%/*}/$(config dbfilename)
+  ln -f "$saved" "$file"
+}
+
 do_dump() {
   file=$(config dir)/stellwerk-dump-$$.rdb
   trap 'rm -f "$file"' EXIT
-  said=$("$client" -p "$port" --rdb "$file" 2>&1) || fail "$said"
+  said=$("$client" -p "$port" --rdb "$file" 2>&1) || save_dump
   pack < "$file"
 }
 
