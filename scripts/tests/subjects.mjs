@@ -150,7 +150,7 @@ export const subjects = [
   ],
   [
     ['src/apps/databases/', 'src/agent/databases/', 'src/cli/apps/db/'],
-    ['deploy/databases', 'storage/backups'],
+    ['deploy/database', 'databases/', 'storage/backups'],
   ],
   [
     ['src/apps/router/', 'src/apps/certificates/'],

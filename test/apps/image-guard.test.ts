@@ -72,8 +72,8 @@ describe('the guard of images', () => {
         placed: () => ({ h1: ['/apps/shop/a'] }),
         state: () => ({ apps: { shop: { releases: [{ number: 1, images: 'a' }] } } }),
         peers: {
-          self: { hostname },
-          members: () => (hostname === 'h1' ? [] : [{ hostname: 'h1', addr: 'h1', liveness: 'alive' }]),
+          self: { id: hostname, hostname },
+          members: () => (hostname === 'h1' ? [] : [{ id: 'h1', hostname: 'h1', addr: 'h1', liveness: 'alive' }]),
         },
         http: {
           async postOnce(addr: string, _: string, body: unknown) {

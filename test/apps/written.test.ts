@@ -125,14 +125,19 @@ describe('a restart of instances that keep their files', () => {
 
 describe('the port for HTTP among several', () => {
   const target = { address: '', port: 4150, otherPorts: [4160, 4171], check: 'tcp', domain: '' };
-  const judge = (first: string | null) =>
+  const judge = (first: string | null, code?: 'other-protocol') =>
     judgePorts(target, async ({ port, check }) => {
       const problem = port === 4150 ? first : port === 4160 ? 'fails with ECONNREFUSED' : null;
-      return problem === null && check === '/' ? { status: 404 } : { problem: problem ?? '' };
+      return problem === null && check === '/'
+        ? { status: 404 }
+        : { problem: problem ?? '', ...(code && port === 4150 && { code }) };
     });
 
   it('is the first one if that answers, and another one if the first speaks another protocol', async () => {
-    expect([await judge(null), await judge('does not answer in HTTP/1')]).toMatchObject([null, { httpPort: 4171 }]);
+    expect([await judge(null), await judge('does not answer in HTTP/1', 'other-protocol')]).toMatchObject([
+      null,
+      { httpPort: 4171 },
+    ]);
   });
 
   it('is only suggested if the first one is silent', async () => {
