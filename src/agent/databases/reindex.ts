@@ -5,7 +5,7 @@ import { selectIn } from '../../apps/databases/select.ts';
 import { appNamePattern } from '../../apps/model/names.ts';
 import { checked, text } from '../../base/checks.ts';
 import { exits } from '../../client/exits.ts';
-import type { OperationKind } from '../operations/kind.ts';
+import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import { isName } from './change.ts';
 import { ask, serverOf } from './server.ts';
 
@@ -33,7 +33,9 @@ export const reindex: OperationKind<Reindex, true> = {
       ({ message }: Error) => {
         const duplicates = `If a key is duplicated, remove the surplus rows in "stellwerk db console ${title}". The index may hide them, so begin with:  SET enable_indexscan = off; SET enable_bitmapscan = off;`;
         const lines = signal.aborted ? ['interrupted'] : [message, duplicates];
-        throw new Error([...lines, `No row has changed. To complete it:  stellwerk db reindex ${title}`].join('\n'));
+        throw new (signal.aborted ? Cancelled : Error)(
+          [...lines, `No row has changed. To complete it:  stellwerk db reindex ${title}`].join('\n'),
+        );
       },
     );
     context.print(

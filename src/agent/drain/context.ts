@@ -45,8 +45,11 @@ export function drainOf(context: OperationContext<Checkpoint>, input: DrainInput
   let checkpoint = context.saved ?? {};
   async function requireWanted(): Promise<void> {
     const drained = await fetchedOrNull(cluster, '/v1/drained');
-    if (isObject(drained) && !Object.hasOwn(drained, host)) throw new Error(`${host} is no longer drained.`);
-    if (signal.aborted) throw new Cancelled(`${errorText(signal.reason)}. ${interruptedText(host)}`);
+    if (isObject(drained) && !Object.hasOwn(drained, host)) throw new Cancelled(`${host} is no longer drained.`);
+    if (signal.aborted)
+      throw new Cancelled(
+        `${errorText(signal.reason)}. ${interruptedText(host)}\nAnother drain may have taken its place, so first see:  stellwerk operations`,
+      );
   }
   return {
     ...{ ...context, ...input, saved: checkpoint, requireWanted },

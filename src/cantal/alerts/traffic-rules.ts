@@ -16,7 +16,7 @@ const rules: readonly TrafficRule[] = [
     forMs: 30_000,
     severity: 'error',
     message: '{{ $labels.app }} answers {{ $value | humanizePercentage }} of its requests with a status of 500 or more',
-    advice: advice`Read its log: ${stellwerk('logs', '{{ $labels.app }}')}. If the release that serves now caused it: ${stellwerk('rollback', '{{ $labels.app }}')}`,
+    advice: advice`Read its log: ${stellwerk('logs', '{{ $labels.app }}')}. A move or a restart in the last 5 minutes counts too: ${stellwerk('events', '{{ $labels.app }}')}. If the release that serves now caused it: ${stellwerk('rollback', '{{ $labels.app }}')}`,
     match: (app, { errorShare }) => (errorShare === null ? null : { labels: { app }, value: errorShare }),
   },
   {

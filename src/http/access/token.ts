@@ -82,7 +82,7 @@ export function grantOf({ role, schedulerRoles, logs, sees }: Grant): Grant {
 }
 
 export const doubtText =
-  'this host has just booted, and has not yet heard from another one who may still log in. Try again, or ask another host. Root on this host has access';
+  'this host has just booted, and has not yet heard from another one who may still log in. Ask another host. If this lasts, this host was probably removed or has outdated keys. Root on this host has access';
 
 /** Null: it is still valid. */
 export function expiryText(

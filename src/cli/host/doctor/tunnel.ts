@@ -81,7 +81,7 @@ function peersFinding(status: TunnelStatus | undefined, table: Peers | null): Fi
     available: false,
     detail: `the tunnel has had no handshake with ${silent.join(', ')}`,
     fix: adviceText(
-      advice`open UDP ${String(tunnelPort)} between the hosts, also in the firewall of the provider. If it is open, run there: ${stellwerk('doctor')}`,
+      advice`unless ${stellwerk('status')} says that this host was removed, open UDP ${String(tunnelPort)} between the hosts, also in the firewall of the provider. If it is open, run there: ${stellwerk('doctor')}`,
     ),
   };
 }
