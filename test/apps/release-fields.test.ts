@@ -36,6 +36,7 @@ const web: Complete<ReleaseProcess> = {
   ...program,
   plainImage: 'a0',
   database: {
+    followsImage: true,
     engine: 'postgres',
     version: '17',
     password: 'DB_PASSWORD',

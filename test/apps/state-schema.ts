@@ -153,6 +153,7 @@ const releaseProcess = record<ReleaseProcess>({
   plainImage: optional(text),
   database: optional(
     record<At<ReleaseProcess, 'database'>>({
+      followsImage: flag,
       engine: text,
       version: optional(text),
       password: optional(text),

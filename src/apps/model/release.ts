@@ -224,6 +224,8 @@ export interface DatabaseFacts {
   readonly password?: string;
   /** With `password`: the options of its image and the user's own `args`, which the server may need to open its files. */
   readonly args?: readonly string[];
+  /** Its image has no digest, and it runs with whatever options that image has. Version 0.4.0 has left them out. */
+  readonly followsImage?: true;
   /** With `password`: the variables that name the user and the database. The image reads them only at its first start. */
   readonly environ?: Readonly<Record<string, string>>;
 }

@@ -26,8 +26,19 @@ describe('the options in the command of a database image', () => {
     );
   });
 
-  it('do not restart a database that runs without them', async () => {
+  it('follow each change of an image without a digest', async () => {
+    let serving: Partial<Release> | undefined;
+    for (const words of [['postgres'], preload, [...preload, '-c', 'cron.database_name=app']]) {
+      const { content, line } = await built('postgres:16', words, serving);
+      expect(line).toContain(`${words.join(' ')} --shared_buffers`);
+      serving = content;
+    }
+  });
+
+  it('do not restart a database that version 0.4.0 has started without them', async () => {
     const before = await built('postgres:16', ['postgres']);
+    Reflect.deleteProperty(before.content.processes.db!.database!, 'followsImage');
+    expect((await built('postgres:16', ['postgres'], before.content)).content).toEqual(before.content);
     const { line, warnings } = await built('postgres:16', preload, before.content);
     expect([line, warnings[0]]).toEqual([before.line, expect.stringContaining('vectors.so')]);
   });

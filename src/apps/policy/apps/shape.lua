@@ -104,7 +104,7 @@ local release = record {
   processes = map(name, program {
     instances = optional(whole(0, shape.most_instances)),
     plainImage = optional(id),
-    database = optional(record { engine = name, version = optional(id), password = optional(variable), args = optional(list(text('', 65536))), environ = optional(map(variable, text('', 65536))) }),
+    database = optional(record { engine = name, version = optional(id), password = optional(variable), followsImage = flag, args = optional(list(text('', 65536))), environ = optional(map(variable, text('', 65536))) }),
     autoscale = optional(autoscale),
     priority = optional(whole(-constants.max_priority, constants.max_priority)),
     rebalance = off,

@@ -389,6 +389,8 @@
 ---@field password? string
 --- With `password`: the options of its image and the user's own `args`, which the server may need to open its files.
 ---@field args? string[]
+--- Its image has no digest, and it runs with whatever options that image has. Version 0.4.0 has left them out.
+---@field followsImage? true
 --- With `password`: the variables that name the user and the database. The image reads them only at its first start.
 ---@field environ? table<string, string>
 

@@ -1,5 +1,6 @@
 // The image of a database may need the options of its own command, for example to preload an extension.
 import { posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { engineNamed } from '../../databases/engines.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import type { BuildContext, Source } from '../sources/source.ts';
@@ -23,17 +24,18 @@ export function withImageOptions(
   const { run: lead } = engine.settings(engine.memoryBytes);
   const words = keys.run?.kind === 'words' ? keys.run.words : [];
   const hasOwnRun = keys.run && !lead?.every((word, index) => words[index] === word);
-  if (options.length === 0 || hasOwnRun) return declared;
+  if (hasOwnRun) return declared;
 
-  const hasOptions = (args: readonly string[] = []): boolean => options.every((option) => args.includes(option));
   const old = ((project.stage === undefined && ofProduction) || serving)?.processes[name];
-  if (hasOptions(database.args)) return declared;
-  // Version 0.4.0 has left them out, and they would restart the server.
-  if (
-    old?.database?.version === database.version &&
-    old.pulled === pulledOf(declared, source).pulled &&
-    !hasOptions(old.database.args)
-  ) {
+  const { pulled } = pulledOf(declared, source);
+  // Version 0.4.0 has left them out, and they would restart a server that is otherwise the same.
+  const staysWithout =
+    old?.database !== undefined &&
+    !old.database.followsImage &&
+    isDeepStrictEqual([old.database.version, old.pulled, old.database.args], [database.version, pulled, database.args]);
+  const facts = pulled !== undefined || staysWithout ? database : { ...database, followsImage: true as const };
+  if (options.every((option) => database.args?.includes(option))) return { ...declared, database: facts };
+  if (staysWithout) {
     warn(
       `${name} runs without the options of its image. To restart it with them, begin its args with:  ${JSON.stringify(options)}`,
     );
@@ -45,6 +47,6 @@ export function withImageOptions(
   return {
     ...declared,
     keys: { ...keys, ...command },
-    database: { ...database, args: [...options, ...(database.args ?? [])] },
+    database: { ...facts, args: [...options, ...(database.args ?? [])] },
   };
 }
