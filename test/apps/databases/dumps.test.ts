@@ -92,6 +92,15 @@ it('a view loses the name of its own database', async () => {
   expect(await adapt('mysql', `USE \`shop\`;${view('shop.')}`)).toBe(view(''));
 });
 
+it.each([
+  "/* don't change */ UPDATE ~a SET url = 'https://shop.example.com/'",
+  "SELECT EXTRACT(YEAR FROM shop.created), TRIM(lower('X') FROM shop.name), TRIM(')' FROM shop.name) FROM ~shop",
+  'SELECT SUBSTRING(~a.b FROM ~a.c), TRIM((SELECT b FROM ~a)), ~plus(1, shop.id) FROM ~a AS x, ~shop ORDER BY b, shop.id',
+])('a routine loses its database only at each ~ of: %s', async (body) => {
+  const routine = (own: string) => `CREATE PROCEDURE p() ${body.replaceAll('~', own)};`;
+  expect(await adapt('mysql', `USE shop;${routine('shop.')}`)).toBe(routine(''));
+});
+
 it('a dump of another engine, or no dump, is refused by its first bytes', () => {
   expect(formatOf(postgres, Buffer.from('PGDMP\x01\x0f\0'))).toBe('custom');
   expect(() => formatOf(mariadb, Buffer.from('--\n-- PostgreSQL database dump\n'))).toThrow('dump of PostgreSQL');

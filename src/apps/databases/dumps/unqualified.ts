@@ -1,13 +1,20 @@
 // A dump of MySQL or MariaDB may write its database before the names of its objects. The database has another name here.
 
 const name = String.raw`(?:\x60(?:[^\x60]|\x60\x60)+\x60|[\w$\x80-\xff]+)`;
-const text = String.raw`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|(?:--\s|#)[^\n]*`;
+const text = String.raw`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|(?:--\s|#)[^\n]*|/\*(?!M?!).*?\*/`;
+/** In these functions, a column follows the word. */
+const from = String.raw`FROM(?<!\b(?:EXTRACT|TRIM|SUBSTR|SUBSTRING|MID)\s*\((?:'[()]'|[^()]|\([^()]*\))*)`;
+const nextTable = String.raw`,(?=\s*${name}\.)(?<=\b(?:${from}|UPDATE)\s(?:\s*${name}(?:\.${name})?(?:\s+AS)?(?:\s+${name})?\s*,)+)\s*`;
 /** Elsewhere, the first of two names is a table, which may be named like its database. */
 const lead = [
-  'TABLES?|EXISTS|INTO|REFERENCES|FROM|JOIN|(?<!KEY\\s)UPDATE(?!\\s+ON\\s)|VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT|SEQUENCE|CALL',
+  from,
+  'TABLES?|EXISTS|INTO|REFERENCES|JOIN|(?<!KEY\\s)UPDATE(?!\\s+ON\\s)|VIEW|TRIGGER|PROCEDURE|FUNCTION|EVENT|SEQUENCE|CALL',
   String.raw`(?:NEXT|LAST|SET)VAL|VALUE\s+FOR|(?:INSERT|UPDATE|DELETE|INDEX\s+${name})\s+ON`,
 ].join('|');
-const marks = new RegExp(String.raw`${text}|((?:${lead})[\s(]+)(${name})\.|(${name})\.(?=${name}\.)|${name}`, 'gis');
+const marks = new RegExp(
+  String.raw`${text}|((?:${lead})[\s(]+|${nextTable})(${name})\.|(${name})\.(?=${name}[.(])|${name}`,
+  'gis',
+);
 const rows = /^(?:INSERT|REPLACE)\s[^'"]*?(?:\bVALUES\b|['"])/i;
 
 function unquoted(identifier: string): string {
