@@ -3,28 +3,50 @@
 import type { CheckCommand, ReleaseProcess } from '../model/release.ts';
 import { type Engine, passwordMark } from './engine.ts';
 import { engineNamed, isEntry } from './engines.ts';
+import { accountWithPassword, unlogged } from './mysql.ts';
 
-/** A server that has any database of a user was set up, and an empty database would hide the loss of the app's own. */
-const postgres = String.raw`PGPASSWORD=$POSTGRES_PASSWORD psql -Xqw -v ON_ERROR_STOP=1 -h 127.0.0.1 -U "$POSTGRES_USER" -d template1 \
-  -v name="$POSTGRES_DB" -v method="$POSTGRES_HOST_AUTH_METHOD" > /dev/null << 'SQL'
-SELECT count(*) = 0 AS is_new FROM pg_database WHERE oid > 16383 \gset
+const completedMark = 'stellwerk-first-start-completed';
+
+/** The line for the log of the database, if this output is that of a check that has completed its first start. */
+export function completionNote(output: string): string | undefined {
+  return output.includes(completedMark)
+    ? 'the first start had ended early, so the host has created the database and its login. The scripts in /docker-entrypoint-initdb.d have not run. If you need them, pass their SQL to "stellwerk db console".'
+    : undefined;
+}
+
+/**
+ * On a server that was set up, an empty database would hide the loss of the app's own. Such a server has a database of a
+ * user, or it has served and has had any object. Version 0.4.0 has also let unfinished ones serve.
+ */
+const postgres = String.raw`PGPASSWORD=$POSTGRES_PASSWORD psql -XqwAt -v ON_ERROR_STOP=1 -h 127.0.0.1 -U "$POSTGRES_USER" -d template1 \
+  -v name="$POSTGRES_DB" -v method="$POSTGRES_HOST_AUTH_METHOD" << 'SQL'
+SELECT count(*) = 0 AND (pg_stat_file('stellwerk-needs', true) IS NULL OR (pg_control_checkpoint()).next_oid <= 16384) AS is_new
+FROM pg_database WHERE oid > 16383 \gset
 \if :is_new
 SELECT format('COPY (SELECT %L) TO PROGRAM %L', 'host all all all ' || coalesce(nullif(:'method', ''), current_setting('password_encryption')),
-  'cat >> pg_hba.conf'), 'SELECT pg_reload_conf()'
+  'cat >> pg_hba.conf'), 'SELECT ''${completedMark}'' FROM pg_reload_conf()'
 WHERE NOT EXISTS (SELECT FROM pg_hba_file_rules WHERE address NOT IN ('127.0.0.1', '::1')) \gexec
-SELECT format('CREATE DATABASE %I', :'name') WHERE :'name' NOT IN (SELECT datname FROM pg_database UNION SELECT '') \gexec
+SELECT format('CREATE DATABASE %I', :'name'), 'SELECT ''${completedMark}'''
+WHERE :'name' NOT IN (SELECT datname FROM pg_database UNION SELECT '') \gexec
 \endif
 SQL`;
 
-/** The check then gives the account its password and its rights. The server of the entry point does not listen on TCP. */
+/** The new files of MariaDB have further accounts for root, without a password. */
+const dropRoots = `SELECT CONCAT('DROP USER root@', QUOTE(host), ';') FROM mysql.user
+WHERE user = 'root' AND host NOT IN ('localhost', '$MYSQL_ROOT_HOST') AND authentication_string = ''`;
+
+/** The check then gives the account its rights. The server of the entry point does not listen on TCP. */
 function mysql(client: string): string {
-  const root = `MYSQL_PWD=$MYSQL_ROOT_PASSWORD ${client} -u root -NBe`;
-  return `[ "$(${root} "SELECT @@skip_networking + COUNT(*) FROM mysql.user WHERE user = '$MYSQL_USER'" 2> /dev/null)" != 0 ] ||
-${root} "CREATE DATABASE IF NOT EXISTS \\\`$MYSQL_DATABASE\\\`; CREATE USER '$MYSQL_USER'@'%'"`;
+  const root = `MYSQL_PWD=$MYSQL_ROOT_PASSWORD ${client} -u root -NB`;
+  const create = `CREATE DATABASE IF NOT EXISTS \\\`$MYSQL_DATABASE\\\`; CREATE USER ${accountWithPassword}`;
+  return `[ "$(${root} -e "SELECT @@skip_networking + COUNT(*) FROM mysql.user WHERE user = '$MYSQL_USER'" 2> /dev/null)" != 0 ] || {
+drops=$(${root} -e "${dropRoots}") && printf '%s\\n' "${unlogged}; $drops ${create}" | ${root} && echo ${completedMark}
+}`;
 }
 
-function completionOf({ family, name }: Engine): string | undefined {
-  return { postgres, mysql: mysql(name), redis: undefined }[family];
+function completionOf({ family, name }: Engine, version: string | undefined): string | undefined {
+  // Version 9 lacks the conditions of psql, and the view of the rules.
+  return { postgres: Number(version) < 10 ? undefined : postgres, mysql: mysql(name), redis: undefined }[family];
 }
 
 export function checkWithCompletion({
@@ -32,7 +54,7 @@ export function checkWithCompletion({
   checkCommand,
 }: Pick<ReleaseProcess, 'database' | 'checkCommand'>): CheckCommand | undefined {
   const engine = isEntry(database) ? engineNamed(database?.engine) : undefined;
-  const completion = engine && completionOf(engine);
+  const completion = engine && completionOf(engine, database?.version);
   if (checkCommand === undefined || completion === undefined) return checkCommand;
   const script = `[ -e ${passwordMark} ] || {\n${completion}\n} && exec "$@"`;
   return { ...checkCommand, words: ['sh', '-c', script, 'sh', ...checkCommand.words] };

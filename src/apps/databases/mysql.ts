@@ -2,12 +2,15 @@ import { type Engine, mebibyte, type ServerSettings, shareOf } from './engine.ts
 
 const gibibyte = 1024 * mebibyte;
 
+// Parts of statements, for double quotes of the shell.
+const account = `\\\`$MYSQL_USER\\\`@'%'`;
+export const accountWithPassword = `${account} IDENTIFIED BY '$(printf %s "$MYSQL_PASSWORD" | sed "s/[\\\\']/&&/g")'`;
+/** The password must not reach a log in the volume. */
+export const unlogged = 'SET sql_log_bin = 0, sql_log_off = 1';
+
 /** Names that begin like the database also belong to the app, because Rails creates such ones. */
 function scriptsFor(client: string): Pick<ServerSettings, 'setPassword' | 'check'> {
-  const account = `\\\`$MYSQL_USER\\\`@'%'`;
-  const password = `$(printf %s "$MYSQL_PASSWORD" | sed "s/[\\\\']/&&/g")`;
-  // The password must not reach a log in the volume.
-  const statements = `SET sql_log_bin = 0, sql_log_off = 1; ALTER USER ${account} IDENTIFIED BY '${password}'; GRANT ALL ON \\\`$MYSQL_DATABASE%\\\`.* TO ${account}`;
+  const statements = `${unlogged}; ALTER USER ${accountWithPassword}; GRANT ALL ON \\\`$MYSQL_DATABASE%\\\`.* TO ${account}`;
   // The server of the entry point, which creates the database, does not listen on TCP.
   const listens = `${client}${client === 'mysql' ? '' : '-'}admin -h 127.0.0.1 ping > /dev/null 2>&1`;
   return {

@@ -2,7 +2,7 @@ import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
-import { checkWithCompletion } from '../databases/first-start.ts';
+import { checkWithCompletion, completionNote } from '../databases/first-start.ts';
 import { comparedImageOf, fitCall, fitTimeoutMs } from '../databases/fit.ts';
 import { sandboxOf } from '../model/names.ts';
 import { programIn } from '../model/programs.ts';
@@ -14,7 +14,7 @@ import type { Checker, CheckTarget } from './checker.ts';
 import type { InstanceFacts } from './facts.ts';
 import { type CheckedProcess, commandOf, instanceFacts, isAdmitted, needsNoPort, portOf } from './instance-facts.ts';
 import { portWaitMs, preferredWaitMs } from './port-wait.ts';
-import { runCommand } from './run-command.ts';
+import { type CommandEnd, runCommand } from './run-command.ts';
 import { sleepFacts } from './sleep.ts';
 import type { VerdictSender } from './verdict-sender.ts';
 
@@ -121,9 +121,18 @@ function checkTarget(
   const { phase, pid, network, startedAtMs } = container;
   if (phase !== 'running' || !pid || !network || !process) return null;
   const [port, given] = [portOf(container, process, Date.now()), commandOf(container, process)];
-  // The output only explains a failure that is reported anyway.
+  // The result of a check does not depend on its log.
   const log = (text: string): void => void tree.logCheck(name, text).catch(() => {});
-  const command = given && { ...given, run: () => runCommand(tree, name, given), ...(process.hidesOutput && { log }) };
+  const noted = (end: CommandEnd): CommandEnd => {
+    const note = 'output' in end && completionNote(end.output);
+    if (note) log(note);
+    return end;
+  };
+  const command = given && {
+    ...given,
+    run: () => runCommand(tree, name, given).then(noted),
+    ...(process.hidesOutput && { log }),
+  };
   if (port !== null) {
     const otherPorts = instance.was_ready || instance.target ? undefined : process.otherPorts;
     const probe = { address: network.address, port, otherPorts, ...request, check: process.check };

@@ -1,4 +1,4 @@
-// Writes the problem of a check into the log of its instance. The agent does this if the text may quote a secret.
+// Writes a note or the problem of a check into the log of its instance. A problem goes there if its text may quote a secret.
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import { isObject, type Json } from '../../base/json.ts';
 import { instanceLogOf } from '../logs/instance-log.ts';

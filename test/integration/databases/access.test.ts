@@ -2,8 +2,9 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { ask } from '../../../src/agent/databases/server.ts';
 import { afterPassword, type Engine } from '../../../src/apps/databases/engine.ts';
-import { checkWithCompletion } from '../../../src/apps/databases/first-start.ts';
+import { checkWithCompletion, completionNote } from '../../../src/apps/databases/first-start.ts';
 import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
 import { until } from '../../support/until.ts';
@@ -15,8 +16,8 @@ function started(engine: Engine, ...args: readonly string[]): Promise<LocalServe
   return server.start(args);
 }
 
-/** The first check after a start. */
-function check(server: LocalServer): Promise<Buffer> {
+/** The first check after a start. Returns its note for the log. */
+async function check(server: LocalServer): Promise<string | undefined> {
   const { setPassword = '', check } = server.engine.settings(2 ** 29);
   const checkCommand = {
     words: ['sh', '-c', afterPassword(setPassword, check)],
@@ -25,9 +26,10 @@ function check(server: LocalServer): Promise<Buffer> {
     retries: 1,
   };
   rmSync(join(server.folder, 'has-password'), { force: true });
-  return server.run(
+  const output = await server.run(
     ...checkWithCompletion({ database: { engine: server.engine.name, password: 'DB_PASSWORD' }, checkCommand })!.words,
   );
+  return completionNote(`${output}`);
 }
 
 describe('after a first start that has only created the files', () => {
@@ -39,21 +41,43 @@ describe('after a first start that has only created the files', () => {
         'postgres',
       );
     await server.sql('DROP DATABASE app', 'postgres');
-    await check(server);
+    expect(await check(server)).toContain('initdb.d have not run');
     expect(await state()).toBe('scram-sha-256\napp');
     await server.sql('ALTER DATABASE app RENAME TO other', 'postgres');
-    await check(server);
+    expect(await check(server)).toBeUndefined();
     expect(await state()).toBe('scram-sha-256\nother');
+  });
+
+  it.each(installed(postgres))('$title gets it also if it has served, but not after its loss', async (engine) => {
+    const server = new LocalServer(engine);
+    onTestFinished(() => server.stop());
+    await ask(await server.startBare(), 'fit', ['image', 'serves']);
+    // Each restart makes a checkpoint.
+    await server.sql('CHECKPOINT', 'postgres');
+    await check(server);
+    await server.sql('DROP DATABASE app; CHECKPOINT', 'postgres');
+    await check(server);
+    await expect(server.sql('')).rejects.toThrow('"app" does not exist');
+  });
+
+  it('PostgreSQL 9 keeps its check', () => {
+    const checkCommand = { words: ['true'], intervalMs: 0, timeoutMs: 0, retries: 1 };
+    const database = { engine: 'postgres', version: '9', password: 'DB_PASSWORD' };
+    expect(checkWithCompletion({ database, checkCommand })).toBe(checkCommand);
   });
 
   it.each(installed(mariadb, mysql))('$title gets its database and its account', async (engine) => {
     const server = await started(engine);
     const asApp = (sql: string) =>
-      server.run(engine.name, '-h', '127.0.0.1', '-u', 'app', '-psecret', '-NBe', sql, 'app');
+      server.run(engine.name, '-h', '127.0.0.1', '-u', 'app', `-p${server.env.MYSQL_PASSWORD}`, '-NBe', sql, 'app');
+    // Debian's core package of MariaDB has no plugins.
+    if (engine === mysql) await server.sql("INSTALL COMPONENT 'file://component_validate_password'");
     await server.sql('DROP DATABASE app; DROP USER app', 'mysql');
-    await check(server);
+    server.env.MYSQL_PASSWORD = "It's 1 $ecret";
+    expect(await check(server)).toContain('initdb.d have not run');
+    expect(await server.sql("SELECT host FROM mysql.user WHERE user = 'root'")).toBe('localhost');
     await asApp('CREATE TABLE t AS SELECT 1');
-    await check(server);
+    expect(await check(server)).toBeUndefined();
     expect(`${await asApp('SELECT * FROM t')}`).toBe('1\n');
   });
 });

@@ -60,7 +60,16 @@ export class LocalServer implements Server {
   }
 
   /** `limit` is the size of its volume. */
-  async start(args: readonly string[] = [], limit = '2G'): Promise<this> {
+  async start(args: readonly string[] = [], limit?: string): Promise<this> {
+    await this.startBare(args, limit);
+    if (this.engine.family === 'postgres') await this.sql('CREATE DATABASE app', 'postgres');
+    if (this.engine.family === 'mysql')
+      await this.sql("CREATE DATABASE app; CREATE USER app IDENTIFIED BY 'secret'; GRANT ALL ON app.* TO app", 'mysql');
+    return this;
+  }
+
+  /** Without the database and the account of the app. */
+  async startBare(args: readonly string[] = [], limit = '2G'): Promise<this> {
     const { engine, folder, data, env } = this;
     this.port = await freePort();
     chmodSync(folder, 0o777);
@@ -91,9 +100,6 @@ export class LocalServer implements Server {
         ),
       { limitMs: 120_000, tell: () => log },
     );
-    if (engine.family === 'postgres') await this.sql('CREATE DATABASE app', 'postgres');
-    if (engine.family === 'mysql')
-      await this.sql("CREATE DATABASE app; CREATE USER app IDENTIFIED BY 'secret'; GRANT ALL ON app.* TO app", 'mysql');
     return this;
   }
 
@@ -122,7 +128,7 @@ export class LocalServer implements Server {
       ];
     if (engine.family === 'postgres') {
       Object.assign(env, { PGDATA: data, PGPORT: `${port}` });
-      run('initdb', '-U', 'postgres', '--no-sync', '--locale=C', '-E', 'UTF8');
+      run('initdb', '-U', 'postgres', '-N', '--locale=C', '-E', 'UTF8');
       return ['-k', folder, '-h', '127.0.0.1'];
     }
     const [socket, common] = [join(folder, 'socket'), ['--no-defaults', `--datadir=${data}`]];
