@@ -46,9 +46,10 @@ export function originOf({ family, scheme, port }: Engine, text: string): Origin
 function optionsOf(family: Engine['family'], { protocol, searchParams }: URL): string {
   if (family === 'redis') return ['rediss:', 'valkeys:'].includes(protocol) ? '--tls' : '';
   const all = [...searchParams];
-  const tls = all.find(([name]) => /^(?:ssl(?:[-_]?mode|accept)?|tls|usessl)$/i.test(name))?.[1] ?? 'false';
-  const wantsTls = !/^(?:false|0|disable|prefer|allow)/i.test(tls);
-  if (family === 'mysql') return !wantsTls ? '' : /^verify|strict/i.test(tls) ? 'VERIFY_IDENTITY' : 'REQUIRED';
+  const tls = all.flatMap(([name, value]) => (/^(?:ssl(?:[-_]?mode|accept)?|tls|usessl)$/i.test(name) ? value : []));
+  const wantsTls = tls.some((value) => !/^(?:false|0|disable|prefer|allow)/i.test(value));
+  const verifies = tls.some((value) => /^verify|strict/i.test(value));
+  if (family === 'mysql') return verifies ? 'VERIFY_IDENTITY' : wantsTls ? 'REQUIRED' : '';
   const known = all.flatMap(([name, value]) => (ofLibpq.test(name) ? `${name}=${encodeURIComponent(value)}` : []));
   return ['connect_timeout=20', ...(wantsTls ? ['sslmode=require'] : []), ...known].join('&');
 }

@@ -12,6 +12,7 @@ it.each([
   ],
   ['postgresql://[::1]:6000/shop?user=u&password=secret', postgres, '::1 6000 u secret shop connect_timeout=20'],
   ['mysql2://u:secret@old.test/shop?ssl-mode=REQUIRED', mysql, 'old.test 3306 u secret shop REQUIRED'],
+  ['mysql://u:secret@h/shop?useSSL=true&sslMode=VERIFY_IDENTITY', mysql, 'h 3306 u secret shop VERIFY_IDENTITY'],
   ['rediss://:secret@old.test\n', valkey, 'old.test 6379  secret  --tls'],
 ])('the title of %s has no password', (url, engine, lines) => {
   expect(originOf(engine, url)).toEqual({

@@ -73,6 +73,17 @@ describe.each(installed(postgres))('$title', (engine) => {
     },
   );
 
+  it.each(['plain', 'custom'])('keeps a setting of several lines in %s, and quotes no refused one', async (format) => {
+    await server.sql(`CREATE TABLE t (); ALTER DATABASE app SET app.key = 'ü'';\n"two\n';
+      UPDATE pg_db_role_setting SET setconfig = setconfig || '{work_mem=secret}'`);
+    const file = await server.dump(format);
+    await empty();
+    expect(await server.load(file)).toBe(
+      'The setting work_mem is left out: the server refuses it with the error code 22023.\n',
+    );
+    expect(JSON.parse(await server.sql("SELECT to_json(current_setting('app.key'))"))).toBe(`ü';\n"two\n`);
+  });
+
   it.each(['-Fp', '-Fc', '-Ft'])('refuses a dump without tables in %s', async (format) => {
     await server.sql('CREATE EXTENSION citext');
     await expect(server.load(await pgDump(format))).rejects.toThrow('it creates no table');

@@ -1,11 +1,16 @@
 // `db load --from`, between two servers.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 import { ask } from '../../../src/agent/databases/server.ts';
 import { fetchFrom } from '../../../src/agent/databases/stage.ts';
+import type { Engine } from '../../../src/apps/databases/engine.ts';
 import { engines } from '../../../src/apps/databases/engines.ts';
+import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
 import { originOf } from '../../../src/apps/databases/origin.ts';
 import { installed, LocalServer } from './local-server.ts';
 
@@ -46,3 +51,60 @@ it.each(installed(...engines))(
     expect(await contents(own)).toBe(await contents(old));
   },
 );
+
+function started(engine: Engine): Promise<LocalServer> {
+  const server = new LocalServer(engine);
+  onTestFinished(() => server.stop());
+  return server.start();
+}
+
+async function copyShop(server: LocalServer, token: string, query = ''): Promise<void> {
+  await fetchFrom(server, token, originOf(server.engine, `mysql://u1:secret@127.0.0.1:${server.port}/shop${query}`));
+  await ask(server, 'commit', [token]);
+}
+
+const shop = `CREATE USER u1 IDENTIFIED BY 'secret'; GRANT ALL ON *.* TO u1; CREATE DATABASE shop; USE shop;
+  CREATE TABLE audit (a text); CREATE TABLE t (a text);
+  CREATE TRIGGER link BEFORE INSERT ON t FOR EACH ROW SET NEW.a = 'https://shop.example.com'`;
+
+it.each(installed(mariadb, mysql))('$title refuses programs that name their former database', async (engine) => {
+  const server = await started(engine);
+  await server.sql(shop);
+  await copyShop(server, 'a');
+  const heads = ['TRIGGER p AFTER INSERT ON t FOR EACH ROW', 'PROCEDURE p()', "EVENT p ON SCHEDULE AT '2037-01-01' DO"];
+  for (const [index, head] of heads.entries()) {
+    await server.sql(`CREATE ${head} INSERT INTO\n\`shop\`.audit VALUES ('a')`, 'shop');
+    await expect(copyShop(server, `b${index}`)).rejects.toThrow(/^the \w+ p contains "shop\."/);
+    await server.sql(`DROP ${head.split(' ')[0]} p`, 'shop');
+  }
+  expect(await server.sql('INSERT INTO t VALUES (1); SELECT a FROM t')).toBe('https://shop.example.com');
+});
+
+it.each(installed(mysql))('$title verifies the certificate of the other server', async (engine) => {
+  const server = await started(engine);
+  const pem = join(server.folder, 'own.pem');
+  const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=old -addext subjectAltName=IP:127.0.0.1'.split(' ');
+  execFileSync('openssl', [...request, '-keyout', pem, '-out', pem], { stdio: 'pipe' });
+  chmodSync(pem, 0o644);
+  await server.sql(
+    `${shop}; SET GLOBAL ssl_ca = '${pem}', ssl_cert = '${pem}', ssl_key = '${pem}'; ALTER INSTANCE RELOAD TLS`,
+  );
+  await expect(copyShop(server, 'a', '?sslaccept=strict')).rejects.toThrow('certificate verify failed');
+  server.env.SSL_CERT_FILE = pem;
+  await copyShop(server, 'b', '?sslaccept=strict');
+  expect(await server.sql('SHOW TABLES')).toBe('audit\nt');
+});
+
+it.each(installed(...engines))('$title discards the copy of a server that hangs', async (engine) => {
+  const server = await started(engine);
+  const silent = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void silent.close());
+  await once(silent, 'listening');
+  const connected = once(silent, 'connection');
+  const url = `${engine.scheme}://u:p@127.0.0.1:${(silent.address() as AddressInfo).port}/0?connect_timeout=0`;
+  await fetchFrom(server, 'a', originOf(engine, url));
+  const [socket] = await connected;
+  onTestFinished(() => socket.destroy());
+  await Promise.all([once(socket.resume(), 'end'), ask(server, 'discard', ['a'])]);
+  await expect(ask(server, 'commit', ['a'])).rejects.toThrow('the load was killed');
+});

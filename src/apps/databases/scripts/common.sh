@@ -101,8 +101,9 @@ measure_room() {
   [ "$below" -ge "$room" ] || room=$below fix="Raise its limit of $((limit >> 10)) MiB in the key storage of stellwerk.yaml, and deploy."
 }
 
+# The argument is the KiB that the load has needed so far.
 refuse_size() {
-  fail "it needs more than the $((first > 0 ? first >> 10 : 0)) MiB that the volume can spare. A load needs room for the old data, the new data and its log. $fix"
+  fail "it needs more than the $((first > 0 ? first >> 10 : 0)) MiB that the volume can spare.${1:+ It had needed $((($1 + 512) >> 10)) MiB when it was stopped.} A load needs room for the old data, the new data and its log. $fix"
 }
 
 # The script of the engine defines sweep, fill, swap and drop. A server ends if its volume is full, and the size of a dump says
@@ -113,15 +114,15 @@ staging() {
   measure_room
   first=$room
   [ "$room" -gt 0 ] || refuse_size
-  export first fix
+  export first fix token="$1"
   { apart fill "$@" <&3 3<&- & } 3<&0
   exec < /dev/null
   while kill -0 $! 2> /dev/null; do
     if [ "$room" -le $((2 * growth)) ]; then
-      while kill -0 $! 2> /dev/null; do drop "$1" || sleep 0.1; done
+      while kill -0 $! 2> /dev/null; do interrupt "$1" || sleep 0.1; done
       drop "$1" || :
       # The errors of the interrupted tools would hide the reason.
-      refuse_size 2> "$jobs-$1.staging.errors"
+      refuse_size $((first - room)) 2> "$jobs-$1.staging.errors"
     fi
     if [ "$room" -lt 1048576 ]; then sleep 0.03; else sleep 0.3; fi
     growth=$room
@@ -137,6 +138,20 @@ forget_jobs() { for earlier in "$jobs"-*.swap.code; do rm -f "${earlier%.swap.co
 
 # Prints the dump that fill loads.
 incoming() { "${stellwerk_reader:-unpack}"; }
+
+# Runs the tool that reads another server. If that server hangs, the tool writes nothing, so no broken pipe ends it.
+interruptible() {
+  code=0
+  sh -c 'echo $$ > "$0" && exec "$@"' "$jobs-$token.tool" "$@" || code=$?
+  rm -f "$jobs-$token.tool"
+  return "$code"
+}
+
+# After a milder signal, pg_dump would wait for that server again.
+interrupt() {
+  { kill -9 "$(cat "$jobs-$1.tool")"; } 2> /dev/null || :
+  drop "$1"
+}
 
 # The script of the engine defines pull, which dumps the other server.
 from_origin() {
@@ -174,7 +189,7 @@ do_committing() {
 
 do_discard() {
   while is_running staging "$1"; do
-    drop "$1" 2> /dev/null || :
+    interrupt "$1" 2> /dev/null || :
     sleep 0.2
   done
   drop "$1"

@@ -6,12 +6,12 @@ MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD) account=root
 # Nobody knows a random password.
 [ -z "$(setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD)" ] || account=$user MYSQL_PWD=$password
 export MYSQL_PWD
-own="'information_schema', 'mysql', 'performance_schema', 'sys'"
+own="'information_schema', 'mysql', 'performance_schema', 'sys'" runner=command
 
 sql() { "$client" -u "$account" --default-character-set=utf8mb4 --max-allowed-packet=1G --binary-mode -NBr "$@"; }
 dumper() {
   [ "${client##*/}" = mariadb ] || ! mysqldump --help | grep -q gtid-purged || set -- --set-gtid-purged=OFF "$@"
-  "$(program mariadb-dump mysqldump)" -u "$account" --default-character-set=utf8mb4 --max-allowed-packet=1G \
+  "$runner" "$(program mariadb-dump mysqldump)" -u "$account" --default-character-set=utf8mb4 --max-allowed-packet=1G \
     --single-transaction --no-tablespaces --hex-blob --skip-add-locks "$@"
 }
 # Appends each line of its first argument to the others.
@@ -67,23 +67,47 @@ The dump names another database. If that is its own, begin the file with:  USE N
   fail "$said"
 }
 
+# The client of MySQL has no default for them.
+authorities() {
+  for bundle in "${SSL_CERT_FILE:-}" /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/certs/ca-certificates.crt; do
+    [ ! -r "$bundle" ] || { echo "$bundle" && return; }
+  done
+  fail 'the image has no certificates to verify the server; name their file in its variable SSL_CERT_FILE'
+}
+
 dump_origin() {
   case ${client##*/}:$from_options in
+    mysql:VERIFY*)
+      bundle=$(authorities) || exit
+      set -- --loose-column-statistics=0 "--ssl-mode=$from_options" "--ssl-ca=$bundle"
+      ;;
     mysql:*) set -- --loose-column-statistics=0 ${from_options:+"--ssl-mode=$from_options"} ;;
     *:?*) set -- --ssl --ssl-verify-server-cert ;;
   esac
-  account=$from_user MYSQL_PWD=$from_password
+  account=$from_user MYSQL_PWD=$from_password runner=interruptible
   dumper "$@" --protocol=tcp -h "$from_host" -P "$from_port" --routines --events "$from_database" || exit
 }
 
+origin_pattern() { printf %s "$from_database" | sed 's/[].[*^$/\\]/\\&/g'; }
+
 # Our own call of the tool writes accounts and its database only in these places.
 without_origin() {
-  own_name=$(printf %s "$from_database" | sed 's/[].[*^$/\\]/\\&/g')
+  own_name=$(origin_pattern)
   LC_ALL=C sed -e '/^ALTER DATABASE `/d' -e '/^\/\*!5\|^CREATE DEFINER/s/DEFINER=`[^`]*`@`[^`]*`//' \
     -e '/^  `/s/val(`'"$own_name"'`\./val(/g' -e '/^\/\*!50001 VIEW /s/\([ (]\)`'"$own_name"'`\.\(`[^`]*`[.(]\)/\1\2/g' || exit
 }
 
 pull() { piped dump_origin without_origin; }
+
+# The server resolves the names in a body only when it runs. The name of a host in a URL or mail address does not count.
+check_bodies() {
+  bodies=$(sql "$new" -e "SELECT title, REPLACE(REPLACE(REPLACE(REPLACE(body, CHAR(10), ' '), '\`', ''), '\"', ''), '//', '_') FROM (
+    SELECT CONCAT('routine ', routine_name) AS title, BINARY routine_definition AS body FROM information_schema.routines WHERE routine_schema = DATABASE()
+    UNION ALL SELECT CONCAT('trigger ', trigger_name), BINARY action_statement FROM information_schema.triggers WHERE trigger_schema = DATABASE()
+    UNION ALL SELECT CONCAT('event ', event_name), BINARY event_definition FROM information_schema.events WHERE event_schema = DATABASE()) AS programs")
+  found=$(printf '%s\n' "$bodies" | LC_ALL=C sed -n "/[^[:alnum:]_@.']$(origin_pattern)\\.[^ ']/p" | cut -f 1 | tail -n 1)
+  [ -z "$found" ] || fail "the $found contains \"$from_database.\", but the database is named $database here. Dump it with mysqldump --routines --events, and load that file, which adapts the name"
+}
 
 # A dump can name any database, so it is loaded by an account that can change only the new one.
 fill() {
@@ -99,6 +123,7 @@ fill() {
   (account=$new MYSQL_PWD=Aa-$1; piped incoming restore)
   found=$(sql "$new" -e 'SHOW TABLES')
   [ -n "$found" ] || refuse_empty 'creates no table'
+  [ "${from_database:-$database}" = "$database" ] || check_bodies
   sql "$new" -e "SELECT CONCAT('The table ', table_name, ' lacks its history, unless the dump was made with --dump-history.')
     FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'SYSTEM VERSIONED'"
 }

@@ -35,8 +35,8 @@ dump() {
   pg_dump -w --format="$format" ${way:+"$way"}
   [ "$format" != plain ] || sql ${way:+"$way"} << 'SQL'
 SELECT format('DO %L;', format('BEGIN PERFORM set_config(%1$L, %2$L, true); EXECUTE format(%3$L, current_database(), %1$L); '
-  'EXCEPTION WHEN OTHERS THEN RAISE WARNING %4$L, %1$L, SQLERRM; END', split_part(line, '=', 1), substr(line, strpos(line, '=') + 1),
-  'ALTER DATABASE %I SET %I FROM CURRENT', 'stellwerk note: The setting % is left out: %.'))
+  'EXCEPTION WHEN OTHERS THEN RAISE WARNING %4$L, %1$L, SQLSTATE; END', split_part(line, '=', 1), substr(line, strpos(line, '=') + 1),
+  'ALTER DATABASE %I SET %I FROM CURRENT', 'stellwerk note: The setting % is left out: the server refuses it with the error code %.'))
 FROM pg_db_role_setting JOIN pg_database AS d ON d.oid = setdatabase, unnest(setconfig) AS line
 WHERE datname = current_database() AND setrole = 0;
 SQL
@@ -57,6 +57,7 @@ SQL
 }
 
 # It takes a statement of a dump about its database. Some settings of another server would lock the app out here.
+# The messages of the server can quote a secret value.
 carry_over() {
   cat << 'SQL'
 CREATE FUNCTION pg_temp.carry_over(statement text) RETURNS void LANGUAGE plpgsql AS $$
@@ -66,7 +67,8 @@ BEGIN
   IF statement ~* '^ALTER\s+ROLE' THEN RAISE 'it belongs to a role'; END IF;
   IF name ~* '^role$|read_only|preload_libraries|tablespace' THEN RAISE 'it could lock the app out'; END IF;
   EXECUTE format('ALTER DATABASE %I SET %s', current_database(), change);
-EXCEPTION WHEN OTHERS THEN RAISE WARNING 'stellwerk note: % is left out: %.', coalesce('The setting ' || name, statement), SQLERRM;
+EXCEPTION WHEN OTHERS THEN RAISE WARNING 'stellwerk note: % is left out: %.', coalesce('The setting ' || name, statement),
+  CASE SQLSTATE WHEN 'P0001' THEN SQLERRM ELSE 'the server refuses it with the error code ' || SQLSTATE END;
 END $$;
 SQL
 }
@@ -92,12 +94,15 @@ restore_archive() {
   # A new database has that schema.
   printf '%s\n' "$contents" | sed '/^[0-9; ]* SCHEMA - public /d' > "$start.list"
   # shellcheck disable=SC2016
+  call='s/.*/SELECT pg_temp.carry_over($stellwerk$&$stellwerk$);/' whole="^([^'\"]|'[^']*'|\"[^\"]*\")*;\$"
   {
-    pg_restore --create -L /dev/null -f - "$start" | sed -n '/^ALTER .*DATABASE .* SET /p'
-    sed -n 's/^[0-9; ]* SUBSCRIPTION - \([^ ]*\).*/CREATE SUBSCRIPTION \1/p' "$start.list"
-  } | sed 's/.*/SELECT pg_temp.carry_over($stellwerk$&$stellwerk$);/' | restore_sql
+    # A value can have several lines.
+    pg_restore --create -L /dev/null -f - "$start" |
+      LC_ALL=C sed -E -e '/^ALTER .*DATABASE .* SET /!d' -e :more -e "/$whole/!{" -e N -e 'b more' -e '}' -e "$call"
+    sed -n 's/^[0-9; ]* SUBSCRIPTION - \([^ ]*\).*/CREATE SUBSCRIPTION \1/p' "$start.list" | sed "$call"
+  } | restore_sql
   cat "$start" - | pg_restore -w --format="$format" -L "$start.list" --no-owner --no-privileges --no-tablespaces \
-    --no-subscriptions --exit-on-error -d "$PGDATABASE"
+    ${has_subscriptions:+--no-subscriptions} --exit-on-error -d "$PGDATABASE"
   # A tar archive ends with a script that pg_restore does not read.
   cat > /dev/null
 }
@@ -105,14 +110,16 @@ restore_archive() {
 restore() { if [ "$format" = plain ]; then restore_sql; else restore_archive; fi; }
 
 pull() {
-  PGHOST=$from_host PGPORT=$from_port PGUSER=$from_user PGPASSWORD=$from_password PGDATABASE=$from_database PGOPTIONS='' \
-    pg_dump -w --format=custom --compress=0 --lock-wait-timeout=60000 -d "postgresql://?$from_options"
+  PGHOST=$from_host PGPORT=$from_port PGUSER=$from_user PGPASSWORD=$from_password PGDATABASE=$from_database PGOPTIONS=''
+  interruptible pg_dump -w --format=custom --compress=0 --lock-wait-timeout=60000 -d "postgresql://?$from_options"
 }
 
 fill() {
   format=$2 new=stellwerk_load_$1 start=$jobs-$1.start
   owner=$(sql -c 'SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = current_database()')
-  found=$(sql -c 'SELECT min(subname::text) FROM pg_subscription JOIN pg_database AS d ON d.oid = subdbid WHERE datname = current_database()')
+  # They came with version 10.
+  has_subscriptions=$(sql -c "SELECT to_regclass('pg_catalog.pg_subscription')")
+  found=$([ -z "$has_subscriptions" ] || sql -c 'SELECT min(subname::text) FROM pg_subscription JOIN pg_database AS d ON d.oid = subdbid WHERE datname = current_database()')
   [ -z "$found" ] || fail "the database has the subscription $found, which would keep writing to the former data. First run DROP SUBSCRIPTION"
   sql -c "SELECT format('The replication slot %s is left out.', slot_name) FROM pg_replication_slots WHERE database = current_database()"
   # pg_cron can be created only in the database of its setting, and in one with this name.

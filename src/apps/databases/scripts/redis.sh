@@ -62,12 +62,12 @@ check_file() {
 pull() {
   unset REDISCLI_AUTH
   [ -z "$from_password" ] || export REDISCLI_AUTH="$from_password"
-  "$client" -h "$from_host" -p "$from_port" ${from_user:+--user "$from_user"} ${from_options:+--tls --sni "$from_host"} --rdb -
+  interruptible "$client" -h "$from_host" -p "$from_port" ${from_user:+--user "$from_user"} ${from_options:+--tls --sni "$from_host"} --rdb -
 }
 
 bounded() {
   head -c "$most"
-  [ "$(wc -c < "$file")" -lt "$most" ] || refuse_size
+  [ "$(wc -c < "$file")" -lt "$most" ] || refuse_size "$first"
 }
 
 fill() {
