@@ -20,6 +20,7 @@ const bodies: Readonly<Record<string, object>> = {
   '/v1/wait_action': { button: { role: 'APP', action: 'none' } },
   '/v1/apps/:app/plan': { release: {} },
   '/v1/apps/:app/verify-images': { images: [] },
+  '/v1/operations': { id: 'OPERATION_OF_APP', kind: 'db-reindex', input: { app: 'APP', name: 'none' } },
   '/v1/silence': { app: 'APP', for: '1s' },
   '/graphql': { query: '{ local { processes { name command } } }' },
 };
@@ -31,6 +32,23 @@ const streamPaths: Readonly<Record<string, string>> = {
   '/v1/forward/*': '/v1/forward/APP/web?check',
   '/v1/hosts/*': '/v1/hosts/web1/v1/live',
 };
+
+function forApp(text: string, app: string): string {
+  return text.replaceAll('OPERATION_OF_APP', Buffer.from(app.padEnd(6)).toString('hex')).replaceAll('APP', app);
+}
+
+/** Gives each app the operation that the samples name. It fails at once, because the app has no database. */
+export async function startOperations(link: Link): Promise<void> {
+  for (const app of ['shop', 'blog']) {
+    const { status, text } = await answerOf(
+      link,
+      'POST',
+      '/v1/operations',
+      forApp(JSON.stringify(bodies['/v1/operations']), app),
+    );
+    if (status >= 300) throw new Error(text);
+  }
+}
 
 function pathsOf(path: string, samples: Samples): readonly string[] {
   const [parameter] = /[:*]\w+/.exec(path) ?? [];
@@ -101,17 +119,17 @@ export async function tryAll(link: Link, grant: Grant, { routes, streams }: Inde
     const body = JSON.stringify(bodies[path] ?? {});
     for (const pattern of pathsOf(path, samples)) {
       for (const app of `${pattern}${body}`.includes('APP') ? ['shop', 'blog'] : ['']) {
-        const asked = pattern.replaceAll('APP', app);
+        const asked = forApp(pattern, app);
         const isRefused = path.includes(':app') && !maySee(grant, app);
         const isAllowed = access === 'read' ? (isRefused ? false : null) : access === 'act' && rightFor(path, app);
-        judge(`${method} ${asked} ${app}`, await answerOf(link, method, asked, body.replaceAll('APP', app)), isAllowed);
+        judge(`${method} ${asked} ${app}`, await answerOf(link, method, asked, forApp(body, app)), isAllowed);
       }
     }
   }
   for (const { path } of streams.filter((each) => !each.path.startsWith('/v1/peer/'))) {
     const pattern = streamPaths[path] ?? path;
     for (const app of pattern.includes('APP') ? ['shop', 'blog'] : ['']) {
-      const asked = pattern.replaceAll('APP', app);
+      const asked = forApp(pattern, app);
       judge(`stream ${asked}`, await openedStream(link, asked), app === '' ? null : rightFor(path, app));
     }
   }

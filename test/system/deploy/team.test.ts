@@ -1,4 +1,5 @@
 // Several people with different rights, through a real sshd.
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest';
@@ -17,7 +18,7 @@ import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { story } from '../../support/story.ts';
 import { isThorough } from '../../support/thorough.ts';
-import { type Index, leaksIn, marks, type Samples, tryAll } from './rights-matrix.ts';
+import { type Index, leaksIn, marks, type Samples, startOperations, tryAll } from './rights-matrix.ts';
 import { TeamCluster } from './team-cluster.ts';
 
 const obstacle = clusterObstacle() ?? missingPrograms('sshd', 'ssh-keygen');
@@ -202,6 +203,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
         return JSON.stringify(problems).includes(marks.secret);
       });
       const leader = await cluster.leader();
+      await startOperations(await openLink(leader.addr, () => tokens.get('ada') ?? null));
       index = await cluster.entry.get('/v1');
       const { hash } = await cluster.entry.get<{ hash: string }>('/v1/schedule');
       const { rounds } = await leader.get<{ rounds: { id: number; hash: string }[] }>('/v1/recordings?changed=1');
@@ -235,6 +237,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
         },
         ...{ ':host': [leader.name], '*name': ['app@APP/none.0'], '*path': ['apps/shop/none'] },
         [`/v1/hosts/${leader.name}/*path`]: [...relayed.map((path) => `v1/${path}`), 'all_processes'],
+        '/v1/operations/:id': ['OPERATION_OF_APP'],
         '/v1/logs/*name': ['app@APP'],
         '/v1/backup/:name': [snapshot, snapshot.replace('.json.gz', '')],
         ...Object.fromEntries(['shop', 'blog', 'APP'].map((app) => [`/v1/apps/${app}/changes?`, ['from=1&to=2']])),
