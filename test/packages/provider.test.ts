@@ -215,6 +215,9 @@ describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? 
       const host = hosts[2]!;
       await host.must(`ip address del ${host.ip}/24 dev eth0; ip address add 10.78.0.33/24 dev eth0`);
       expect(await untilReported(host, `has its address ${host.ip} any more`)).not.toContain('hosts remove');
+      await host.run('systemctl restart stellwerk-agent');
+      for (const command of ['status', 'doctor'])
+        expect((await host.run(`stellwerk ${command}`)).output).toContain('stellwerk setup --address IP');
       expect(await host.run('stellwerk setup')).toMatchObject({
         code: 1,
         output: expect.stringContaining('--address 10.78.0.33'),

@@ -113,13 +113,15 @@ async function empty(drain: Drain, apps: readonly AppView[]): Promise<number> {
   await drain.requireWanted();
   // The host is empty, even if this last request fails.
   const after = await overviewOf(cluster).catch(() => before);
-  for (const text of majorityWarnings(after, host)) warn(`warning: ${text}`);
+  const warnings = majorityWarnings(after, host);
+  const advice = warnings.length === 0 ? ': patch it, restart it' : ', but read the warning before you restart it';
+  for (const text of warnings) warn(`warning: ${text}`);
   const prefix = stopped.length === 0 ? '' : `${stopped.join(', ')} ${stopped.length === 1 ? 'has' : 'have'} stopped. `;
   print(
     { host, empty: true, stopped },
     apps.length === 0
       ? `No container is left on it. Back to work: stellwerk hosts undrain ${host}`
-      : `${prefix}${host} is empty: patch it, restart it. Back to work:  stellwerk hosts undrain ${host}`,
+      : `${prefix}${host} is empty${advice}. Back to work:  stellwerk hosts undrain ${host}`,
   );
   return exits.fine;
 }

@@ -89,8 +89,17 @@ function agentDown(host: string, isServing: boolean, state: AppsState | null): D
       ...declared('agent-down', { hasSecondWriter: true }),
       message: `${host} runs without its agent, and may still accept writes for ${doubled}, which continued on another host`,
     };
+  const down = appsOf(state).flatMap(({ name, instances }) =>
+    Object.values(instances).flatMap((each) =>
+      each.host === host && !(each.ready || each.kind || each.leaving || each.finished)
+        ? `${name}/${each.process}`
+        : [],
+    ),
+  );
+  const answering =
+    down.length === 0 ? 'its apps still answer' : `it still answers, except for ${[...new Set(down)].join(', ')}`;
   const text = isServing
-    ? `Only the agent of ${host} is down: its apps still answer, but its instances get no checks, updates or copies of their volumes`
+    ? `Only the agent of ${host} is down: ${answering}, but its instances get no checks, updates or copies of their volumes`
     : `The agent of ${host} is down and its instances cannot be used from here, but the host still runs`;
   const leased = leasedOn(state, host).join(', ');
   return {

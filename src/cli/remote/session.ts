@@ -55,8 +55,11 @@ export async function inSession(
   const destination = await destinationOf(options, preference);
   const cluster = await connectTo(options, destination, announces).catch(async (error: Error) => {
     if (error instanceof AgentUnreachable && options.to === undefined) {
-      const ofClone = destination.targets.length === 0 ? (await import('./clone-text.ts')).cloneText() : null;
-      error.message = ofClone ?? error.message + (await otherSitesLine(destination));
+      const found =
+        destination.targets.length === 0 ? (await import('../../lithos/machine/obstacle.ts')).machineObstacle() : null;
+      error.message = found
+        ? `the agent does not answer: ${found.detail}. ${found.fix}`
+        : error.message + (await otherSitesLine(destination));
     }
     throw error;
   });

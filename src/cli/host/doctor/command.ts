@@ -27,11 +27,15 @@ export function doctorCommand(): Command {
 
 async function examine(): Promise<readonly Finding[]> {
   const { installation, kernel } = await import('./installation.ts');
-  const { host } = await import('./host.ts');
+  const { agentAnswers, host } = await import('./host.ts');
   const { shares } = await import('./shares.ts');
   const { apps } = await import('./apps.ts');
   const { containers } = await import('./containers.ts');
   const ofKernel = kernel();
+  const obstacle = (await import('../../../lithos/machine/obstacle.ts')).machineObstacle();
+  // The other checks would wait for the agent, and then blame ports, logins and firewalls.
+  if (obstacle !== null && !(await agentAnswers()))
+    return [...ofKernel, ...installation(), { feature: 'machine', available: false, required: true, ...obstacle }];
   const others = [...installation(), ...(await host()), ...(await shares()), ...(await apps())];
   const firewall = others.find(({ feature, required }) => feature === 'forwarding' && required);
   // Without the addon, which `installation` reports, no container can start.

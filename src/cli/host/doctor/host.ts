@@ -92,7 +92,7 @@ function udpIsFree(number: number): Promise<boolean> {
   });
 }
 
-async function agentAnswers(): Promise<boolean> {
+export async function agentAnswers(): Promise<boolean> {
   return (await answerOf('/v1/status')) !== null;
 }
 
