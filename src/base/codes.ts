@@ -54,3 +54,7 @@ export interface Misfit {
 export function isProgramEnd(cause: Cause | undefined): boolean {
   return cause !== undefined && ['not-started', 'out-of-memory', 'exited', 'crashed'].includes(cause.code);
 }
+
+export function isMisfit(cause: Cause | undefined): boolean {
+  return cause?.code === 'other-collation' || cause?.code === 'missing-extension';
+}

@@ -1,4 +1,5 @@
 // When a change of an app may begin, and when it is complete. The commands and the web UI share these rules.
+import { isMisfit } from '../../base/codes.ts';
 import type { AppView, InstanceView, ProcessView, UpdateView } from './api.ts';
 import { elsewhereText } from './standby-view.ts';
 
@@ -85,5 +86,6 @@ export function hasSettled(each: ProcessView, isOld: InstanceTest): boolean {
 }
 
 export function isStuck({ unplaced, instances }: ProcessView, { settled }: AppView): boolean {
+  if (instances.some(({ cause, state }) => state === 'starting' && isMisfit(cause))) return true;
   return unplaced !== null && settled && instances.every(({ state }) => state !== 'starting');
 }

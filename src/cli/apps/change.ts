@@ -221,6 +221,9 @@ export async function settle(
       { app, process: name, done: isComplete(each), ready, wanted, unplaced },
       ...(unplaced === null ? [`${app}/${name}: ${count}   ${placeText(each)}`.trimEnd()] : []),
       ...shortfallLines(app, each, usage),
+      ...(each.instances.some(({ cause }) => cause?.code === 'other-collation')
+        ? [`It gets no connections until you run:  stellwerk db reindex ${app}/${name}`]
+        : []),
       ...(each.lacksVolume ? view.warnings : []),
       ...unstopped(each).map(
         (one) =>

@@ -130,7 +130,10 @@ update: {watch: 0s, drain: 0s}
       await output('db upgrade');
       expect([await ask("SELECT 'B' < 'a'"), await found()]).toEqual(['t', '2000']);
 
-      expect(await run(`volumes restore shop/db-17 --at ${snapshot} --deadline 20s`)).toMatchObject({ code: 4 });
+      expect(await run(`volumes restore shop/db-17 --at ${snapshot} --deadline 1h`)).toMatchObject({
+        code: 4,
+        output: expect.stringContaining('db reindex shop/db'),
+      });
       await cluster.until('the problem', async () =>
         (await run('status')).output.includes('stellwerk db reindex shop/db'),
       );

@@ -81,7 +81,7 @@ WHERE to_regproc('pg_database_collation_actual_version') IS NOT NULL \gexec
 SQL
 }
 
-quietly() { PGOPTIONS="$PGOPTIONS -c client_min_messages=error -c default_transaction_read_only=off -c search_path=pg_catalog,public"; }
+quietly() { PGOPTIONS="$PGOPTIONS -c client_min_messages=error -c log_min_messages=error -c default_transaction_read_only=off -c search_path=pg_catalog,public"; }
 
 # The argument is the image of the server.
 do_reindex() {
@@ -165,6 +165,7 @@ do_fit() {
     code=$((code + 10))
     [ -n "$before" ] || write_needs 2> /dev/null || :
   fi
-  printf '\n%s\n' "$reason"
+  # The sample is worth naming only if it differs.
+  printf '\n%s\n' "$reason" | sed 's/\( (order [0-9a-f]*)\)\(.*\)\1/\2/'
   exit "$code"
 }

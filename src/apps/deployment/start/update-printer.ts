@@ -1,4 +1,5 @@
 import type { Cause } from '../../../base/codes.ts';
+import { isMisfit } from '../../../base/codes.ts';
 import { formatSeconds } from '../../../base/durations.ts';
 import { isAcmeOff } from '../../../base/older-hosts.ts';
 import type { AgentClient } from '../../../client/agent.ts';
@@ -103,7 +104,11 @@ export class UpdatePrinter {
       return missing.length === 0 ? exits.fine : exits.partly;
     }
     const verdict = `r${release} was not deployed`;
-    if (failure?.container !== undefined) {
+    if (failure?.container !== undefined && isMisfit(failure.cause)) {
+      // The server has started well, so its log explains nothing.
+      await this.#printHints(release, { ...failure, container: failure.container }, []);
+      end(`${verdict}.`);
+    } else if (failure?.container !== undefined) {
       const failed = { ...failure, container: failure.container };
       const isLogPrinted = this.#prepareLog.lines.length > 0 && failed.container === this.#prepare?.container;
       const lines = isLogPrinted ? this.#prepareLog.lines.slice(-lastLines) : await this.#printFailure(verdict, failed);

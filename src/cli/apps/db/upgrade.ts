@@ -128,6 +128,9 @@ async function permitRebuild({ session, from, to }: Plan): Promise<void> {
       `A host before version 0.5.0 does not notice another sort order. Afterwards, run:  stellwerk db reindex ${from.title}`,
     );
   await ask(serverIn(session.cluster, from), 'permit', [serverImageOf(to.process)]);
+  session.report.note(
+    'If the new image sorts text by another library, the indexes are rebuilt before the app connects.',
+  );
 }
 
 async function byCopy(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
