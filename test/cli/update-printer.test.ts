@@ -87,3 +87,55 @@ it.each([
   await new UpdatePrinter({} as never, 'shop', report as never).result(served as never, { outcome: 'done' } as never);
   expect(printed[0]?.includes('no certificate')).toBe(isMentioned);
 });
+
+/** What it prints for a database whose starts have written these lines. */
+async function afterStarts(outcome: string, ...runs: readonly string[][]): Promise<string[]> {
+  const [printed, container] = [[] as string[], 'app@shop/db-r1-0.0'];
+  const lines = runs.flatMap((each) => [`----- Starting ${container} -----`, ...each]).map((text) => ({ text }));
+  const db = { volumes: ['db-8'], instances: [{ container, release: 1, state: 'ready' }], unplaced: null };
+  const get = async (path: string) => ({
+    ...{ status: 200, headers: {} },
+    value: path.startsWith('/v1/logs/') ? { lines, notes: [] } : { processes: { db } },
+  });
+  const report: Partial<Report> = {
+    totalMs: 0,
+    print: (_event, texts) => printed.push(...texts),
+    warn: (text) => printed.push(text),
+    log: (all) => printed.push(...all.map(({ text }) => text)),
+  };
+  await new UpdatePrinter({ get }, 'shop', report as Report).result(
+    { ...view, processes: [db], certificates: [], paused: null } as never,
+    { release: 1, outcome, failure: { text: 'has ended', container } } as never,
+  );
+  return printed;
+}
+
+it('shows the error of the last whole start, and that of a first start that has left unusable files', async () => {
+  const first = [
+    '[Note] [Entrypoint]: Initializing database files',
+    "[ERROR] unknown variable 'a'",
+    '[ERROR] Aborting',
+  ];
+  const later = ['17:01 started', "Can't open and lock privilege tables: Table 'mysql.user' doesn't exist"];
+  expect((await afterStarts('failed', first, later, ['17:02 started'])).slice(1, -1)).toEqual([
+    ...later,
+    expect.stringMatching(/^The first start of shop\/db .* unknown variable 'a'$/),
+    expect.stringContaining('stellwerk volumes remove shop/db-8'),
+  ]);
+  expect((await afterStarts('failed', later, ['another error'])).slice(1, -1)).toEqual(['another error']);
+});
+
+it('warns if a database serves although a script of its first start has failed', async () => {
+  const first = ['The files belonging to this database system', 'entry: running /docker-entrypoint-initdb.d/a.sql'];
+  const later = ['PostgreSQL Database directory appears to contain a database; Skipping initialization'];
+  expect((await afterStarts('done', [...first, 'ERROR:  syntax error'], later))[0]).toMatch(/a\.sql.*syntax error$/);
+  expect(await afterStarts('done', first, [...first, 'PostgreSQL init process complete'], later)).toHaveLength(1);
+  expect(await afterStarts('done', first, ['another entry point'])).toHaveLength(1);
+});
+
+it('prints no log for an image that does not fit its data', async () => {
+  const { printed, printer } = printing([200]);
+  const failure = { text: '', container, cause: { code: 'other-collation' } } as const;
+  await printer.result(view, { id: 2, release: 2, outcome: 'failed', steps: [], failure, successor: null });
+  expect(printed).toEqual([expect.stringContaining('db upgrade'), expect.stringMatching(/^r2 was not deployed: /)]);
+});

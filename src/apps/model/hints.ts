@@ -12,6 +12,7 @@ export interface HintedProgram {
   readonly memory: number;
   readonly memoryLimit?: number | 'none';
   readonly imageMode?: true;
+  readonly volumes?: readonly string[];
   readonly after?: readonly string[];
 }
 
@@ -47,6 +48,10 @@ const outputRules: readonly Rule[] = [
     /(?:redis|valkey)-check-aof --fix|could not locate a valid checkpoint record|innodb_force_recovery/,
     ({ app, name }) =>
       `The files of the database are damaged. Restore a snapshot, or repair them in \`${adviceText(stellwerk('db', 'shell', `${app}/${name}`))}\`.`,
+  ],
+  [
+    /Can't open and lock privilege tables: Table .* doesn't exist|designated data directory .* is unusable|--initialize specified but the data directory has files/,
+    halfMade,
   ],
   [/read-only file system|\bEROFS\b/i, readOnly],
   [
@@ -161,6 +166,11 @@ export function hintsFor(failed: FailedStart): readonly string[] {
   // The kernel's verdict is certain. Otherwise the output usually has the reason for the end.
   const all = code === 'out-of-memory' ? [...ofEnd, ...hints] : [...hints, ...ofEnd];
   return [...new Set(all)].slice(0, maxHints);
+}
+
+function halfMade({ app, program }: FailedStart): string {
+  const remove = adviceText(stellwerk('volumes', 'remove', `${app}/${program?.volumes?.[0] ?? 'VOLUME'}`));
+  return `The files of the database are incomplete. If its first start has failed, they have no data: correct the cause, run \`${remove}\`, and deploy again. Otherwise restore a snapshot.`;
 }
 
 function readOnly({ program }: FailedStart): string {

@@ -6,6 +6,7 @@ import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
+import { unfinishedStart } from '../../databases/unfinished-start.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../model/api.ts';
 import { hintsFor } from '../../model/hints.ts';
 import { type LogAnswer, type LogLine, maxLines } from '../../model/logs.ts';
@@ -25,8 +26,15 @@ interface Container {
   readonly host?: string;
 }
 
+interface Log extends Pick<LogAnswer, 'notes'> {
+  /** The lines of each start that wrote any. */
+  readonly runs: readonly (readonly LogLine[])[];
+}
+
 /** Enough for a stack trace. */
 const lastLines = 30;
+/** Enough for several starts. */
+const searchedLines = 2_000;
 const logEveryMs = 1_000;
 /** For the final read of a log. A failed start often overloads its host, but a dead host must not hold up the result. */
 const logPatienceMs = 20_000;
@@ -62,15 +70,14 @@ export class UpdatePrinter {
   async #printPrepare({ to }: UpdateStep): Promise<void> {
     if (this.#prepare === undefined || (to === undefined && performance.now() - this.#prepareLog.readMs < logEveryMs))
       return;
-    const fresh = (await this.#logOf(this.#prepare, maxLines, to === undefined ? 0 : logPatienceMs)).lines.slice(
-      this.#prepareLog.lines.length,
-    );
+    const { runs } = await this.#logOf(this.#prepare, maxLines, to === undefined ? 0 : logPatienceMs);
+    const fresh = runs.at(-1)?.slice(this.#prepareLog.lines.length) ?? [];
     this.#report.log(fresh);
     this.#prepareLog = { lines: [...this.#prepareLog.lines, ...fresh], readMs: performance.now() };
   }
 
   /** A missing log must not hide the result. */
-  async #logOf({ container, host }: Container, lines: number, patienceMs: number): Promise<LogAnswer> {
+  async #logOf({ container, host }: Container, lines: number, patienceMs: number): Promise<Log> {
     const query = new URLSearchParams({ lines: `${lines}`, ...(host === undefined ? {} : { host }) });
     try {
       const reply = await patiently(
@@ -79,10 +86,16 @@ export class UpdatePrinter {
         patienceMs,
       );
       const answer = accepted(reply) as LogAnswer;
-      return { ...answer, lines: lastRun(answer.lines, container) };
+      return { notes: answer.notes, runs: runsIn(answer.lines, container) };
     } catch (error) {
-      return { lines: [], notes: [{ host: host ?? '', text: (error as Error).message }] };
+      return { runs: [], notes: [{ host: host ?? '', text: (error as Error).message }] };
     }
+  }
+
+  #warnOfFirstStart(instance: Container, { runs }: Log): void {
+    const texts = runs.map((lines) => lines.map(({ text }) => text));
+    const warning = unfinishedStart(`${this.#app}/${processOf(instance)}`, texts);
+    if (warning !== undefined) this.#report.warn(warning);
   }
 
   /** Returns the exit code. */
@@ -95,6 +108,10 @@ export class UpdatePrinter {
     const end = (...lines: readonly string[]): void =>
       this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
     if (outcome === 'done') {
+      const withData = view.processes.flatMap(({ volumes, instances }) => (volumes.length > 0 ? instances : []));
+      for (const each of withData)
+        if (each.release === release && each.state === 'ready' && !each.isAgentDown)
+          this.#warnOfFirstStart(each, await this.#logOf(each, searchedLines, 0));
       const missing = missingInstances(view);
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
       for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
@@ -110,6 +127,13 @@ export class UpdatePrinter {
       end(`${verdict}.`);
     } else if (failure?.container !== undefined) {
       const failed = { ...failure, container: failure.container };
+      // The server has started well, so its log would only bury the reason.
+      if (failed.cause?.code === 'other-collation' || failed.cause?.code === 'missing-extension') {
+        this.#report.print({ kind: 'failure', ...failed }, []);
+        await this.#printHints(release, failed, []);
+        end(`${verdict}: the image of ${processOf(failed)} does not fit its data.`);
+        return exits.notFine;
+      }
       const isLogPrinted = this.#prepareLog.lines.length > 0 && failed.container === this.#prepare?.container;
       const lines = isLogPrinted ? this.#prepareLog.lines.slice(-lastLines) : await this.#printFailure(verdict, failed);
       await this.#printHints(release, failed, lines);
@@ -122,13 +146,15 @@ export class UpdatePrinter {
 
   /** Returns the lines that it has printed. */
   async #printFailure(verdict: string, failed: Container): Promise<readonly LogLine[]> {
-    const { lines, notes } = await this.#logOf(failed, lastLines, logPatienceMs);
+    const log = await this.#logOf(failed, searchedLines, logPatienceMs);
+    const [lines, { notes }] = [failedRun(log).slice(-lastLines), log];
     const who = `${this.#app}/${processOf(failed)}${failed.host === undefined ? '' : ` on ${failed.host}`}`;
     const silence = notes[0] === undefined ? 'wrote nothing.' : `has no readable log: ${notes[0].text}`;
     this.#report.print({ kind: 'failure', ...failed }, [
       `${verdict}. ${who} ${lines.length > 0 ? 'wrote last:' : silence}`,
     ]);
     this.#report.log(lines);
+    this.#warnOfFirstStart(failed, log);
     return lines;
   }
 
@@ -154,11 +180,20 @@ export class UpdatePrinter {
   }
 }
 
-/** The lines of the last run that wrote any, without the marks that lithos puts around each run. */
-function lastRun(lines: readonly LogLine[], container: string): readonly LogLine[] {
-  const isMark = ({ text }: LogLine): boolean => text.startsWith('----- ') && text.includes(container);
-  const written = lines.slice(0, lines.findLastIndex((line) => !isMark(line)) + 1);
-  return written.slice(written.findLastIndex(isMark) + 1);
+/** lithos puts marks around each run. */
+function runsIn(lines: readonly LogLine[], container: string): Log['runs'] {
+  const runs: LogLine[][] = [[]];
+  for (const line of lines)
+    if (line.text.startsWith('----- ') && line.text.includes(container)) runs.push([]);
+    else runs.at(-1)?.push(line);
+  return runs.filter((each) => each.length > 0);
+}
+
+/** The program may have started once more before the verdict, and not have come as far as its error. */
+function failedRun({ runs }: Log): readonly LogLine[] {
+  const [before = [], last = []] = [runs.at(-2), runs.at(-1)];
+  const form = (line: LogLine | undefined) => line?.text.replace(/\d+/g, '');
+  return last.length < before.length && last.every((line, at) => form(line) === form(before[at])) ? before : last;
 }
 
 function processOf({ container }: Container): string {
