@@ -211,7 +211,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   const notes = clusterNotes({
     peers,
     http,
-    own: async () => ({ ...(await ownNotes(tree.client(), host.status)), copying: storage.notes() }),
+    own: async () => ({ ...(await ownNotes(tree.client(), host.status, storage.kept())), copying: storage.notes() }),
   });
 
   const releases = keptReleases(

@@ -1,4 +1,4 @@
-import { isEntry } from '../../apps/databases/engines.ts';
+import { engineNamed, isEntry } from '../../apps/databases/engines.ts';
 import { type AppState, type AppsState, specOf } from '../../apps/model/state.ts';
 import { keptText, totalOf } from '../../apps/storage/model/disk.ts';
 import type { KeeperList } from '../../apps/storage/pool/api.ts';
@@ -55,9 +55,14 @@ function poolFindings({ pool, shortage }: KeeperList): readonly Finding[] {
 }
 
 /** The project names the volume of an entry of `databases` without its version. */
-function storageKey(app: AppState | undefined, volume: string): string {
+function inProject(
+  app: AppState | undefined,
+  volume: string,
+): { readonly volume: string; readonly isDatabase: boolean } {
   const processes = Object.entries((app && specOf(app, app.release))?.processes ?? {});
-  return processes.find(([, { database, volumes }]) => isEntry(database) && volumes[0] === volume)?.[0] ?? volume;
+  const entry = processes.find(([, { database, volumes }]) => isEntry(database) && volumes[0] === volume)?.[0];
+  const isDatabase = processes.some(([, each]) => engineNamed(each.database?.engine) && each.volumes.includes(volume));
+  return { volume: entry ?? volume, isDatabase };
 }
 
 function limitFindings({ volumes }: KeeperList, state?: AppsState | null): readonly Finding[] {
@@ -72,7 +77,7 @@ function limitFindings({ volumes }: KeeperList, state?: AppsState | null): reado
       : `The volume ${title} has ${formatBytes(bytes)}, and writes fail at its limit of ${formatBytes(limitBytes)}`;
     return [
       {
-        ...declared('volume-limit', { volume: storageKey(state?.apps[app], volume), isReached }),
+        ...declared('volume-limit', { ...inProject(state?.apps[app], volume), isReached }),
         role: app,
         app,
         subject: title,

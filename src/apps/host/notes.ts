@@ -10,6 +10,7 @@ import { describeKill } from '../model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../model/names.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
 import type { CopyNotes } from '../storage/host-storage.ts';
+import type { KeeperList } from '../storage/pool/api.ts';
 
 /** Figures of a host that only people need. They would change the schedule too often. */
 export interface HostNotes {
@@ -43,9 +44,22 @@ const maxWarnings = 5;
 export async function ownNotes(
   tree: Pick<TreeClient, 'volumes' | 'copies'>,
   status: TreeStatus | null,
+  kept: Pick<KeeperList, 'volumes'> | null,
 ): Promise<HostNotes> {
   const [volumes, copies] = await Promise.all([tree.volumes(), status?.checksVolumes && tree.copies()]);
-  return { volumes, copies, refused: refusedOf(status), kills: status?.kills };
+  return { volumes: withCharges(volumes, kept), copies, refused: refusedOf(status), kills: status?.kills };
+}
+
+/** The sizes are up to a minute old, and must not contradict the problem of a volume at its limit. */
+function withCharges(sizes: VolumeSizes, kept: Pick<KeeperList, 'volumes'> | null): VolumeSizes {
+  const charged = (sandbox: string, name: string): number =>
+    kept?.volumes[`${appOfSandbox(sandbox)}/${name}`]?.live?.chargedBytes ?? 0;
+  return Object.fromEntries(
+    Object.entries(sizes).map(([sandbox, own]) => [
+      sandbox,
+      Object.fromEntries(Object.entries(own).map(([name, bytes]) => [name, Math.max(bytes, charged(sandbox, name))])),
+    ]),
+  );
 }
 
 function refusedOf(status: TreeStatus | null): HostNotes['refused'] {

@@ -40,7 +40,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
     },
   ],
   'written-files-full': [{ isKept: true }, { isKept: false }],
-  'volume-limit': [{ volume: 'db', isReached: true }],
+  'volume-limit': [{ volume: 'db', isReached: true, isDatabase: false }],
   'memory-low': [{ isNearlyEmpty: true }],
   'storage-error': [{ of: 'records' }],
   'records-unverified': [{ file: '/records-unverified.json' }],

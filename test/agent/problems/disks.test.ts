@@ -23,7 +23,7 @@ describe('the problems of a disk', () => {
     const held = { apps: { shop: { release: 1, specs: { r1: { processes: { db } } } } } } as never;
     const volumes = { 'shop/db-17': { live: { chargedBytes: mebibyte }, limitBytes: mebibyte } } as never;
     const [found] = diskFindings({ apps: { host: [], router: [], state: null, held, kept: { pool, volumes } } });
-    expect(found?.advice).toContain('storage.db.limit');
+    expect(found?.advice).toMatch(/^Raise storage\.db\.limit/);
   });
 
   it.each([

@@ -37,12 +37,12 @@ export const diskKinds = {
     manual:
       'the [pool](pool.md#a-full-pool) is nearly full and cannot grow, so timed snapshots pause; it replaces `disk-full` for the pool, and has no delay below 5 %',
   }),
-  'volume-limit': kind<{ readonly volume: string; readonly isReached: boolean }>({
+  'volume-limit': kind<{ readonly volume: string; readonly isReached: boolean; readonly isDatabase: boolean }>({
     severity: 'warning',
     except: { applies: ({ isReached }) => isReached, severity: 'error', manual: 'at the limit' },
     page: 'app',
-    advice: ({ volume }) =>
-      advice`Delete files in it, or raise storage.${volume}.limit in stellwerk.yaml and run ${stellwerk('deploy')}`,
+    advice: ({ volume, isDatabase }) =>
+      advice`${isDatabase ? 'Raise' : 'Delete files in it, or raise'} storage.${volume}.limit in stellwerk.yaml and run ${stellwerk('deploy')}`,
     manual: 'a volume has reached 90 % of its [`limit`](pool.md#size-limits)',
   }),
 };
