@@ -1,6 +1,8 @@
 // The actions with which `stellwerk db upgrade` stops an app, copies its database and switches to the copy.
 
 import { describe, expect, it } from 'vitest';
+import { serverOf } from '../../src/agent/databases/server.ts';
+import { databaseIn, repairedRelease } from '../../src/apps/databases/select.ts';
 import { lastUpTo } from '../../src/apps/storage/model/choose.ts';
 import { volumesView } from '../../src/apps/storage/model/view.ts';
 import { ownLevel } from '../../src/base/host-capabilities.ts';
@@ -109,4 +111,35 @@ describe('a stop with a token', () => {
     await shop.settle();
     expect(shop.running()).toEqual([]);
   });
+});
+
+it('a shell gets the volume of a database whose first deployments have failed', async () => {
+  const shop = new Shop(1);
+  shop.host('h1').more = { level: ownLevel };
+  shop.behave = (_, name) => (name.includes('db-') ? { ends: 3, last_end: 'with code 1' } : { ready: true });
+  for (const version of ['16', '17'])
+    expect(await shop.deploy(withVersion(version))).toMatchObject({ outcome: 'failed' });
+  const host = shop.state.apps.shop?.volumes['db-17'];
+  await shop.press('run-isolated', {
+    release: repairedRelease(shop.view),
+    process: 'db',
+    host,
+    token: 'a',
+    idle: true,
+  });
+  await shop.settle();
+  expect([shop.running(), shop.view.runs[0]?.volumes]).toEqual([['run-r2'], ['db-17']]);
+  expect(await shop.press('start', { token: 'a' })).not.toHaveProperty('error');
+});
+
+it('the commands name the shell while a database keeps ending', async () => {
+  const [shop, release] = [new Shop(1), { ...withVersion('17'), app: 'shop' }];
+  const trouble = () =>
+    serverOf(() => expect.unreachable(), { ...databaseIn(release, 'db'), release, view: shop.view }).trouble;
+  shop.host('h1').more = { level: ownLevel };
+  await shop.deploy(release);
+  expect(trouble()).toBeUndefined();
+  shop.behave = () => ({ ends: 3, last_end: 'with code 1', cause: { code: 'crashed' } });
+  for (let round = 0; round < 3; round++) await shop.round();
+  expect(trouble()).toContain('stellwerk db shell shop/db');
 });

@@ -1,6 +1,7 @@
 // The operation of `stellwerk db load`. It begins when the database has received all of the dump, or the URL of its origin.
 
 import { randomUUID } from 'node:crypto';
+import { loadHints } from '../../apps/databases/load-hints.ts';
 import { scriptExits, type Verb } from '../../apps/databases/scripts.ts';
 import { partTitle, type Selected, selectIn } from '../../apps/databases/select.ts';
 import { operate } from '../../apps/deployment/cluster/volumes.ts';
@@ -72,16 +73,19 @@ export const load: OperationKind<Load, LoadCheckpoint> = {
   },
 };
 
-function titleOf({ app, name, database }: Load): string {
+type Named = Pick<Load, 'app' | 'name' | 'database' | 'file'>;
+
+function titleOf({ app, name, database }: Named): string {
   return partTitle({ title: `${app}/${name}` }, database);
 }
 
-function sourceOf({ file }: Load): string {
+function sourceOf({ file }: Named): string {
   return file === '-' ? 'the input' : file;
 }
 
-export function notLoaded(input: Load, reason: string): Error {
-  return new Error(`${sourceOf(input)} was not loaded: ${reason}\nThe data of ${titleOf(input)} is unchanged.`);
+export function notLoaded(input: Named, reason: string): Error {
+  const why = [reason, ...loadHints(input.file, reason)].join('\n');
+  return new Error(`${sourceOf(input)} was not loaded: ${why}\nThe data of ${titleOf(input)} is unchanged.`);
 }
 
 export function needsMigration({ engine, release }: Selected, database: string | undefined): boolean {
@@ -91,7 +95,7 @@ export function needsMigration({ engine, release }: Selected, database: string |
 const unmigrated =
   'prepare has not run on this data, and a deployment without changes does not run it. If the dump has an older schema, run the migration now.';
 
-export const leftoverText = 'a later load deletes what this one has left beside the data';
+export const leftoverText = 'a later load deletes what this one may have left beside the data';
 
 function askOnce(
   { cluster, exec, app, name, database, token }: Loading,

@@ -8,11 +8,14 @@ import type { Selected } from '../../apps/databases/select.ts';
 import { instanceOf } from '../../apps/deployment/cluster/runs.ts';
 import type { InstanceView } from '../../apps/model/api.ts';
 import { elsewhereText } from '../../apps/model/standby-view.ts';
+import { isProgramEnd } from '../../base/codes.ts';
 import type { RemoteProgram } from '../exec/program.ts';
 import type { OperationContext } from '../operations/kind.ts';
 
 export interface Server extends ScriptTarget, Pick<InstanceView, 'container' | 'host'> {
   readonly exec: OperationContext['exec'];
+  /** Explains a failure to reach it. The server may be back by now, so that is tried anyway. */
+  readonly trouble?: string | undefined;
   /** Ends its programs. */
   readonly signal?: AbortSignal;
 }
@@ -40,12 +43,12 @@ export function serverOf(exec: Server['exec'], selected: Selected, database?: st
       elsewhereText(view.name, view.standby) ??
         `${view.name} is stopped. To start it:  stellwerk apps start ${view.name}`,
     );
-  if (!hasInstances)
-    throw new Error(
-      `${title} does not run. See:  stellwerk status ${view.name}\nTo repair its files:  stellwerk db shell ${title}`,
-    );
-  const { container, host } = instanceOf(view, name, undefined);
-  return { exec, container, host, engine, port: portOf(selected), database };
+  const ways = `See:  stellwerk status ${view.name}\nTo repair its files:  stellwerk db shell ${title}`;
+  if (!hasInstances) throw new Error(`${title} does not run. ${ways}`);
+  const { container, host, state, cause } = instanceOf(view, name, undefined);
+  const trouble =
+    state !== 'ready' && isProgramEnd(cause) ? `${title} has ended, and is not ready. ${ways}` : undefined;
+  return { exec, container, host, engine, port: portOf(selected), database, trouble };
 }
 
 async function start(server: Server, verb: Verb, words: readonly string[]): Promise<RemoteProgram> {

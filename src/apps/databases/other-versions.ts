@@ -45,7 +45,8 @@ function refusalOf(
     return `${owner} has data of ${database.name} in the volumes "${own}" and "${volume}". The newer one may be from an upgrade that was completed, interrupted or undone; see "stellwerk volumes list ${owner}". To start on "${own}", add ${allowOption}.`;
   return [
     `${owner} has data of ${database.name} in the volume "${volume}", but this release has ${titleOf(database.facts)}.`,
-    `Write the version ${version} in the project, and deploy${isNewer ? '' : '; then "stellwerk db upgrade" takes the data along'}.`,
+    // The name of the volume does not tell its engine.
+    `Write the engine of that data with the version ${version} in the project, and deploy${isNewer ? '' : '; then "stellwerk db upgrade" takes it to a newer version'}.`,
     `To start without that data, add ${allowOption}.`,
   ].join(' ');
 }

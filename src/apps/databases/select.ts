@@ -9,7 +9,7 @@ import { type Database, databasesOf } from './of-release.ts';
 
 export interface Selected extends Database {
   readonly view: AppView;
-  /** The one that serves. */
+  /** By default, the one that serves. */
   readonly release: Release;
 }
 
@@ -37,10 +37,20 @@ export function databaseIn(release: Release, name: string | undefined): Database
   );
 }
 
-export async function selectIn(cluster: Reader, app: string, name: string | undefined): Promise<Selected> {
+export async function selectIn(
+  cluster: Reader,
+  app: string,
+  name: string | undefined,
+  numberIn = (view: AppView): number => releaseIn(view).number,
+): Promise<Selected> {
   const view = appNamed(await appsView(cluster, app), app);
-  const release = await keptRelease(cluster, app, releaseIn(view).number);
+  const release = await keptRelease(cluster, app, numberIn(view));
   return { ...databaseIn(release, name), view, release };
+}
+
+/** After a failed first deployment, the files belong to the newest release. */
+export function repairedRelease(view: AppView): number {
+  return releaseIn(view, view.release ?? view.releases[0]?.number).number;
 }
 
 /** `database` is the value of --database. */

@@ -11,8 +11,8 @@ const withVersion = (version: string, password: object = { password: 'DB_PASSWOR
 };
 
 it.each([
-  [['db-11-4'], /Write the version 11.4 in the project, and deploy\./],
-  [['db-10-6'], /Write the version 10.6 .* db upgrade/],
+  [['db-11-4'], /Write the engine of that data with the version 11.4 in the project, and deploy\./],
+  [['db-10-6'], /Write the engine of that data with the version 10.6 .* db upgrade/],
   [['db-10-11', 'db-11-4'], /To start on "db-10-11"/],
   [['db-10-6', 'db-10-11'], /To start on "db-10-11"/],
   [['db-10-11'], null],

@@ -10,6 +10,7 @@ import { ask } from '../../../src/agent/databases/server.ts';
 import { fetchFrom } from '../../../src/agent/databases/stage.ts';
 import type { Engine } from '../../../src/apps/databases/engine.ts';
 import { engines } from '../../../src/apps/databases/engines.ts';
+import { loadHints } from '../../../src/apps/databases/load-hints.ts';
 import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
 import { originOf } from '../../../src/apps/databases/origin.ts';
 import { installed, LocalServer } from './local-server.ts';
@@ -95,16 +96,23 @@ it.each(installed(mysql))('$title verifies the certificate of the other server',
   expect(await server.sql('SHOW TABLES')).toBe('audit\nt');
 });
 
-it.each(installed(...engines))('$title discards the copy of a server that hangs', async (engine) => {
-  const server = await started(engine);
-  const silent = createServer().listen(0, '127.0.0.1');
-  onTestFinished(() => void silent.close());
-  await once(silent, 'listening');
-  const connected = once(silent, 'connection');
-  const url = `${engine.scheme}://u:p@127.0.0.1:${(silent.address() as AddressInfo).port}/0?connect_timeout=0`;
-  await fetchFrom(server, 'a', originOf(engine, url));
-  const [socket] = await connected;
-  onTestFinished(() => socket.destroy());
-  await Promise.all([once(socket.resume(), 'end'), ask(server, 'discard', ['a'])]);
-  await expect(ask(server, 'commit', ['a'])).rejects.toThrow('the load was killed');
-});
+it.each(installed(...engines))(
+  '$title discards the copy of a server that hangs, and advises if none listens',
+  async (engine) => {
+    const server = await started(engine);
+    const silent = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => void silent.close());
+    await once(silent, 'listening');
+    const connected = once(silent, 'connection');
+    const url = `${engine.scheme}://u:p@127.0.0.1:${(silent.address() as AddressInfo).port}/0?connect_timeout=0`;
+    await fetchFrom(server, 'a', originOf(engine, url));
+    const [socket] = await connected;
+    onTestFinished(() => socket.destroy());
+    await Promise.all([once(socket.resume(), 'end'), ask(server, 'discard', ['a'])]);
+    await expect(ask(server, 'commit', ['a'])).rejects.toThrow('the load was killed');
+    silent.close();
+    await fetchFrom(server, 'b', originOf(engine, url));
+    const reason = await ask(server, 'staged', ['b']).catch(String);
+    expect(loadHints(url, reason), reason).toEqual([expect.stringContaining('key reaches')]);
+  },
+);

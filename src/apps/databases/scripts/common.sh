@@ -154,14 +154,10 @@ interrupt() {
 }
 
 # The script of the engine defines pull, which dumps the other server.
-from_origin() {
-  pull || fail "If $from_host has a private address, the entry of the database needs its network in the key reaches."
-}
-
 # The login is in no argument, so neither the list of processes nor the audit log has it.
 do_fetch() {
   for name in host port user password database options; do IFS= read -r "from_$name"; done
-  export from_host from_port from_user from_password from_database from_options stellwerk_reader=from_origin
+  export from_host from_port from_user from_password from_database from_options stellwerk_reader=pull
   forget_jobs
   start_job staging "$@" < /dev/null
 }

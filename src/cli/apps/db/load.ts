@@ -56,6 +56,9 @@ export async function load(
   const server = serverIn(session.cluster, selected, database);
   const origin = from === undefined ? null : originOf(selected.engine, from === '-' ? await text(process.stdin) : from);
   const file = origin?.title ?? given;
+  await ask(server, 'ready').catch(({ message }: Error) => {
+    throw notLoaded({ app, name, database, file }, server.trouble === undefined ? message : needsServer);
+  });
   const source = origin ?? (await opened(file));
   const { obstacle, limitBytes } = await storageOf(session, selected);
   if (obstacle !== null) warn(`the load cannot be undone, because ${obstacle}`);
@@ -81,6 +84,9 @@ export async function load(
   if (needsMigration(selected, database)) await noteMigration(session, selected);
   return code;
 }
+
+const needsServer =
+  'a load needs a running server. If its files are beyond repair, restore a snapshot. Or take one, and empty the data folder in "stellwerk db shell", so that it starts without data. Then repeat the load.';
 
 /** The output of the operation lacks the words of the program, because not every reader may see them. */
 async function noteMigration({ cluster }: Session, { app, view, release: { prepare } }: Selected): Promise<void> {

@@ -6,11 +6,16 @@ import { type Selected, selectIn } from '../../../apps/databases/select.ts';
 import { appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
+import { tell } from '../../../terminal/tell.ts';
 import { startProgram } from '../../cluster/containers/cp/program.ts';
 import type { Session } from '../../remote/session.ts';
 
 /** `word` is APP/NAME or APP. In a project folder, it may be NAME or absent, and a process comes before an app. */
-export async function select(session: Session, word: string | undefined): Promise<Selected> {
+export async function select(
+  session: Session,
+  word: string | undefined,
+  numberIn?: Parameters<typeof selectIn>[3],
+): Promise<Selected> {
   const [first, second, more] = word?.split('/') ?? [];
   if (more !== undefined || first === '' || second === '')
     throw new UsageError(`${word}: expected APP/DATABASE, such as shop/db`);
@@ -18,9 +23,9 @@ export async function select(session: Session, word: string | undefined): Promis
   if (own !== null) {
     const view = await appsView(session.cluster, own);
     const isProcess = appNamed(view, own).processes.some(({ name }) => name === first);
-    if (isProcess || !view.names?.includes(first ?? '')) return selectIn(session.cluster, own, first);
+    if (isProcess || !view.names?.includes(first ?? '')) return selectIn(session.cluster, own, first, numberIn);
   }
-  return selectIn(session.cluster, await session.appOr(first), second);
+  return selectIn(session.cluster, await session.appOr(first), second, numberIn);
 }
 
 /** The arguments [DATABASE] [FILE]. A single word is the file if it has a dot, which no name has. */
@@ -47,7 +52,9 @@ export function requireSeparable({ engine, title }: Database, database: string |
 }
 
 export function serverIn(cluster: Cluster, selected: Selected, database?: string): Server {
-  return serverOf((place, argv) => startProgram(cluster, place, argv), selected, database);
+  const server = serverOf((place, argv) => startProgram(cluster, place, argv), selected, database);
+  if (server.trouble !== undefined) tell(`note: ${server.trouble}`);
+  return server;
 }
 
 export function busyError({ id, title, by }: OperationSummary): Error {

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { Isolation } from '../../../agent/databases/isolation.ts';
 import { overviewOf } from '../../../agent/overview/client.ts';
+import { repairedRelease } from '../../../apps/databases/select.ts';
 import { requireActive } from '../../../apps/deployment/cluster/requests.ts';
 import { lackOf } from '../../../base/host-capabilities.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
@@ -20,7 +21,7 @@ export async function openShell(
   { yes }: { readonly yes?: boolean },
 ): Promise<number> {
   const { cluster } = session;
-  const { app, name, title, view, process: own } = await select(session, word);
+  const { app, name, title, view, process: own } = await select(session, word, repairedRelease);
   const enter = (container: string, host: string): Promise<number> =>
     exec(cluster, {
       ...{ container, host, argv: words.length > 0 ? words : ['sh'] },
@@ -37,32 +38,35 @@ export async function openShell(
   requireActive(view);
   const running = await runningOperation(cluster, { app });
   if (running !== null) throw busyError(running);
-  const host = volumes[0]?.host;
+  if (view.release === null && view.updates[0]?.outcome === 'running')
+    throw new Error(`the first deployment of ${app} has not ended. See:  stellwerk status ${app}`);
+  const needsStop = view.release !== null && !view.stopped;
+  const host = (volumes[0] ?? view.storage?.find((each) => each.name === own.volumes[0]))?.host;
   if (!host) throw new Error(`no host has the volume of ${title}. See:  stellwerk status ${app}`);
   for (const { hostname, version } of (await overviewOf(cluster)).nodes) {
     const lack = lackOf(version ?? undefined, 'database-shells');
     if (lack !== null) throw new Error(`${hostname} ${lack}`);
   }
   const stops = `${title} is not ready. ${app} is stopped until the shell ends.`;
-  if (!view.stopped) await (!yes && canAsk() ? confirm(`${stops} Continue?`) : tell(stops));
+  if (needsStop) await (!yes && canAsk() ? confirm(`${stops} Continue?`) : tell(stops));
 
   const owner = { app, name, host, cluster, from: own, to: own, id: randomBytes(6).toString('hex') };
   const { signal } = new AbortController();
   const isolation = new Isolation({ ...owner, signal, exec: (place, argv) => startProgram(cluster, place, argv) }, 1);
-  const lapses = `The cluster ends the shell${view.stopped ? '' : ` and starts ${app}`} within two minutes.`;
+  const lapses = `The cluster ends the shell${needsStop ? ` and starts ${app}` : ''} within two minutes.`;
   let code = 0;
   try {
     await isolation.during(async () => {
       const container = await inSteps(lapses, async () => {
-        if (!view.stopped) await isolation.stopApp(`a shell in ${name}`);
-        return isolation.startContainer(view.release ?? 0, true);
+        if (needsStop) await isolation.stopApp(`a shell in ${name}`);
+        return isolation.startContainer(repairedRelease(view), true);
       });
       sayOnInterrupt(null);
       code = await enter(container, host);
     });
   } finally {
     await isolation.end(true).then(
-      () => view.stopped || tell(`The stop of ${app} for this shell has ended. See:  stellwerk status ${app}`),
+      () => needsStop && tell(`The stop of ${app} for this shell has ended. See:  stellwerk status ${app}`),
       ({ message }: Error) => tell(`${message}\n${lapses}`),
     );
   }

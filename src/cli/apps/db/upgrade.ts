@@ -123,14 +123,16 @@ async function inPlace(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
 }
 
 async function permitRebuild({ session, from, to }: Plan): Promise<void> {
-  if (!can((await appsView(session.cluster, '')).level ?? 0, 'database-releases'))
+  const isNoticed = can((await appsView(session.cluster, '')).level ?? 0, 'database-releases');
+  if (!isNoticed)
     session.report.warn(
       `A host before version 0.5.0 does not notice another sort order. Afterwards, run:  stellwerk db reindex ${from.title}`,
     );
   await ask(serverIn(session.cluster, from), 'permit', [serverImageOf(to.process)]);
-  session.report.note(
-    'If the new image sorts text by another library, the indexes are rebuilt before the app connects.',
-  );
+  if (isNoticed)
+    session.report.note(
+      `If the new image sorts with another library, ${from.title} rebuilds its indexes before it is ready.`,
+    );
 }
 
 async function byCopy(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
