@@ -3,7 +3,7 @@
 import type { Candidate, ChangeKind, Intent } from '../candidate.ts';
 import { damagedImages } from '../send/stored-images.ts';
 import { discardedFiles, displacedData, endangeredFiles, volumesInSites } from './data.ts';
-import { changedDatabases, hiddenDatabaseUrls, staleDatabaseImages } from './databases.ts';
+import { changedDatabases, exceededLimits, hiddenDatabaseUrls, staleDatabaseImages } from './databases.ts';
 import { changedTags, droppedStandby, lostAddresses, otherComposeInput } from './differences.ts';
 import type { Finding, Findings } from './finding.ts';
 import { undoneCommits } from './history.ts';
@@ -34,6 +34,7 @@ const ofCandidate: readonly Entry<Candidate>[] = [
   [hiddenDatabaseUrls, [...deployments, 'rollback', 'secrets']],
   // A rollback can be the repair of a wrong version, so only the scheduler judges it.
   [changedDatabases, deployments],
+  [exceededLimits, deployments],
   [missingSecrets, ['project']],
   [unbuiltSite, ['project']],
   [ineffectiveVariables, ['project', 'secrets']],

@@ -1,6 +1,8 @@
 // Checks that each database keeps its data and its clients.
 
+import { formatBytes } from '../../../base/quantities.ts';
 import { factsOf, isEntry } from '../../databases/engines.ts';
+import { databasesOf } from '../../databases/of-release.ts';
 import { otherVersionRefusal } from '../../databases/other-versions.ts';
 import { allowOption, entriesWithOtherImages, versionRefusal } from '../../databases/versions.ts';
 import { filledVolumes } from '../../model/filled-volumes.ts';
@@ -54,4 +56,18 @@ export function hiddenDatabaseUrls({ session: { app }, release: { processes, job
       ),
   );
   return findings('warning', 'database-url-hidden', [...new Set(texts)]);
+}
+
+/** A server that cannot write does not start, so nobody could delete rows to meet the limit. */
+export function exceededLimits({ view, old, release }: Candidate): Findings {
+  const present = view?.processes.flatMap(({ volumes }) => volumes) ?? [];
+  const texts = databasesOf(release).flatMap(({ name, process }) =>
+    process.volumes.flatMap((volume) => {
+      const [before = Infinity, limit = Infinity] = [old, release].map((each) => each?.storage?.[volume]?.limitBytes);
+      const bytes = present.find((each) => each.name === volume)?.bytes ?? 0;
+      if (limit >= before || limit > bytes) return [];
+      return `The volume "${volume}" has ${formatBytes(bytes)}, so ${name} cannot run within a limit of ${formatBytes(limit)}. Write a higher limit in the key storage.`;
+    }),
+  );
+  return findings('refusal', 'database-limit', texts);
 }
