@@ -59,3 +59,19 @@ export function checkWithCompletion({
   const script = `[ -e ${passwordMark} ] || {\n${completion}\n} && exec "$@"`;
   return { ...checkCommand, words: ['sh', '-c', script, 'sh', ...checkCommand.words] };
 }
+
+/** These processes have no check of ours, and may leave out variables or name files. */
+const likeEntryPoint = `command -v docker-entrypoint.sh > /dev/null || exit
+for name in POSTGRES_USER POSTGRES_PASSWORD POSTGRES_DB; do
+  eval "file=\\$$name""_FILE"
+  [ -z "$file" ] || export "$name=$(cat "$file")"
+done
+[ -n "$POSTGRES_USER" ] || POSTGRES_USER=postgres
+[ -n "$POSTGRES_DB" ] || POSTGRES_DB=$POSTGRES_USER
+export PGPORT="$1"
+while pg_isready -q -h 127.0.0.1 -U "$POSTGRES_USER" -d template1; [ $? = 1 ]; do sleep 0.2; done`;
+
+/** For a PostgreSQL that is defined by hand or by Compose, until its first release serves. Its failure has no effect. */
+export function completionByHand(port: number): Pick<CheckCommand, 'words' | 'timeoutMs'> {
+  return { words: ['sh', '-c', `${likeEntryPoint}\n${postgres}`, 'sh', `${port}`], timeoutMs: 30_000 };
+}

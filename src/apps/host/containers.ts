@@ -2,7 +2,8 @@ import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
-import { checkWithCompletion, completionNote } from '../databases/first-start.ts';
+import { isEntry } from '../databases/engines.ts';
+import { checkWithCompletion, completionByHand, completionNote } from '../databases/first-start.ts';
 import { comparedImageOf, fitCall, fitTimeoutMs } from '../databases/fit.ts';
 import { sandboxOf } from '../model/names.ts';
 import { programIn } from '../model/programs.ts';
@@ -140,8 +141,14 @@ function checkTarget(
     const image = container.allowsExec !== false && process.comparedImage;
     const fit =
       image &&
-      ((serves: boolean) =>
-        runCommand(tree, name, { words: fitCall(image, port, serves ? 'serves' : start), timeoutMs: fitTimeoutMs }));
+      (async (serves: boolean) => {
+        if (!serves && start === 'first' && !isEntry(process.database))
+          noted(await runCommand(tree, name, completionByHand(port)));
+        return runCommand(tree, name, {
+          words: fitCall(image, port, serves ? 'serves' : start),
+          timeoutMs: fitTimeoutMs,
+        });
+      });
     return { pid, probe, command, ...(fit && { fit }), hasPassed: network.door === 'open' };
   }
   if (command === null || !needsNoPort(process)) return null;

@@ -10,7 +10,7 @@ import { type PreferredWait, usualPortWaitMs } from './port-wait.ts';
 export interface CheckedProcess
   extends Pick<
     ReleaseProcess,
-    'port' | 'check' | 'checkCommand' | 'volumes' | 'preferredPort' | 'otherPorts' | 'metrics'
+    'port' | 'check' | 'checkCommand' | 'volumes' | 'preferredPort' | 'otherPorts' | 'metrics' | 'database'
   > {
   /** The image of a database that must be compared with its files. */
   readonly comparedImage?: string | undefined;

@@ -1,10 +1,10 @@
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ask } from '../../../src/agent/databases/server.ts';
 import { afterPassword, type Engine } from '../../../src/apps/databases/engine.ts';
-import { checkWithCompletion, completionNote } from '../../../src/apps/databases/first-start.ts';
+import { checkWithCompletion, completionByHand, completionNote } from '../../../src/apps/databases/first-start.ts';
 import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
 import { until } from '../../support/until.ts';
@@ -59,6 +59,25 @@ describe('after a first start that has only created the files', () => {
     await check(server);
     await expect(server.sql('')).rejects.toThrow('"app" does not exist');
   });
+
+  it.each(installed(postgres))(
+    '$title of a Compose file gets them, if it starts like the official image',
+    async (engine) => {
+      const server = new LocalServer(engine);
+      onTestFinished(() => server.stop());
+      const { env, folder, port } = await server.startBare();
+      const complete = async () => completionNote(`${await server.run(...completionByHand(port).words)}`);
+      Object.assign(env, { POSTGRES_USER: '', POSTGRES_DB: '', POSTGRES_DB_FILE: join(folder, 'name') });
+      writeFileSync(join(folder, 'name'), 'shop\n');
+      await expect(complete()).rejects.toThrow();
+      writeFileSync(join(env.PATH!, 'docker-entrypoint.sh'), '', { mode: 0o755 });
+      expect([await complete(), await complete()]).toEqual([expect.any(String), undefined]);
+      const rules = await server.sql(
+        "SELECT current_database(), auth_method FROM pg_hba_file_rules WHERE address = 'all'",
+      );
+      expect(rules).toBe('shop|scram-sha-256');
+    },
+  );
 
   it('PostgreSQL 9 keeps its check', () => {
     const checkCommand = { words: ['true'], intervalMs: 0, timeoutMs: 0, retries: 1 };
