@@ -32,6 +32,7 @@ export class Isolation {
   readonly #abort = new AbortController();
   readonly #containers = new Set<string>();
   #isStopped = false;
+  #stopRevision = 0;
 
   constructor(owner: Owner, attempt: number) {
     this.#owner = owner;
@@ -52,6 +53,12 @@ export class Isolation {
     if (signal.aborted) interrupt();
     try {
       await work(this);
+    } catch (error) {
+      // A start of the app ends the servers, and their tools notice that before the next renewal.
+      const { cluster, app } = this.#owner;
+      const view = this.#isStopped && !this.signal.aborted ? await appView(cluster, app).catch(() => null) : null;
+      const isStarted = view !== null && view.revision >= this.#stopRevision && !view.stopped;
+      throw isStarted ? new Error(`somebody has started ${app} in the meantime, or its stop has expired`) : error;
     } finally {
       clearInterval(renewal);
       signal.removeEventListener('abort', interrupt);
@@ -119,6 +126,7 @@ export class Isolation {
     this.signal.throwIfAborted();
     const { answer } = await spreadAction(cluster, app, { action: 'stop', token: this.token, reason });
     this.#isStopped = true;
+    this.#stopRevision = answer.revision;
     const look = async (): Promise<readonly string[]> => {
       const view = await appView(cluster, app);
       this.signal.throwIfAborted();

@@ -100,6 +100,16 @@ describe('an upgrade', () => {
     },
   );
 
+  it('blames a start of the app, and not the tool that it has ended', async () => {
+    const { model, run } = await start();
+    model.scripts.import = () => 1;
+    expect(await run([['step copy', () => model.round({ action: 'start' })]])).toEqual({
+      code: 1,
+      outcome: old,
+      output: expect.stringContaining('somebody has started shop'),
+    });
+  });
+
   it('leaves an app stopped that somebody else has stopped too', async () => {
     const { model, run } = await start();
     expect(
