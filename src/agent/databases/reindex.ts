@@ -27,6 +27,11 @@ export const reindex: OperationKind<Reindex, true> = {
       throw new Error(`${title} has ${engine.title}, whose indexes do not depend on its image`);
     if (view.updates[0]?.outcome === 'running')
       throw new Error(`${app} is being deployed; try again when that has ended`);
+    const unfit = view.processes
+      .find((each) => each.name === name)
+      ?.instances.find(({ cause }) => cause?.code === 'missing-extension');
+    if (unfit)
+      throw new Error(`${title} ${unfit.detail}. New indexes do not help; deploy an image that has the extension`);
     await context.step('reindex', true);
     context.progress({ text: `Rebuilding the indexes of ${title}` });
     await ask({ ...serverOf(exec, selected), signal }, 'reindex', [serverImageOf(process)]).catch(

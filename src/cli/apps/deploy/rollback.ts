@@ -1,7 +1,10 @@
 // `stellwerk rollback`, with or without the data.
 
+import { withKeptDatabases } from '../../../apps/databases/own-release.ts';
+import { appView } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { rollBack, rollBackWithData } from '../../../apps/deployment/rollback.ts';
+import { readableRelease, storedRelease } from '../../../apps/deployment/session.ts';
 import type { Landmark, VolumesView } from '../../../apps/storage/model/view.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
@@ -34,8 +37,19 @@ export async function runRollback(
   if (!options.withData) return rollBack(ofApp, to);
   const before = await volumesOn(session.cluster, app);
   const landmark = landmarkFor(before, app, to);
+  const view = await appView(session.cluster, app, '');
+  const [later, earlier] = await Promise.all([
+    readableRelease(ofApp, view),
+    storedRelease(ofApp, landmark.release).catch(() => null),
+  ]);
   const code = await rollBackWithData(ofApp, landmark);
   const undo = await undoCommand(session, before, app, landmark.volumes);
-  if (undo !== null) report.print({ kind: 'undo', app, undo }, [`To get the later data back:  ${undo}`]);
+  const first =
+    later && earlier && withKeptDatabases(earlier, later, () => true)
+      ? [
+          `That data may need its database image and limit, so first run:  stellwerk deploy ${app} --release r${view?.release}`,
+        ]
+      : [];
+  if (undo !== null) report.print({ kind: 'undo', app, undo }, [`To get the later data back:  ${undo}`, ...first]);
   return code;
 }
