@@ -36,6 +36,7 @@ const messages: Readonly<Record<string, readonly string[]>> = {
     'Error: listen EADDRNOTAVAIL: address not available 10.82.0.1:20001',
   ],
   '`stellwerk hosts disk`': ['sh: write error: No space left on device'],
+  'stellwerk volumes remove': ["mysqld: Table 'mysql.plugin' doesn't exist"],
   'PGSSLMODE: disable': ['unable to connect to database: pq: SSL is not enabled on the server'],
   'Raise shm': [
     'FATAL:  could not resize shared memory segment "/PostgreSQL.40" to 26976 bytes: No space left on device',

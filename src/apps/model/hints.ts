@@ -50,7 +50,7 @@ const outputRules: readonly Rule[] = [
       `The files of the database are damaged. Restore a snapshot, or repair them in \`${adviceText(stellwerk('db', 'shell', `${app}/${name}`))}\`.`,
   ],
   [
-    /Can't open and lock privilege tables: Table .* doesn't exist|designated data directory .* is unusable|--initialize specified but the data directory has files/,
+    /Table 'mysql\.plugin' doesn't exist|Can't open and lock privilege tables: Table .* doesn't exist|designated data directory .* is unusable|--initialize specified but the data directory has files/,
     halfMade,
   ],
   [/read-only file system|\bEROFS\b/i, readOnly],
