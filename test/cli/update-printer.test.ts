@@ -137,5 +137,5 @@ it('prints no log for an image that does not fit its data', async () => {
   const { printed, printer } = printing([200]);
   const failure = { text: '', container, cause: { code: 'other-collation' } } as const;
   await printer.result(view, { id: 2, release: 2, outcome: 'failed', steps: [], failure, successor: null });
-  expect(printed).toEqual([expect.stringContaining('db upgrade'), expect.stringMatching(/^r2 was not deployed: /)]);
+  expect(printed).toEqual([expect.stringContaining('db upgrade'), 'r2 was not deployed.']);
 });

@@ -127,13 +127,6 @@ export class UpdatePrinter {
       end(`${verdict}.`);
     } else if (failure?.container !== undefined) {
       const failed = { ...failure, container: failure.container };
-      // The server has started well, so its log would only bury the reason.
-      if (failed.cause?.code === 'other-collation' || failed.cause?.code === 'missing-extension') {
-        this.#report.print({ kind: 'failure', ...failed }, []);
-        await this.#printHints(release, failed, []);
-        end(`${verdict}: the image of ${processOf(failed)} does not fit its data.`);
-        return exits.notFine;
-      }
       const isLogPrinted = this.#prepareLog.lines.length > 0 && failed.container === this.#prepare?.container;
       const lines = isLogPrinted ? this.#prepareLog.lines.slice(-lastLines) : await this.#printFailure(verdict, failed);
       await this.#printHints(release, failed, lines);
