@@ -32,7 +32,11 @@ import { ci, LocalPlacer } from '../../sync/local-placer.ts';
 import { describeTree } from '../../sync/trees.ts';
 
 const MiB = 2 ** 20;
-const refused = (pattern: RegExp) => ({ kind: 'refused', error: expect.stringMatching(pattern) });
+const refused = (pattern: RegExp, code?: 'key') => ({
+  kind: 'refused',
+  error: expect.stringMatching(pattern),
+  ...(code && { code }),
+});
 const noRoot = skipped(process.getuid?.() === 0, 'owners of synced files', 'needs root');
 const visible = (folder: string) => readdirSync(folder).filter((name) => !name.startsWith('.'));
 
@@ -173,11 +177,11 @@ describe('an agent that was taken over', () => {
     node.write('sync/keys/other.key', other.line);
     node.write('sync/configs/t.yaml', `directory: ${node.dir}/t\nupload-keys: [other]\n`);
     const good = node.ticket('/s/a');
-    for (const [ticket, reason] of [
+    for (const [ticket, reason, code] of [
       [{ ...good, signature: '' }, /no signature of a supported key/],
       [{ ...good, text: good.text.replace('/s/a', '/s/b') }, /signature does not match/],
-      [node.ticket('/s/a', {}, generateKey()), /SHA256:.* may not upload/],
-      [node.ticket('/s/a', {}, other), /may not upload/],
+      [node.ticket('/s/a', {}, generateKey()), /SHA256:.* may not upload/, 'key'],
+      [node.ticket('/s/a', {}, other), /may not upload/, 'key'],
       [node.ticket('/s/a', { cluster: 'two' }), /"two", not for "one"/],
       [node.ticket('/s/a', { time: node.nowMs + 300_000 }), /signed at 2.*Z, but the time here is 2.*Z/],
       [node.ticket('/s/a', { mode: 'replace' }), /append-only/],
@@ -187,10 +191,10 @@ describe('an agent that was taken over', () => {
       [node.ticket('/s/.sync'), /malformed/],
       [node.ticket('/u/a'), /no share \/u/],
     ] as const) {
-      expect(await node.admit(ticket)).toEqual(refused(reason));
+      expect(await node.admit(ticket)).toEqual(refused(reason, code));
       expect((await node.survey(ticket)).refusals).toEqual([expect.stringMatching(reason)]);
     }
-    expect(await node.admit(good, 'other')).toEqual(refused(/only the key of other/));
+    expect(await node.admit(good, 'other')).toEqual(refused(/only the key of other/, 'key'));
     expect(readdirSync(node.directory, { recursive: true }).sort()).toEqual([
       '.sync',
       '.sync/incoming',
@@ -457,7 +461,7 @@ describe('share configs', () => {
     node.grants = [signText(grantText(grant), host)];
     for (const key of [host, anna]) {
       expect(await node.admit(node.ticket('/s/a', {}, key))).toMatchObject({ kind: 'accepted' });
-      expect(await node.admit(node.ticket('/t/a', {}, key))).toEqual(refused(/may not upload/));
+      expect(await node.admit(node.ticket('/t/a', {}, key))).toEqual(refused(/may not upload/, 'key'));
     }
   });
 
