@@ -14,13 +14,17 @@ export function completionNote(output: string): string | undefined {
     : undefined;
 }
 
+const hadNoObject = '(pg_control_checkpoint()).next_oid <= 16384';
+
 /**
  * On a server that was set up, an empty database would hide the loss of the app's own. Such a server has a database of a
  * user, or it has served and has had any object. Version 0.4.0 has also let unfinished ones serve.
  */
-const postgres = String.raw`PGPASSWORD=$POSTGRES_PASSWORD psql -XqwAt -v ON_ERROR_STOP=1 -h 127.0.0.1 -U "$POSTGRES_USER" -d template1 \
+const postgres = (
+  isUnused: string,
+): string => String.raw`PGPASSWORD=$POSTGRES_PASSWORD psql -XqwAt -v ON_ERROR_STOP=1 -h 127.0.0.1 -U "$POSTGRES_USER" -d template1 \
   -v name="$POSTGRES_DB" -v method="$POSTGRES_HOST_AUTH_METHOD" << 'SQL'
-SELECT count(*) = 0 AND (pg_stat_file('stellwerk-needs', true) IS NULL OR (pg_control_checkpoint()).next_oid <= 16384) AS is_new
+SELECT count(*) = 0 AND (${isUnused}) AS is_new
 FROM pg_database WHERE oid > 16383 \gset
 \if :is_new
 SELECT format('COPY (SELECT %L) TO PROGRAM %L', 'host all all all ' || coalesce(nullif(:'method', ''), current_setting('password_encryption')),
@@ -46,7 +50,12 @@ drops=$(${root} -e "${dropRoots}") && printf '%s\\n' "${unlogged}; $drops ${crea
 
 function completionOf({ family, name }: Engine, version: string | undefined): string | undefined {
   // Version 9 lacks the conditions of psql, and the view of the rules.
-  return { postgres: Number(version) < 10 ? undefined : postgres, mysql: mysql(name), redis: undefined }[family];
+  return {
+    postgres:
+      Number(version) < 10 ? undefined : postgres(`pg_stat_file('stellwerk-needs', true) IS NULL OR ${hadNoObject}`),
+    mysql: mysql(name),
+    redis: undefined,
+  }[family];
 }
 
 export function checkWithCompletion({
@@ -73,5 +82,5 @@ while pg_isready -q -h 127.0.0.1 -U "$POSTGRES_USER" -d template1; [ $? = 1 ]; d
 
 /** For a PostgreSQL that is defined by hand or by Compose, until its first release serves. Its failure has no effect. */
 export function completionByHand(port: number): Pick<CheckCommand, 'words' | 'timeoutMs'> {
-  return { words: ['sh', '-c', `${likeEntryPoint}\n${postgres}`, 'sh', `${port}`], timeoutMs: 30_000 };
+  return { words: ['sh', '-c', `${likeEntryPoint}\n${postgres(hadNoObject)}`, 'sh', `${port}`], timeoutMs: 30_000 };
 }

@@ -76,6 +76,9 @@ describe('after a first start that has only created the files', () => {
         "SELECT current_database(), auth_method FROM pg_hba_file_rules WHERE address = 'all'",
       );
       expect(rules).toBe('shop|scram-sha-256');
+      // Such a volume may come from elsewhere, with its tables in the database postgres.
+      await server.sql('DROP DATABASE shop; CHECKPOINT', 'postgres');
+      expect(await complete()).toBeUndefined();
     },
   );
 
