@@ -26,6 +26,11 @@ is_idle() { ! info persistence '\(rdb_bgsave\|aof_rewrite\)_in_progress' | grep 
 
 # Valkey 9 sends its client an older format, and fails if a field of a hash has an expiry. Its own file has all data.
 save_dump() {
+  rm -f "$file"
+  # After a failed save, the server refuses all writes. So a lack of room must not lead to one.
+  case $(info server valkey_version) in '' | [0-8].*) fail "$said" ;; esac
+  case $said in *'Error writing'* | *'Error opening'* | *fsync*) fail "$said" ;; esac
+  [ "$(free_kibibytes "${file%/*}")" -gt $(($(info memory used_memory) / 1024)) ] || fail "$said"
   # A server that never saves would load this file at a later start.
   case $(config save)$(config appendonly) in *[0-9]* | *yes) ;; *) fail "$said" ;; esac
   { await $$ is_idle && (ask bgsave) > /dev/null && await $$ is_idle; } || fail "$said"
