@@ -44,12 +44,12 @@ export async function runRollback(
   ]);
   const code = await rollBackWithData(ofApp, landmark);
   const undo = await undoCommand(session, before, app, landmark.volumes);
-  const first =
+  const afterwards =
     later && earlier && withKeptDatabases(earlier, later, () => true)
       ? [
-          `That data may need its database image and limit, so first run:  stellwerk deploy ${app} --release r${view?.release}`,
+          `That data may need its database image and limit, so then run:  stellwerk deploy ${app} --release r${view?.release}`,
         ]
       : [];
-  if (undo !== null) report.print({ kind: 'undo', app, undo }, [`To get the later data back:  ${undo}`, ...first]);
+  if (undo !== null) report.print({ kind: 'undo', app, undo }, [`To get the later data back:  ${undo}`, ...afterwards]);
   return code;
 }

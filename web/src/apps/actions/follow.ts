@@ -1,6 +1,8 @@
 // Waits for the effect of an action on an app, by the rules of the commands.
+
 import type { AppAction, AppView, UpdateStep } from '../../../../src/apps/model/api.ts';
 import { hasSettled, type InstanceTest, isStuck, updateIn } from '../../../../src/apps/model/progress.ts';
+import { isMisfit } from '../../../../src/base/codes.ts';
 import { type Progress, type Result, Unconfirmed } from '../../actions/action.ts';
 import { get, patienceMs, watch } from '../../actions/requests.ts';
 import { type Accepted, sendAction } from '../../actions/scheduler.ts';
@@ -82,6 +84,9 @@ export function settle(progress: Progress, { app, names, isOld = () => false, te
         open.flatMap(({ instances }) => instances.filter((each) => !isOld(each))),
         performance.now(),
       );
+    const unfit = open.flatMap(({ instances }) => instances).find(({ cause }) => isMisfit(cause));
+    if (unfit)
+      return { outcome: 'open', text: `${unfit.name} ${unfit.detail}. The problems of ${app} name the repair.` };
     return { outcome: 'open', text: 'Some instances have no host. The cluster keeps trying.' };
   });
 }
