@@ -6,7 +6,7 @@ import type { Library } from './scheduler/library.ts';
 export interface Narrowed {
   readonly input: JsonObject;
   /** Makes its schedule that of a whole round. Null: the result concerns the rest too, so a whole round must run. */
-  widen(schedule: JsonObject, answers: unknown): JsonObject | null;
+  widen(schedule: JsonObject): JsonObject | null;
 }
 
 /**

@@ -122,7 +122,7 @@ export function narrowRound(last: JsonObject, input: JsonObject): Narrowed | nul
       reserved: roomOf(settled),
       reserved_doors: doorsOf(settled),
     },
-    widen(output, answers) {
+    widen(output) {
       const state = appsStateOf(output);
       if (state === null || concernsAll(now.state, state, admission?.app)) return null;
       if (lacksMachineId(parent, output)) return null;

@@ -11,7 +11,7 @@ import { type InputResult, type InputRun, runInput } from './run-input.ts';
 /** Null: only a whole round can tell the result, or what is wrong. */
 async function runPart(parts: InputRun, parent: JsonObject, { input, widen }: Narrowed): Promise<InputResult | null> {
   const { outcome, ...run } = await runInput({ ...parts, input });
-  const widened = outcome.ok ? widen(outcome.data, outcome.answers) : null;
+  const widened = outcome.ok ? widen(outcome.data) : null;
   if (!outcome.ok || widened === null) return null;
   const data = sharing(parent, widened);
   const text = Buffer.from(scheduleText(data).canonical);

@@ -1,6 +1,5 @@
 // `hosts check` and `hosts drain --plan`. Both only read.
 import { Command } from 'commander';
-import type { DrainOptions } from '../drain.ts';
 import { overviewOf } from '../../../../agent/overview/client.ts';
 import { allApps } from '../../../../apps/deployment/cluster/requests.ts';
 import { type Forecast, forecastPath, type Scenario } from '../../../../apps/forecast/api.ts';
@@ -15,6 +14,7 @@ import { poll } from '../../../../client/poll.ts';
 import { optional } from '../../../apps/lost-volumes.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../../remote/options.ts';
 import { onCluster, type Session } from '../../../remote/session.ts';
+import type { DrainOptions } from '../drain.ts';
 import { empties, type Outlook, outlookOf, type Surroundings, survives } from './outlook.ts';
 import { outlookLines } from './text.ts';
 
