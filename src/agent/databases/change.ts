@@ -1,6 +1,6 @@
 // What an upgrade and its reversal have in common: the switch to a release in which only the database differs.
 
-import { engines } from '../../apps/databases/engines.ts';
+import { engines, titleOf } from '../../apps/databases/engines.ts';
 import { followOrder } from '../../apps/deployment/cluster/orders.ts';
 import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../apps/deployment/cluster/volumes.ts';
@@ -143,4 +143,8 @@ export async function retire(work: Work, remark = ''): Promise<readonly string[]
     );
   };
   return Promise.all((await volumesOnlyOf(work, work.from, work.to)).map(retired));
+}
+
+export function keptText({ app, name, from }: Change): string {
+  return `${app}/${name} still has ${titleOf(from)} and all its data.`;
 }

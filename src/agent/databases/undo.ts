@@ -12,6 +12,7 @@ import {
   changeChecks,
   commandOf,
   isName,
+  keptText,
   order,
   reportOf,
   requireUnchanged,
@@ -42,15 +43,13 @@ export const undo: OperationKind<Undo, UndoCheckpoint> = {
   async run(context, input) {
     const { cluster, saved, signal } = context;
     const work = { ...input, cluster, report: reportOf(context, input) };
-    const { app, name, report, from, to } = work;
+    const { app, name, report, to } = work;
     const enter = (checkpoint: UndoCheckpoint): Promise<void> => context.step(checkpoint.step, checkpoint);
     const giveUp = async (reason: string): Promise<never> => {
       await enter({ step: 'undo', reason });
       for (const volume of input.removed)
         await order(work, 'remove-volume', volume).catch(({ message }: Error) => report.warn(message));
-      throw new (signal.aborted ? Cancelled : Error)(
-        `${reason}\n${app}/${name} still has ${titleOf(from)} and all its data.`,
-      );
+      throw new (signal.aborted ? Cancelled : Error)(`${reason}\n${keptText(work)}`);
     };
 
     if (saved?.step === 'undo') return giveUp(saved.reason);

@@ -14,12 +14,12 @@ import { clockOf } from '../../client/clock.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
 import { Cancelled, type OperationContext, type OperationKind } from '../operations/kind.ts';
-import type { Work } from './change.ts';
 import {
   type Change,
   changeChecks,
   commandOf,
   isName,
+  keptText,
   order,
   reportOf,
   requireUnchanged,
@@ -28,6 +28,7 @@ import {
   switchOver,
   volumeDeadlineMs,
   volumesOnlyOf,
+  type Work,
 } from './change.ts';
 import { Isolation } from './isolation.ts';
 import { ask, outputOf } from './server.ts';
@@ -231,10 +232,6 @@ async function giveUp(work: Upgrading, attempt: number, reason: string): Promise
   // The new volume may have filled the disk. A leader with an earlier checkpoint cannot switch once the app has run.
   enter(work, { step: 'undo', attempt, reason: reason.slice(0, maxReasonLength) }).catch(() => {});
   throw failure(work, reason, await returnToOld(work, attempt, reason));
-}
-
-function keptText({ app, name, from }: Change): string {
-  return `${app}/${name} still has ${titleOf(from)} and all its data.`;
 }
 
 function failure(work: Upgrading, reason: string, runs: boolean): Error {
