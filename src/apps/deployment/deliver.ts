@@ -33,16 +33,27 @@ async function update(given: Checked): Promise<number> {
   if (typeof checked === 'number') return checked;
   const { session, view, release, plan, upload, build, wishes = {} } = checked;
   const added = plan.refusal === null ? await alignPasswords(checked) : 0;
-  const number = knownNumber(checked) ?? plan.release + added;
+  const displaced = checked !== given || added > 0 ? await displacedId(given) : undefined;
+  const number = (displaced === undefined ? knownNumber(checked) : undefined) ?? plan.release + added;
   announce(checked, number);
   // Before the upload, because the hosts delete images that no release has used for ten minutes.
   const data = checked.seeds?.length ? await (await import('./send/data-from.ts')).copyData(checked) : undefined;
   if (upload) await sendRelease(session, upload);
-  const code = await start(session, release, upload?.packed.id ?? number, { ...wishes, ...(data && { data }) });
+  const code = await start(session, release, upload?.packed.id ?? displaced ?? number, {
+    ...wishes,
+    ...(data && { data }),
+  });
   if (code === exits.fine) noteStandby(session, wishes, view);
   if (code === exits.notFine) noteTrackedFiles(checked);
   build?.context.cache.removeUnused();
   return code;
+}
+
+/** A release that goes ahead can push the oldest kept one off the list. The hosts have its files for ten more minutes. */
+async function displacedId({ session: { app, cluster }, view, kept }: Checked): Promise<string | undefined> {
+  if (kept === undefined) return undefined;
+  const idIn = (each: AppView | null): string | undefined => each?.releases.find(({ number }) => number === kept)?.id;
+  return idIn(await appView(cluster, app)) === undefined ? idIn(view) : undefined;
 }
 
 /** Applies what is not part of the release. */

@@ -8,7 +8,7 @@ import { changedTags, droppedStandby, lostAddresses, otherComposeInput } from '.
 import type { Finding, Findings } from './finding.ts';
 import { undoneCommits } from './history.ts';
 import { publishedPrivateFiles, unbuiltSite } from './public-files.ts';
-import { busyApp, mistakenName, unfitDataSource, unfitStage } from './request.ts';
+import { busyApp, distrustedRelease, mistakenName, unfitDataSource, unfitStage } from './request.ts';
 import { endedConnections, heldApp, schedulerObjections } from './scheduler.ts';
 import { ineffectiveVariables, missingSecrets, outdatedSecrets } from './secrets.ts';
 import { unequalImages, unequalSecrets, unequalVariables } from './site-comparison.ts';
@@ -30,6 +30,7 @@ const ofIntent: readonly Entry<Intent>[] = [
 ];
 
 const ofCandidate: readonly Entry<Candidate>[] = [
+  [distrustedRelease, ['kept']],
   [staleDatabaseImages, ['promotion']],
   [hiddenDatabaseUrls, [...deployments, 'rollback', 'secrets']],
   // A rollback can be the repair of a wrong version, so only the scheduler judges it.

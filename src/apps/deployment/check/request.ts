@@ -47,6 +47,13 @@ export async function unfitDataSource({ session: { app, cluster, options } }: In
   return findings('error', 'data-source', lack && `--data-from needs the right to act on ${source}, but ${lack}`);
 }
 
+/** The scheduler refuses it too, but only after its databases and passwords have gone ahead in releases of their own. */
+export function distrustedRelease({ session: { app }, view, kept }: Intent): Findings {
+  if (!view?.releases.find(({ number }) => number === kept)?.distrusted) return [];
+  const text = `r${kept} of ${app} depends on a key that was stolen. Deploy the project again.`;
+  return findings('refusal', 'release-distrusted', text);
+}
+
 export function busyApp({ view }: Intent): Findings {
   return findings('error', 'app-busy', view && notIdleText(view));
 }

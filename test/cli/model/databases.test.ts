@@ -1,0 +1,53 @@
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { writeArchive } from '../../apps/project/oci-archive.ts';
+import { ModelCluster } from '../../support/model-cluster.ts';
+import { modelCommands } from '../../support/model-commands.ts';
+
+const manifest = `image: ./app.tar
+port: 8000
+tls: off
+instances: 1
+update: {watch: 1s}
+databases: {db: {image: ./db.tar, engine: "postgres:17"}}
+`;
+
+async function shop() {
+  const commands = await modelCommands(new ModelCluster(1));
+  const cwd = commands.folder('shop', { 'stellwerk.yaml': manifest });
+  const exits = (code: number, line: string) => commands.exits(code, line, { cwd });
+  const writeImage = (file: string, content: string) =>
+    writeArchive(
+      join(cwd, file),
+      { Cmd: ['server'] },
+      ['sh', 'server', 'postgres'].map((name) => ({ name: `bin/${name}`, mode: 0o755, content })),
+    );
+  const deploy = async (code: string, database: string) => {
+    await writeImage('app.tar', code);
+    await writeImage('db.tar', database);
+    return exits(0, 'deploy');
+  };
+  const numbers = async () => (await commands.app('shop')).releases.map(({ number }) => number);
+  return { ...commands, exits, deploy, numbers };
+}
+
+describe('a kept release with another image of its database', () => {
+  it('changes nothing if it depends on a stolen key', async () => {
+    const { exits, deploy, numbers, clock } = await shop();
+    await deploy('v1', 'first');
+    expect(await deploy('v2', 'second')).toContain('r2 changes only db');
+    await clock.press({ role: 'shop', action: 'distrust', releases: [1] });
+    expect(await exits(1, 'deploy --release r1')).toContain('r1 of shop depends on a key that was stolen');
+    expect(await numbers()).toEqual([3, 2, 1]);
+  });
+
+  it('is deployed although the release of the database takes its place in the list', async () => {
+    const { exits, deploy, numbers, app } = await shop();
+    await deploy('v1', 'first');
+    for (const code of ['v2', 'v3', 'v4']) await deploy(code, 'second');
+    const oldest = (await app('shop')).releases.at(-1);
+    expect(await numbers()).toEqual([5, 4, 3, 2, 1]);
+    expect(await exits(0, 'deploy --release r1')).toContain('shop r7 ');
+    expect((await app('shop')).releases[0]).toMatchObject({ number: 7, id: oldest?.id, state: 'serving' });
+  });
+});
