@@ -39,8 +39,20 @@ export interface Candidate extends Intent {
   readonly wishes?: HistoryClaim & StandbyWish;
   /** The volumes of another app with whose data new ones start. */
   readonly seeds?: readonly VolumeView[];
+  readonly dataSource?: DataSource | undefined;
   readonly promotedFrom?: { readonly app: string; readonly number: number };
   readonly changedSecrets?: readonly string[];
+}
+
+/** The app that `--data-from` names. */
+export interface DataSource {
+  readonly app: string;
+  /** The names of its volumes. */
+  readonly offered: readonly string[];
+  /** The volumes of the release, and those of them that have data already. */
+  readonly used: readonly string[];
+  readonly kept: readonly string[];
+  readonly seeds: readonly VolumeView[];
 }
 
 export interface ReleaseUpload extends Pick<BuiltRelease, 'sign' | 'passwords'> {

@@ -1,13 +1,14 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { unfitSourceVolumes } from '../../../src/apps/deployment/check/data-source.ts';
 import { deploy } from '../../../src/apps/deployment/deploy.ts';
 import { Report, type ReportEvent } from '../../../src/apps/deployment/report.ts';
 import { deployRequest } from '../../../src/apps/project/deploy-request.ts';
 import { connectCluster } from '../../../src/client/cluster.ts';
 import { json, type Route } from '../../../src/http/route.ts';
 import { writeArchive } from '../../apps/project/oci-archive.ts';
-import { ModelCluster } from '../../support/model-cluster.ts';
+import { ModelCluster, releaseOf } from '../../support/model-cluster.ts';
 import { modelCommands } from '../../support/model-commands.ts';
 
 const manifest = 'image: ./image.tar\nport: 8000\ntls: off\ninstances: 1\nupdate: {watch: 1s}\n';
@@ -94,6 +95,25 @@ it.each(['secrets set OTHER', 'rollback', 'deploy --release r1'])('"%s" needs so
   expect(await exits(0, 'secrets list')).not.toContain('OTHER');
 });
 
+describe('--data-from', () => {
+  const seed = { app: 'shop', name: 'a', host: 'h1', state: 'ready', obstacle: null };
+
+  it.each([
+    [['a'], [], [seed], []],
+    [['a', 'b', 'c'], ['b'], [seed], ['note data-kept', 'warning data-missing']],
+    [['b'], [], [], ['error data-source']],
+    [['a'], [], [{ ...seed, state: 'lost' }], ['error data-unavailable']],
+    [['a'], [], [{ ...seed, obstacle: 'no pool' }], ['error data-unavailable']],
+  ])('for the volumes %j, of which %j have data: %#', (used, kept, seeds, expected) => {
+    const found = unfitSourceVolumes({
+      session: { app: 'shop_qa', options: {} },
+      release: releaseOf('a'),
+      dataSource: { app: 'shop', offered: ['a'], used, kept, seeds },
+    } as never);
+    expect(found.map(({ severity, code }) => `${severity} ${code}`)).toEqual(expected);
+  });
+});
+
 describe('a change of secrets', () => {
   it('warns of the other former values that a rollback has brought back', async () => {
     const { exits } = await deployed();
@@ -154,6 +174,11 @@ it('a program deploys any folder without the standard streams, and gets the code
   expect(events.at(-1)).toMatchObject({ kind: 'result', outcome: 'done' });
   expect((await app('shop')).release).toBe(2);
   for (const stream of streams) expect(stream).not.toHaveBeenCalled();
+  write('secrets: [KEY]\n');
+  await expect(deploy(connections, request)).rejects.toMatchObject({
+    message: expect.stringMatching(/^the secret KEY .* stellwerk secrets set shop KEY$/),
+    cause: { code: 'secret-missing' },
+  });
   await exits(0, 'apps lock --reason audit');
   await expect(deploy(connections, request)).rejects.toMatchObject({ cause: { code: 'app-held' } });
 });

@@ -16,6 +16,8 @@ import type { Settings } from '../../project/settings.ts';
 import type { BuildContext } from '../../project/sources/source.ts';
 import { adviceInStage } from '../../project/stages/names.ts';
 import { uncommittedFiles } from '../../project/uncommitted.ts';
+import { decide } from '../check/decide.ts';
+import { lackingSecrets } from '../check/secrets.ts';
 import type { ComposeDeployment } from '../read/compose.ts';
 import { signerOf } from '../send/send.ts';
 import { type Session, secretsOf, servingRelease } from '../session.ts';
@@ -71,7 +73,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const known: SecretsView = passwords.known;
   const { sealed, refusal: ofSecrets } = chooseSecrets(session, expanded, known, settings);
   const refusal = ofSecrets ?? lackingValues(app, project);
-  if (refusal !== null && !isPlan) throw new Error(refusal);
+  if (!isPlan) decide(session, lackingSecrets(refusal));
 
   const context: BuildContext = {
     ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },

@@ -46,9 +46,12 @@ export async function buildDraft(
   const old = await readableRelease(session, view);
   const standby = await standbyWish(session, manifest.keys.standby, view);
   const wishes = { ...historyClaim(folder, options.allowUnrelatedHistories), ...standby };
-  const seeds = dataFrom ? await (await import('../send/data-from.ts')).missingData(session, dataFrom, release) : [];
+  const dataSource = dataFrom
+    ? await (await import('../send/data-from.ts')).dataSourceOf(session, dataFrom, release)
+    : undefined;
+  const seeds = dataSource?.seeds ?? [];
   const origin = historyText(folder, release.commit, servingIn(view));
-  return { kind: 'project', session, view, old, release, upload, build, wishes, seeds, origin };
+  return { kind: 'project', session, view, old, release, upload, build, wishes, seeds, dataSource, origin };
 }
 
 function firstSettings({ session, project, compose }: OpenedProject, named: string | undefined): Settings {

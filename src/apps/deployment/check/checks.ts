@@ -3,6 +3,7 @@
 import type { Candidate, ChangeKind, Intent } from '../candidate.ts';
 import { damagedImages } from '../send/stored-images.ts';
 import { discardedFiles, displacedData, endangeredFiles, volumesInSites } from './data.ts';
+import { unfitSourceVolumes } from './data-source.ts';
 import { changedDatabases, exceededLimits, hiddenDatabaseUrls, staleDatabaseImages } from './databases.ts';
 import { changedTags, droppedStandby, lostAddresses, otherComposeInput } from './differences.ts';
 import type { Finding, Findings } from './finding.ts';
@@ -31,6 +32,7 @@ const ofIntent: readonly Entry<Intent>[] = [
 
 const ofCandidate: readonly Entry<Candidate>[] = [
   [distrustedRelease, ['kept']],
+  [unfitSourceVolumes, ['project']],
   [staleDatabaseImages, ['promotion']],
   [hiddenDatabaseUrls, [...deployments, 'rollback', 'secrets']],
   // A rollback can be the repair of a wrong version, so only the scheduler judges it.
