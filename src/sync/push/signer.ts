@@ -20,6 +20,12 @@ export interface Signers {
   at(target: string, greeting: Greeting): readonly Signer[];
 }
 
+type Tell = (line: string) => void;
+
+function toStandardError(line: string): void {
+  process.stderr.write(`${line}\n`);
+}
+
 const keyVariables = ['STELLWERK_SYNC_KEY', 'CIRUELA_KEY'];
 
 /** Finds the user's private key without regard to a login. Throws a PushFailure if there is none. */
@@ -31,20 +37,30 @@ export function findSigner(file: string | undefined, env: NodeJS.ProcessEnv): Si
  * A key that the user names is the only one. Otherwise the key that logs in comes first. The usual key follows, because
  * an ordinary login may use a key that the shares do not know.
  */
-export function findSigners(file: string | undefined, env: NodeJS.ProcessEnv, targets: readonly string[]): Signers {
+export function findSigners(
+  file: string | undefined,
+  env: NodeJS.ProcessEnv,
+  targets: readonly string[],
+  tell: Tell = toStandardError,
+): Signers {
   const only = targets.some(isSshTarget) ? namedSigner(file, env) : findSigner(file, env);
   if (only !== null) return { at: () => [only] };
   const chosen = new Map<string, readonly Signer[]>();
   return {
     at(target, { signer }) {
-      const all = chosen.get(target) ?? signersAt(target, signer, env);
+      const all = chosen.get(target) ?? signersAt(target, signer, env, tell);
       chosen.set(target, all);
       return all;
     },
   };
 }
 
-function signersAt(target: string, expected: string | undefined, env: NodeJS.ProcessEnv): readonly Signer[] {
+function signersAt(
+  target: string,
+  expected: string | undefined,
+  env: NodeJS.ProcessEnv,
+  tell: Tell,
+): readonly Signer[] {
   const [first, ...others] = isSshTarget(target) ? loginKeys(target, expected, env) : [];
   // The login of a person accepts no other key.
   if (first !== undefined && first.fingerprint === expected) return [signerOf(first)];
@@ -55,7 +71,7 @@ function signersAt(target: string, expected: string | undefined, env: NodeJS.Pro
     return [signerOf(first), ...spare];
   } catch (error) {
     if (spare.length === 0) throw error;
-    process.stderr.write(`Trying another key: ${(error as Error).message}\n`);
+    tell(`Trying another key: ${(error as Error).message}`);
     return spare;
   }
 }

@@ -79,6 +79,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
     ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },
     tell: (text) => report.progress('build', text),
     warn: (text) => report.warn(adviceInStage(text, stageOf(app)?.stage)),
+    remark: (text) => report.output(text),
     unpublished: unpublishedIn(session, hosts.serving),
     secretNames: Object.keys(sealed),
     // A process keeps running only if its unchanged values are sealed as before.

@@ -19,9 +19,11 @@ type Upload = readonly [path: string, image: PackedImage];
 const stalledMs = 180_000;
 
 /** Chooses the key and asks for its passphrase now, so that neither has to wait for a long build. */
-export async function signerOf({ cluster, options }: Session): Promise<Signers> {
+export async function signerOf({ cluster, report, options }: Session): Promise<Signers> {
   const ofHost = cluster.targets()[0] === localAgent ? hostIdentity(process.env) : undefined;
-  const signers = findSigners(options.identity ?? ofHost, process.env, cluster.targets());
+  const signers = findSigners(options.identity ?? ofHost, process.env, cluster.targets(), (line) =>
+    report.output(line),
+  );
   const { tunnel, target } = await cluster.link();
   if (tunnel === null) return signers;
   const gate = streamGate(tunnel.open('upload'), new Sender(null).handlers);

@@ -52,7 +52,7 @@ async function run(context: BuildContext, word: string): Promise<BuildOutput> {
     }
   }
   context.tell(`vagga ${word}`);
-  const print = (text: string): void => void process.stderr.write(text);
+  const print = (text: string): void => context.remark?.(text.trimEnd());
   const performance = { place, containers, options: noOptions, cwd: folder, print, done: new Set<string>(), copy };
   const code = await perform(performance, word, []);
   // The command may leave files of other users, and read-only folders.

@@ -50,6 +50,8 @@ export interface BuildContext {
   finished?(text: string, ms: number): void;
   /** Takes each line that a build prints. */
   output?(line: string): void;
+  /** Takes what vagga.yaml has to say about `build-command`, such as its epilog. */
+  remark?(text: string): void;
   /** Encrypts a text for the hosts. The same text gives the same result. */
   seal(text: string): string;
   /** Reports the progress of a long step. */
