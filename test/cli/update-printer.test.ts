@@ -92,7 +92,8 @@ it.each([
 async function afterStarts(outcome: string, ...runs: readonly string[][]): Promise<string[]> {
   const [printed, container] = [[] as string[], 'app@shop/db-r1-0.0'];
   const lines = runs.flatMap((each) => [`----- Starting ${container} -----`, ...each]).map((text) => ({ text }));
-  const db = { volumes: ['db-8'], instances: [{ container, release: 1, state: 'ready' }], unplaced: null };
+  const instances = [{ container, release: 1, state: 'ready' }];
+  const db = { volumes: ['db-8'], instances, unplaced: null, database: { engine: 'mysql' } };
   const get = async (path: string) => ({
     ...{ status: 200, headers: {} },
     value: path.startsWith('/v1/logs/') ? { lines, notes: [] } : { processes: { db } },
@@ -132,6 +133,40 @@ it('warns if a database serves although a script of its first start has failed',
   expect(await afterStarts('done', first, [...first, 'PostgreSQL init process complete'], later)).toHaveLength(1);
   expect(await afterStarts('done', first, ['another entry point'])).toHaveLength(1);
 });
+
+it.each([
+  ['postgres', false, { code: 0, logs: 1 }],
+  ['postgres', true, { code: 4, logs: 1 }],
+  ['valkey', true, { code: 0, logs: 0 }],
+  [undefined, true, { code: 0, logs: 0 }],
+])(
+  'reads the first start of SQL servers only, and fails for it if strict: %s, %s',
+  async (engine, isStrict, expected) => {
+    const container = 'app@shop/db-r1-0.0';
+    const lines = [
+      'The files belonging to this database system',
+      'entry: running /docker-entrypoint-initdb.d/a.sql',
+      `----- Starting ${container} -----`,
+      'PostgreSQL Database directory appears to contain a database; Skipping initialization',
+    ].map((text) => ({ text }));
+    const instances = [{ container, release: 1, state: 'ready' }];
+    const db = { volumes: ['data'], instances, unplaced: null, database: engine && { engine } };
+    let logs = 0;
+    const get = async (path: string) => {
+      const isLog = path.startsWith('/v1/logs/');
+      if (isLog) logs += 1;
+      return { status: 200, headers: {}, value: isLog ? { lines, notes: [] } : { processes: { db } } };
+    };
+    const report: Partial<Report> = { totalMs: 0, print() {}, warn() {} };
+    const code = await new UpdatePrinter({ get }, 'shop', report as Report).result(
+      { ...view, processes: [db], certificates: [], paused: null } as never,
+      { release: 1, outcome: 'done' } as never,
+      undefined,
+      isStrict,
+    );
+    expect({ code, logs }).toEqual(expected);
+  },
+);
 
 it('prints no log for an image that does not fit its data', async () => {
   const { printed, printer } = printing([200]);

@@ -28,6 +28,8 @@ export interface RollOut {
   /** The longest time that the release's own settings allow for a step. */
   readonly stepMs?: number;
   readonly warningsFor?: WarningsFor | undefined;
+  /** An incomplete first start of a database is a partial result. */
+  readonly isStrict?: boolean;
 }
 
 type Following = Omit<RollOut, 'action' | 'wait'>;
@@ -133,7 +135,7 @@ export async function follow(wish: Following, expected: Expected): Promise<numbe
       if (update.outcome !== 'running') {
         for (const text of await kills.warnings(client)) report.warn(text);
         if (update.outcome === 'done' && formerFiles !== null) report.note(formerFiles);
-        return printer.result(view, update, wish.warningsFor);
+        return printer.result(view, update, wish.warningsFor, wish.isStrict);
       }
     } else if (last.isConfirmed) return null;
     if (nowMs - last.changedMs > stalledMs + stepMs) {

@@ -6,6 +6,7 @@ import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
+import { engineNamed, factsOf } from '../../databases/engines.ts';
 import { unfinishedStart } from '../../databases/unfinished-start.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../model/api.ts';
 import { hintsFor } from '../../model/hints.ts';
@@ -15,7 +16,7 @@ import { checkAnswerLines, unplacedLines } from '../../model/process-notes.ts';
 import { programIn } from '../../model/programs.ts';
 import type { Release } from '../../model/release.ts';
 import { isRepeated } from '../../model/steps.ts';
-import { patiently } from '../cluster/requests.ts';
+import { fetchedOrNull, patiently } from '../cluster/requests.ts';
 import type { Report } from '../report.ts';
 
 /** What the project's files say against the app as it serves. */
@@ -38,6 +39,7 @@ const searchedLines = 2_000;
 const logEveryMs = 1_000;
 /** For the final read of a log. A failed start often overloads its host, but a dead host must not hold up the result. */
 const logPatienceMs = 20_000;
+const strictText = '--strict fails, because the first start of a database is incomplete. The release stays.';
 
 /** Prints what is new in the successive views of one update. */
 export class UpdatePrinter {
@@ -92,10 +94,31 @@ export class UpdatePrinter {
     }
   }
 
-  #warnOfFirstStart(instance: Container, { runs }: Log): void {
+  /** Returns whether it has warned. */
+  #warnOfFirstStart(instance: Container, { runs }: Log): boolean {
     const texts = runs.map((lines) => lines.map(({ text }) => text));
     const warning = unfinishedStart(`${this.#app}/${processOf(instance)}`, texts);
-    if (warning !== undefined) this.#report.warn(warning);
+    if (warning !== undefined) this.#report.warn(warning, 'first-start-unfinished');
+    return warning !== undefined;
+  }
+
+  /** Only the images of SQL servers run scripts in their first start. Returns whether one has not come to its end. */
+  async #checkFirstStarts({ processes }: AppView, number: number): Promise<boolean> {
+    const started = processes
+      .flatMap(({ volumes, instances }) => (volumes.length > 0 ? instances : []))
+      .filter(({ release, state, isAgentDown }) => release === number && state === 'ready' && !isAgentDown);
+    const release = started.length === 0 ? null : await this.#releaseOf(number);
+    let isUnfinished = false;
+    for (const each of started) {
+      const family = engineNamed(factsOf(release?.processes[processOf(each)])?.engine)?.family;
+      if (release !== null && family !== 'postgres' && family !== 'mysql') continue;
+      if (this.#warnOfFirstStart(each, await this.#logOf(each, searchedLines, 0))) isUnfinished = true;
+    }
+    return isUnfinished;
+  }
+
+  #releaseOf(number: number): Promise<Release | null> {
+    return fetchedOrNull<Release>(this.#client, `/v1/apps/${this.#app}/releases/${number}`);
   }
 
   /** Returns the exit code. */
@@ -103,16 +126,14 @@ export class UpdatePrinter {
     view: AppView,
     { release, outcome, failure, successor, isRollback }: UpdateView,
     warningsFor?: WarningsFor,
+    isStrict = false,
   ): Promise<number> {
     const app = this.#app;
     const end = (...lines: readonly string[]): void =>
       this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
     if (outcome === 'done') {
-      const withData = view.processes.flatMap(({ volumes, instances }) => (volumes.length > 0 ? instances : []));
-      for (const each of withData)
-        if (each.release === release && each.state === 'ready' && !each.isAgentDown)
-          this.#warnOfFirstStart(each, await this.#logOf(each, searchedLines, 0));
-      const missing = missingInstances(view);
+      const isUnfinished = await this.#checkFirstStarts(view, release);
+      const missing = [...missingInstances(view), ...(isUnfinished && isStrict ? [strictText] : [])];
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
       for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
       for (const text of view.unprotected ?? []) this.#report.note(text);
@@ -157,8 +178,7 @@ export class UpdatePrinter {
     lines: readonly LogLine[],
   ): Promise<void> {
     // Without the release, the hints are only less specific.
-    const reply = await this.#client.get(`/v1/apps/${this.#app}/releases/${number}`).catch(() => null);
-    const release = reply?.status === 200 ? (reply.value as Release) : undefined;
+    const release = (await this.#releaseOf(number)) ?? undefined;
     const name = processOf(failed);
     const hints = hintsFor({
       app: this.#app,
