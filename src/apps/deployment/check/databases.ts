@@ -1,14 +1,13 @@
 // Checks that each database keeps its data and its clients.
 
-import { formatBytes } from '../../../base/quantities.ts';
-import { factsOf, isEntry } from '../../databases/engines.ts';
-import { databasesOf } from '../../databases/of-release.ts';
+import { factsOf } from '../../databases/engines.ts';
 import { otherVersionRefusal } from '../../databases/other-versions.ts';
 import { allowOption, entriesWithOtherImages, versionRefusal } from '../../databases/versions.ts';
 import { filledVolumes } from '../../model/filled-volumes.ts';
 import { stageOf } from '../../model/stages.ts';
 import type { Candidate } from '../candidate.ts';
 import { keptVolumes } from '../cluster/volumes.ts';
+import { addedEntries, limitRefusals } from './database-rules.ts';
 import { unsent } from './decide.ts';
 import type { Findings } from './finding.ts';
 import { findings } from './finding.ts';
@@ -19,12 +18,9 @@ export async function changedDatabases({ session, view, old, release }: Candidat
   const processes = Object.values(release.processes);
   const changed = (text: string | null): Findings => findings('error', 'database-changed', text && unsent(text));
   if (!view?.release || old !== null) {
-    // An entry that is new, or that returns, may meet the volume of another version.
-    const added = Object.entries(release.processes).filter(
-      ([name, { database }]) => isEntry(database) && !old?.processes[name],
-    );
-    const kept = added.length === 0 ? [] : (await keptVolumes(cluster, app)).volumes;
-    const ofAdded = otherVersionRefusal(app, { ...release, processes: Object.fromEntries(added) }, kept);
+    const added = addedEntries(old, release);
+    const kept = Object.keys(added.processes).length === 0 ? [] : (await keptVolumes(cluster, app)).volumes;
+    const ofAdded = otherVersionRefusal(app, added, kept);
     return changed(ofAdded ?? (old && view && versionRefusal(app, old, release, filledVolumes(view))));
   }
   if (processes.every((each) => factsOf(each) === null)) return [];
@@ -58,16 +54,6 @@ export function hiddenDatabaseUrls({ session: { app }, release: { processes, job
   return findings('warning', 'database-url-hidden', [...new Set(texts)]);
 }
 
-/** A server that cannot write does not start, so nobody could delete rows to meet the limit. */
 export function exceededLimits({ view, old, release }: Candidate): Findings {
-  const present = view?.processes.flatMap(({ volumes }) => volumes) ?? [];
-  const texts = databasesOf(release).flatMap(({ name, process }) =>
-    process.volumes.flatMap((volume) => {
-      const [before = Infinity, limit = Infinity] = [old, release].map((each) => each?.storage?.[volume]?.limitBytes);
-      const bytes = present.find((each) => each.name === volume)?.bytes ?? 0;
-      if (limit >= before || limit > bytes) return [];
-      return `The volume "${volume}" has ${formatBytes(bytes)}, so ${name} cannot run within a limit of ${formatBytes(limit)}. Write a higher limit in the key storage.`;
-    }),
-  );
-  return findings('refusal', 'database-limit', texts);
+  return findings('refusal', 'database-limit', limitRefusals(old, release, view?.processes ?? []));
 }

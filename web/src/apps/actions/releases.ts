@@ -98,7 +98,8 @@ async function check(app: AppView, number: number): Promise<readonly string[]> {
   const release = await get<Release>(`${path}/releases/${number}`);
   if (app.release !== null) {
     const { databaseRefusal } = await import('./database-refusal.ts');
-    const refusal = databaseRefusal(await get<Release>(`${path}/releases/${app.release}`), release, filledVolumes(app));
+    const serving = await get<Release>(`${path}/releases/${app.release}`);
+    const refusal = databaseRefusal(serving, release, filledVolumes(app), app.processes);
     if (refusal !== null) throw new Error(refusal);
   } else if (Object.values(release.processes).some(({ database }) => database !== undefined))
     throw new Error('No release serves, so this page cannot compare the versions of the databases. Use the command.');
