@@ -16,11 +16,9 @@ import type { PackedImage } from '../project/image/pack.ts';
 import { packRelease } from '../project/image/pack-release.ts';
 import { inStage } from '../project/stages/names.ts';
 import { promoted, variantFor } from '../project/stages/variants.ts';
-import { withPasswords } from './build/release-secrets.ts';
+import { requireSecrets, withPasswords } from './build/release-secrets.ts';
 import type { Checked } from './candidate.ts';
 import { checkIntent, checkRelease } from './check/check.ts';
-import { decide } from './check/decide.ts';
-import { lackingSecrets } from './check/secrets.ts';
 import { appNamed, appsView, patiently } from './cluster/requests.ts';
 import { keptVolumes } from './cluster/volumes.ts';
 import { deliver } from './deliver.ts';
@@ -88,12 +86,9 @@ async function checkPromotion(
   const passwords = withPasswords(target, known, Object.values(variantFor(promotion, stage).content.processes));
   const { secrets, unverified = [] } = passwords.known;
   if (unverified.length > 0)
-    decide(
-      target,
-      lackingSecrets(`no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`),
-    );
+    requireSecrets(target, `no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
   const { content, kept, lacks } = promoted(promotion, { app, stage, old, secrets });
-  if (lacks.length > 0) decide(target, lackingSecrets(lacks.join('\n')));
+  if (lacks.length > 0) requireSecrets(target, lacks.join('\n'));
   if (kept.length > 0) report.note(`${app} keeps its own values for ${kept.join(', ')}.`);
   const origin = `from ${source.app} r${from}`;
   // The variables of the stage may have given its volumes other names in Compose.

@@ -16,15 +16,13 @@ import type { Settings } from '../../project/settings.ts';
 import type { BuildContext } from '../../project/sources/source.ts';
 import { adviceInStage } from '../../project/stages/names.ts';
 import { uncommittedFiles } from '../../project/uncommitted.ts';
-import { decide } from '../check/decide.ts';
-import { lackingSecrets } from '../check/secrets.ts';
 import type { ComposeDeployment } from '../read/compose.ts';
 import { signerOf } from '../send/send.ts';
 import { type Session, secretsOf, servingRelease } from '../session.ts';
 import { hostsForBuild } from './hosts.ts';
 import { keptValue, lackingValues, withSourceEnv } from './kept-values.ts';
 import { unpublishedIn } from './published.ts';
-import { chooseSecrets, type Passwords, seal, withPasswords } from './release-secrets.ts';
+import { chooseSecrets, type Passwords, requireSecrets, seal, withPasswords } from './release-secrets.ts';
 
 export interface BuildWish extends Pick<BuildContext, 'upgraded'> {
   /** Of an earlier build of the same project. */
@@ -73,7 +71,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const known: SecretsView = passwords.known;
   const { sealed, refusal: ofSecrets } = chooseSecrets(session, expanded, known, settings);
   const refusal = ofSecrets ?? lackingValues(app, project);
-  if (!isPlan) decide(session, lackingSecrets(refusal));
+  if (!isPlan) requireSecrets(session, refusal);
 
   const context: BuildContext = {
     ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },

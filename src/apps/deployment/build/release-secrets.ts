@@ -9,6 +9,8 @@ import type { Manifest } from '../../project/manifest/manifest.ts';
 import { otherSecrets } from '../../project/manifest/secret-keys.ts';
 import { referredNames } from '../../project/program/references.ts';
 import type { Settings } from '../../project/settings.ts';
+import { decide } from '../check/decide.ts';
+import { findings } from '../check/finding.ts';
 import { posted } from '../cluster/requests.ts';
 import type { Session } from '../session.ts';
 
@@ -53,6 +55,11 @@ export function chooseSecrets(
     ),
     refusal: missing.join('\n') || null,
   };
+}
+
+/** Throws if there is a `lack`. A release cannot be made without its secrets, so this precedes the list of checks. */
+export function requireSecrets(session: Session, lack: string | null): void {
+  decide(session, findings('error', 'secret-missing', lack));
 }
 
 /** Those of `set` that a variable refers to. */

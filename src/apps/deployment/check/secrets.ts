@@ -31,11 +31,6 @@ export async function outdatedSecrets({
   return findings('warning', 'secret-outdated', texts);
 }
 
-/** A release cannot be made without them, so this precedes the list of checks. */
-export function lackingSecrets(text: string | null): Findings {
-  return findings('error', 'secret-missing', text);
-}
-
 /** Only a plan is built without them. */
 export function missingSecrets({ build }: Candidate): Findings {
   return findings('refusal', 'secret-missing', build?.refusal);
