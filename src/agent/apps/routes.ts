@@ -86,7 +86,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       evidence: { storage, idle, volumes, backups },
       warnings: [
         ...reachWarnings(state, app, reach),
-        ...storageWarnings(state, app).map(({ text }) => text),
+        ...storageWarnings(state, app),
         ...transferWarnings(storage),
         ...damageWarnings(app),
         ...killWarnings(app.name, notes.values()),

@@ -333,6 +333,13 @@ export interface AppView {
   readonly unprotected?: readonly string[];
   /** Complete sentences. */
   readonly warnings: readonly string[];
+  /** For each of `warnings`: the problem that says the same after a delay, or null. Version 0.4.0 omits it. */
+  readonly warningProblems?: readonly (ProblemName | null)[];
+}
+
+export interface ProblemName {
+  readonly kind: string;
+  readonly subject: string;
 }
 
 /** Where a volume and its copies are. */

@@ -3,7 +3,15 @@
 import { advice, adviceText, stellwerk } from '../../base/advice.ts';
 import { lostVolumes } from '../storage/model/volume-view.ts';
 import type { Evidence } from '../storage/model/ways-out.ts';
-import type { AppView, CertificateView, InstanceView, ProcessView, ReleaseView, UpdateView } from './api.ts';
+import type {
+  AppView,
+  CertificateView,
+  InstanceView,
+  ProblemName,
+  ProcessView,
+  ReleaseView,
+  UpdateView,
+} from './api.ts';
 import { jobRunViews, jobViews } from './job-view.ts';
 import { jobWarnings } from './job-warnings.ts';
 import { addressOf } from './moved.ts';
@@ -30,7 +38,7 @@ export interface AppDetails {
   readonly certificates: (domains: readonly string[]) => readonly CertificateView[];
   readonly httpsPort: number;
   readonly volumeBytes: (host: string, volume: string) => number | null;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly (string | (ProblemName & { readonly text: string }))[];
   readonly evidence?: Evidence;
   /** The hosts that are down, although the state does not say so. */
   readonly lostHosts?: readonly string[];
@@ -82,11 +90,29 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     runs,
     releases: app.releases.map((release) => releaseView(app, release, details.changes?.(release))),
     updates: app.updates.map((update) => updateView(app, update)),
-    warnings: [
-      ...appWarnings(app, { hosts: state.hosts, ...details.evidence }).map(({ text }) => text),
-      ...jobWarnings(app).map(({ text }) => text),
-      ...details.warnings,
-    ],
+    ...warningsOf(state, app, details),
+  };
+}
+
+function warningsOf(
+  state: AppsState,
+  app: AppState,
+  details: AppDetails,
+): Pick<AppView, 'warnings' | 'warningProblems'> {
+  const all: AppDetails['warnings'] = [
+    // A problem has only the summary, so it does not replace a longer text.
+    ...appWarnings(app, { hosts: state.hosts, ...details.evidence }).map((each) =>
+      (each.summary ?? each.text) === each.text ? each : each.text,
+    ),
+    ...jobWarnings(app).map(({ kind, job, text }) => ({ kind, subject: `${app.name}/${job}`, text })),
+    ...details.warnings,
+  ];
+  const warningProblems = all.map((each) =>
+    typeof each === 'string' ? null : { kind: each.kind, subject: each.subject },
+  );
+  return {
+    warnings: all.map((each) => (typeof each === 'string' ? each : each.text)),
+    ...(warningProblems.some((each) => each !== null) && { warningProblems }),
   };
 }
 

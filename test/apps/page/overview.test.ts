@@ -137,7 +137,12 @@ it('shows why an instance does not start', () => {
 });
 
 it('leaves out the warnings that a problem states', () => {
-  expect(unreported(['No copy.', 'No backup.'], [{ message: 'shop: No copy' } as Problem])).toEqual(['No backup.']);
+  const [a, b] = [
+    { kind: 'copy-missing', subject: 'shop/a' },
+    { kind: 'copy-missing', subject: 'shop/b' },
+  ];
+  const app = { warnings: ['No copy of a.', 'No copy of b.', 'No backup.'], warningProblems: [a, b, null] };
+  expect(unreported(app, [{ ...a, message: 'other words' } as Problem])).toEqual(['No copy of b.', 'No backup.']);
 });
 
 describe('the picture', () => {

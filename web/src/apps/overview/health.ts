@@ -45,7 +45,13 @@ export function healthOf(
 export const outdated = { tone: 'warn', text: 'state unknown', detail: 'This page is not up to date.' } as const;
 
 /** A warning of the scheduler becomes a problem after a delay, and must not appear twice then. */
-export function unreported(warnings: readonly string[], problems: Overview['problems']): readonly string[] {
-  const messages = problems.flatMap((each) => [each, ...(each.symptoms ?? [])]).map(({ message }) => message);
-  return warnings.filter((warning) => !messages.some((message) => message.includes(warning.replace(/\.$/, ''))));
+export function unreported(
+  { warnings, warningProblems = [] }: Pick<AppView, 'warnings' | 'warningProblems'>,
+  problems: Overview['problems'],
+): readonly string[] {
+  const all = problems.flatMap((each) => [each, ...(each.symptoms ?? [])]);
+  return warnings.filter((_, at) => {
+    const own = warningProblems[at];
+    return !own || !all.some(({ kind, subject }) => kind === own.kind && subject === own.subject);
+  });
 }

@@ -38,7 +38,7 @@ export function OverviewTab({ app, overview, usage, health, now }: TabProps) {
   const changes = usePoll<EventsAnswer>(eventsPath({ app: name, kinds: changeKinds, limit: 5 }), eventsEveryMs).value;
   const change = lastChangeOf(app, changes?.events ?? [], now);
   const problems = problemsOf(name, overview.problems);
-  const warnings = unreported(app.warnings, problems);
+  const warnings = unreported(app, problems);
   const layers = graphOf(app, storage, overview.nodes, now);
   const [metrics, logs] = [
     ['Metrics', appHref(name, 'metrics')],
