@@ -11,7 +11,7 @@ import type { ClusterApi } from '../../client/cluster.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { observerOf } from '../../client/observer.ts';
 import { poll } from '../../client/poll.ts';
-import type { OperationKind } from '../operations/kind.ts';
+import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import { overviewOf } from '../overview/client.ts';
 import { type Checkpoint, type Drain, drainOf, setDrained } from './context.ts';
 import { type DrainInput, drainKind } from './model/api.ts';
@@ -20,6 +20,7 @@ import {
   gainedHosts,
   interruptedText,
   labelOf,
+  movesFrom,
   openingText,
   processesOf,
   reportedWork,
@@ -59,7 +60,13 @@ export const drainOperation: OperationKind<DrainInput, Checkpoint> = {
   isSame: (running, given) => isDeepStrictEqual(running, { ...running, ...given }),
   async run(context, input) {
     const { cluster, saved, signal, warn } = context;
-    if (saved !== null) await awaitReports(drainOf(context, input));
+    if (saved !== null)
+      await awaitReports(drainOf(context, input)).catch(async (error: unknown) => {
+        // The former leader may have begun a move, which nobody follows yet.
+        if (error instanceof Cancelled)
+          error.message = [error.message, ...movesFrom(input.host, await allApps(cluster))].join('\n');
+        throw error;
+      });
     const apps = await allApps(cluster);
     if (saved === null) {
       // A new leader never marks the host, because somebody may have undrained it meanwhile.

@@ -60,6 +60,7 @@ export async function moveVolumes(drain: Drain, apps: readonly AppView[]): Promi
     const outcome = await follow(drain, owner, move);
     awaitedMs += outcome.awaitedMs;
     if (outcome.kind === 'failed') say(drain, owner, outcome.text, { failure: outcome.text });
+    if (outcome.kind === 'running') drain.warn(continuingText(title, host));
     if (outcome.kind !== 'moved') continue;
     hasMoved = true;
     await awaitUsers(drain, owner, move);

@@ -14,6 +14,7 @@ function world() {
     moves: new Map<string, number>(),
     silentUntilMs: 0,
     requests: [] as string[],
+    warnings: [] as string[],
     cancel: new AbortController(),
     onMove(): void {},
   };
@@ -52,7 +53,8 @@ function world() {
       return { status: 200, value: { revision: 1, moving: ['data'], host: 'web2' } };
     },
   };
-  const context = { cluster, signal: state.cancel.signal, step() {}, print() {}, warn() {}, progress() {} };
+  const warn = (line: string): void => void state.warnings.push(line);
+  const context = { cluster, signal: state.cancel.signal, step() {}, print() {}, warn, progress() {} };
   return { state, run: (saved: Checkpoint | null) => drainOperation.run({ ...context, saved } as never, input) };
 }
 
@@ -90,6 +92,20 @@ it('a cancelled drain starts no further move, and names the one that continues',
   state.onMove = () => state.cancel.abort(new Error('cancelled by ada'));
   await expect(run(null)).rejects.toThrow(/^cancelled by ada. web1 stays drained.*The move of blog\/db continues/s);
   expect(state.requests).toEqual(['/v1/drain', 'blog']);
+});
+
+it('a drain that is cancelled during an election names the move that continues', async () => {
+  const { state, run } = world();
+  state.moves.set('shop', moveMs);
+  state.cancel.abort(new Error('cancelled by ada'));
+  await expect(run({ moving: 'shop/db' })).rejects.toThrow(/^cancelled by ada.*\nThe move of shop\/data continues/s);
+});
+
+it('a drain that stops waiting for a move says that it continues', async () => {
+  const { state, run } = world();
+  state.moves.set('wiki', 10 * input.deadlineMs);
+  await run({ moving: 'wiki/db' });
+  expect(state.warnings).toEqual([expect.stringMatching(/^The move of wiki\/db continues/)]);
 });
 
 it('a repeated command need not repeat the reason', () => {
