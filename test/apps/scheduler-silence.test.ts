@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { appFindings } from '../../src/agent/problems/apps.ts';
 import { goneFindings } from '../../src/agent/problems/cluster.ts';
 import type { Sighting } from '../../src/apps/model/sighting.ts';
+import { appWarnings } from '../../src/apps/model/view.ts';
 import { mayWriteOn, placesOf } from '../../src/apps/storage/model/writers.ts';
 import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
@@ -167,6 +169,17 @@ describe('a host whose agent is silent', () => {
     const { web = 0, db = 0 } = shop.state.apps.shop!.doors;
     await see({ presence: 'serving', doors: { [web]: false, [db]: true } });
     expect([states('web'), states('db')]).toEqual([['lost'], ['ready']]);
+  });
+
+  it('gets no advice to restart an agent that runs with another cluster key', async () => {
+    const { shop, home, see } = await shopWithWitnesses();
+    await see({ presence: 'absent' });
+    await see({ presence: 'serving' });
+    const { state } = shop;
+    const text = `shop/db waits for ${home}, which has its volume "data", but another cluster key. To let it join again, see: stellwerk status`;
+    expect(appWarnings(state.apps.shop!, { hosts: state.hosts, otherKeys: [home] })).toMatchObject([{ text }]);
+    const found = appFindings({ apps: { host: [], router: [], state, otherKeys: { hosts: [home], others: 2 } } });
+    expect(found.map(({ message }) => message)).toContain(text);
   });
 
   it('gets its database back when it boots without an agent, and no advice to move it meanwhile', async () => {

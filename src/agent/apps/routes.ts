@@ -29,6 +29,7 @@ import { isObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
+import type { OtherKeys } from '../peers/other-keys.ts';
 import type { AppChanges } from './app-changes.ts';
 import { lostSnapshots } from './lost-snapshots.ts';
 import type { Releases } from './releases.ts';
@@ -44,6 +45,7 @@ export interface AppRoutesOptions {
   readonly changesOf: (app: string, atMs: number) => readonly string[] | undefined;
   readonly doors: () => DoorTable | null;
   readonly reach: () => Reach;
+  readonly otherKeys?: OtherKeys['hosts'];
   readonly notes: (state: AppsState) => Promise<ReadonlyMap<string, HostNotes>>;
   readonly certificates: AppDetails['certificates'];
   readonly backups: () => BackupsView;
@@ -83,7 +85,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       ...(isAlone && { changes: ({ at }) => options.changesOf(app.name, at) }),
       httpsPort: options.settings()?.router?.https ?? 443,
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
-      evidence: { storage, idle, volumes, backups },
+      evidence: { storage, idle, volumes, backups, otherKeys: options.otherKeys?.() },
       warnings: [
         ...reachWarnings(state, app, reach),
         ...storageWarnings(state, app),

@@ -343,6 +343,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
           lacksLeases: leaderlessSinceMs !== null && performance.now() - leaderlessSinceMs > leaseMs,
           unreachable: host.status?.paths?.unreachable ?? [],
         }),
+        otherKeys: strangers.hosts,
         notes: notes.byHost,
         backups: storage.backupStatus,
         volumes: storage.volumes,

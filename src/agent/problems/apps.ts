@@ -3,6 +3,7 @@ import { reasonsText } from '../../apps/model/process-text.ts';
 import { type AppState, type AppsState, appsOf, identityOf, isStopped, volumesOf } from '../../apps/model/state.ts';
 import { appWarnings } from '../../apps/model/view.ts';
 import { storageWarnings } from '../../apps/storage/model/copy-view.ts';
+import type { Evidence } from '../../apps/storage/model/ways-out.ts';
 import { hostsWithObstacle } from '../../base/older-hosts.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
@@ -31,7 +32,7 @@ export function appFindings({
       }),
     ),
     ...appsOf(apps.state).flatMap((app) => [
-      ...ofApp(app, apps.state?.hosts),
+      ...ofApp(app, { hosts: apps.state?.hosts, otherKeys: apps.otherKeys?.hosts }),
       ...ofJobs(app),
       ...killedJobFindings(app, nowMs),
     ]),
@@ -69,9 +70,9 @@ function ofJobs(app: AppState): readonly Finding[] {
   }));
 }
 
-function ofApp(app: AppState, hosts: AppsState['hosts'] | undefined): readonly Finding[] {
+function ofApp(app: AppState, evidence: Evidence): readonly Finding[] {
   const common = { host: null, role: app.name, app: app.name };
-  const warnings = appWarnings(app, { hosts }).map(
+  const warnings = appWarnings(app, evidence).map(
     ({ kind, subject, text, summary = text }): Finding => ({
       ...common,
       ...declared(kind, { app: app.name }),

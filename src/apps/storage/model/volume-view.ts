@@ -95,6 +95,12 @@ function lossTexts(app: AppState, process: string | null, volume: string, eviden
   const waits = `${subject} waits for ${host}, which ${isSilent ? 'runs without its agent' : 'is lost'} and has its volume "${volume}"`;
   const target = failoverTarget(app, volume, evidence);
   if (target === null && !isSilent) return withWays(waits);
+  if (target === null && evidence.otherKeys?.includes(host)) {
+    const text = adviceText(
+      advice`${subject} waits for ${host}, which has its volume "${volume}", but another cluster key. To let it join again, see: ${stellwerk('status')}`,
+    );
+    return { summary: text, text };
+  }
   const text =
     target === null
       ? adviceText(advice`${waits}. To lose nothing, run there: ${command('systemctl', 'restart', 'stellwerk-agent')}`)

@@ -10,6 +10,8 @@ import type { VolumesView, VolumeView } from './view.ts';
 /** What is known besides the state of the app. An absent field means unknown. */
 export interface Evidence {
   readonly hosts?: AppsState['hosts'] | undefined;
+  /** The hosts whose agents run, but refuse the cluster key of this one. */
+  readonly otherKeys?: readonly string[] | undefined;
   /** Of this app. */
   readonly storage?: readonly Pick<StorageView, 'name' | 'copies'>[] | undefined;
   readonly idle?: readonly IdleVolumeView[] | undefined;
