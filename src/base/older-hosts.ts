@@ -147,3 +147,33 @@ export const keptElsewhere = 'other hosts keep it';
 
 /** In the standard error of an SSH session. */
 export const silentAgentText = 'the agent does not answer';
+
+/** Ends the note of a release that an agent has signed for a person. */
+export const browserMark = ' (web UI)';
+
+/** The reason of the drains and silences of a reboot. The cluster keeps them, so a later command finds an unfinished host. */
+export const rebootReason = 'hosts reboot';
+const rebootingPrefix = `${rebootReason}, leaving boot `;
+
+/** The reason of the drain from the moment at which only the reboot is left. */
+export function rebootingReason(boot: string): string {
+  return rebootingPrefix + boot;
+}
+
+type RebootMark =
+  | { readonly code: 'none' | 'foreign' | 'draining' }
+  | { readonly code: 'rebooting'; readonly boot: string };
+
+/** For the reason of a drain. */
+export function rebootMarkOf(reason: string | undefined): RebootMark {
+  if (reason === undefined) return { code: 'none' };
+  if (reason.startsWith(rebootingPrefix)) return { code: 'rebooting', boot: reason.slice(rebootingPrefix.length) };
+  return { code: reason === rebootReason ? 'draining' : 'foreign' };
+}
+
+/** For the output of `setup` on a host: whether a line is only for a user who sets up each host by hand. */
+export function isLocalAdvice(line: string): boolean {
+  return /^(?: {2}next host | {2}who may deploy |The cluster has \d+ hosts: |With two hosts, losing either one )/.test(
+    line,
+  );
+}

@@ -1,7 +1,8 @@
 // A browser has no upload key. So the agent signs a release for it, but only the serving one with other secrets.
 
-import { browserMark, type SecretReleaseAnswer, withSecrets } from '../../apps/model/secret-release.ts';
+import { type SecretReleaseAnswer, withSecrets } from '../../apps/model/secret-release.ts';
 import { appsOf } from '../../apps/model/state.ts';
+import { browserMark } from '../../base/older-hosts.ts';
 import { type HttpRequest, RequestFailure, type Route } from '../../http/route.ts';
 import { parseWire } from '../../lithos/secrets/secret.ts';
 import { type DerivedReleaseOptions, uploadDerived } from './derived-release.ts';

@@ -1,4 +1,5 @@
 // A release that differs from the serving one only in its secrets.
+import { browserMark } from '../../base/older-hosts.ts';
 import type { ReleaseView, SecretsView } from './api.ts';
 import type { Release } from './release.ts';
 
@@ -11,8 +12,6 @@ export interface SecretReleaseAnswer {
 }
 
 const maxNamed = 3;
-/** Ends the note of a release that an agent has signed for a person. */
-export const browserMark = ' (web UI)';
 
 /** Its signature does not tell who has made it. */
 export function isMadeInBrowser({ note }: { readonly note?: string | null }): boolean {

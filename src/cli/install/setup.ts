@@ -3,9 +3,10 @@
 import { isIP } from 'node:net';
 import { parseInvitation } from '../../agent/invitations/text.ts';
 import { errorText } from '../../base/error-text.ts';
+import { isLocalAdvice } from '../../base/older-hosts.ts';
 import { exits, PartlyDone, UsageError } from '../../client/exits.ts';
 import { isValidName } from '../../http/access/token.ts';
-import { isLocalAdvice, remoteNextSteps } from '../host/setup/next-steps.ts';
+import { remoteNextSteps } from '../host/setup/next-steps.ts';
 import { checkPoolChoices } from '../host/setup/pool.ts';
 import type { SetupOptions } from '../host/setup/run.ts';
 import { addressUses, tieOf } from './address-ties.ts';

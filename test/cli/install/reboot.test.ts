@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { Silence } from '../../../src/agent/alerts/silence.ts';
 import type { Work } from '../../../src/agent/drain/model/work.ts';
 import type { CopyView } from '../../../src/apps/model/api.ts';
+import { rebootingReason, rebootReason } from '../../../src/base/older-hosts.ts';
 import { newFaults } from '../../../src/cli/install/health.ts';
 import { drainProgress, drainResult } from '../../../src/cli/install/reboot/drain-result.ts';
-import { ownReason, rebootingReason } from '../../../src/cli/install/reboot/mark.ts';
 import { usualTimes } from '../../../src/cli/install/reboot/options.ts';
 import {
   faultsOfHosts,
@@ -51,7 +51,7 @@ const work = (name: string, stays: string | null, ofApp = true): Work => ({
 describe('the plan of a reboot', () => {
   it('takes an unfinished host first, then the others, the leader, and the host that runs the command', () => {
     expect(orderOf(plan({}))).toEqual(['web2', 'web3', 'web1']);
-    expect(orderOf(plan({ web1: ownReason }))).toEqual(['web1', 'web2', 'web3']);
+    expect(orderOf(plan({ web1: rebootReason }))).toEqual(['web1', 'web2', 'web3']);
     expect(orderOf(plan({}, [1, 2, 3], 2))).toEqual(['web3', 'web1', 'web2']);
     expect(orderOf(plan({ web2: rebootingReason('old') }, [1, 2, 3], 2))).toEqual(['web2', 'web3', 'web1']);
   });
@@ -59,7 +59,7 @@ describe('the plan of a reboot', () => {
   it.each([
     ['new disk', false, false],
     ['', false, false],
-    [ownReason, true, false],
+    [rebootReason, true, false],
     [rebootingReason('now'), true, false],
     [rebootingReason('old'), true, true],
   ])('tells from the reason "%s" of a drain how far an earlier command got', (reason, isUnfinished, hasRebooted) => {
@@ -67,7 +67,7 @@ describe('the plan of a reboot', () => {
   });
 
   it('refuses to take down a second host beside an unfinished one', () => {
-    expect(() => plan({ web3: ownReason }, [1])).toThrow('Name it too, or run: stellwerk hosts undrain web3');
+    expect(() => plan({ web3: rebootReason }, [1])).toThrow('Name it too, or run: stellwerk hosts undrain web3');
     expect(plan({ web3: 'new disk' }, [1])).toHaveLength(1);
   });
 
@@ -196,7 +196,7 @@ describe('the silences of a reboot', () => {
   });
 
   it('leave only the failed requests of a stopped app silent afterwards', () => {
-    const own = { host: null, until: 1, by: 'root', reason: ownReason };
+    const own = { host: null, until: 1, by: 'root', reason: rebootReason };
     const present = [
       { ...own, ...ofHost },
       { ...own, kind: null, app: 'here' },
@@ -208,7 +208,7 @@ describe('the silences of a reboot', () => {
   it('do not replace that of a person', () => {
     const present = (reason: string): Silence => ({ ...ofHost, until: 1, by: 'root', reason });
     expect(dueScopes([ofHost], [present('new disk')])).toEqual([]);
-    expect(dueScopes([ofHost], [present(ownReason)])).toEqual([ofHost]);
+    expect(dueScopes([ofHost], [present(rebootReason)])).toEqual([ofHost]);
   });
 });
 

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { isLocalAdvice } from '../../../src/base/older-hosts.ts';
 import { candidates } from '../../../src/cli/host/setup/addresses.ts';
 import { type AgentConfig, readAgentConfig, serviceWords } from '../../../src/cli/host/setup/agent-config.ts';
 import { nextSteps } from '../../../src/cli/host/setup/next-steps.ts';
@@ -151,6 +152,14 @@ describe('the list of next steps', () => {
     expect(nextSteps({ ...alone, hosts: ['web1', 'web2', 'web3'] }, place, { ...fine, router: undefined })).toBe(
       'The cluster has 3 hosts: web1, web2, web3. The leader is web1.\nweb1 runs apps, but has no router.\n',
     );
+  });
+
+  it.each([1, 2, 3])('keeps the words by which a setup through ssh omits the advice for %i hosts', (count) => {
+    const lines = nextSteps({ ...alone, hosts: ['web1', 'web2', 'web3'].slice(0, count) }, place, fine).split('\n');
+    expect(lines.filter((line) => !isLocalAdvice(line))).toEqual([
+      'web1 runs apps, and answers on ports 80 and 443.',
+      '',
+    ]);
   });
 
   it('says why a host runs no apps', () => {

@@ -71,11 +71,6 @@ function firstSteps({ address, port }: Place): readonly string[] {
   ];
 }
 
-/** Whether a line of `nextSteps` is only for a user who sets up each host by hand. */
-export function isLocalAdvice(line: string): boolean {
-  return /^( {2}next host | {2}who may deploy |The cluster has \d+ hosts: )/.test(line) || line === twoHosts;
-}
-
 /** The end of a setup through ssh. */
 export function remoteNextSteps(
   { hosts, leader }: Omit<ClusterState, 'self'>,

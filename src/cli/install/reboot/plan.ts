@@ -1,8 +1,9 @@
 // Decides what `stellwerk hosts reboot` does with each host, and what it says when it stops.
+
+import { rebootMarkOf } from '../../../base/older-hosts.ts';
 import { type Fault, faultsOf, requestErrors } from '../health.ts';
 import { isMember, type NamedHost, refuseIfAny } from '../refusals.ts';
 import type { ClusterStatus } from '../status.ts';
-import { markOf } from './mark.ts';
 import { type RebootOptions, rebootCommandText, silenceMs } from './options.ts';
 
 export interface SeenHost<Host> {
@@ -36,13 +37,15 @@ export function planReboot<Host extends NamedHost>(all: readonly SeenHost<Host>[
   const reasons = new Map(Object.entries(drained ?? {}));
   refuseIfAny(
     [...reasons]
-      .filter(([name, reason]) => markOf(reason).code !== 'foreign' && !all.some(({ host }) => host.hostname === name))
+      .filter(
+        ([name, reason]) => rebootMarkOf(reason).code !== 'foreign' && !all.some(({ host }) => host.hostname === name),
+      )
       .map(
         ([name]) => `another command has begun to reboot ${name}. Name it too, or run: stellwerk hosts undrain ${name}`,
       ),
   );
   return all.map(({ host, boot, isLocal }) => {
-    const mark = markOf(reasons.get(host.hostname));
+    const mark = rebootMarkOf(reasons.get(host.hostname));
     const isUnfinished = mark.code === 'draining' || mark.code === 'rebooting';
     const hasRebooted = mark.code === 'rebooting' && mark.boot !== boot;
     return { host, isLocal, isUnfinished, hasRebooted };

@@ -5,14 +5,14 @@ import type { Silence } from '../../../agent/alerts/silence.ts';
 import { losesMajority } from '../../../agent/drain/model/majority.ts';
 import type { Work } from '../../../agent/drain/model/work.ts';
 import type { ProblemKind } from '../../../agent/problems/kinds/all.ts';
+import { rebootReason } from '../../../base/older-hosts.ts';
 import { requestErrors } from '../health.ts';
 import { quoted, type Shell } from '../shell.ts';
 import { type ClusterStatus, jsonIn } from '../status.ts';
-import { ownReason } from './mark.ts';
 
 export type Scope = Pick<Silence, 'kind' | 'host' | 'app'>;
 
-const laterReason = `after ${ownReason}`;
+const laterReason = `after ${rebootReason}`;
 /** The rule for failed requests looks back 5 minutes. */
 const laterMs = 330_000;
 
@@ -31,18 +31,19 @@ export function scopesOf(status: ClusterStatus, host: string, staying: readonly 
 
 /** A new silence would replace that of a person with the same scope. */
 export function dueScopes(wanted: readonly Scope[], present: readonly Silence[]): readonly Scope[] {
-  const foreign = present.filter(({ reason }) => reason !== ownReason && reason !== laterReason).map(commandFor);
+  const foreign = present.filter(({ reason }) => reason !== rebootReason && reason !== laterReason).map(commandFor);
   const all = new Map(wanted.map((scope) => [commandFor(scope), scope]));
   return [...all].flatMap(([command, scope]) => (foreign.includes(command) ? [] : scope));
 }
 
 /** What stays silent after a host: the failed requests of the apps that it has stopped. */
 export function laterScopes(present: readonly Silence[]): readonly Scope[] {
-  const apps = present.flatMap(({ kind, app, reason }) => (reason === ownReason && kind === null && app) || []);
+  const apps = present.flatMap(({ kind, app, reason }) => (reason === rebootReason && kind === null && app) || []);
   return apps.map((app) => ({ kind: requestErrors, host: null, app }));
 }
 
-const ownOf = (present: readonly Silence[]): readonly Scope[] => present.filter(({ reason }) => reason === ownReason);
+const ownOf = (present: readonly Silence[]): readonly Scope[] =>
+  present.filter(({ reason }) => reason === rebootReason);
 
 function commandFor({ kind, host, app }: Scope): string {
   const words = [kind ?? [], host === null ? [] : ['--host', host], app === undefined ? [] : ['--app', app]].flat();
@@ -56,7 +57,7 @@ async function silencesOn(shell: Shell): Promise<readonly Silence[]> {
 /** They end by themselves, so a host that stays down is reported even if the command has died. */
 export async function silence(shell: Shell, scopes: readonly Scope[], forMs: number): Promise<void> {
   const present = await silencesOn(shell);
-  await setAll(shell, dueScopes([...ownOf(present), ...scopes], present), forMs, ownReason);
+  await setAll(shell, dueScopes([...ownOf(present), ...scopes], present), forMs, rebootReason);
 }
 
 async function setAll(shell: Shell, scopes: readonly Scope[], forMs: number, reason: string): Promise<void> {

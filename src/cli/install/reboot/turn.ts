@@ -2,6 +2,7 @@
 
 import { losesMajority } from '../../../agent/drain/model/majority.ts';
 import { labelOf, type Work } from '../../../agent/drain/model/work.ts';
+import { rebootingReason, rebootMarkOf, rebootReason } from '../../../base/older-hosts.ts';
 import { type Host, type LogIn, statusOn } from '../login.ts';
 import type { Say } from '../report.ts';
 import { quoted } from '../shell.ts';
@@ -9,7 +10,6 @@ import type { ClusterStatus } from '../status.ts';
 import type { Turns } from '../turns.ts';
 import { drainProgress, drainResult } from './drain-result.ts';
 import { bootOf, runCommand, startReboot, untilBooted } from './machine.ts';
-import { markOf, ownReason, rebootingReason } from './mark.ts';
 import { type RebootOptions, silenceMs } from './options.ts';
 import { faultsOfHosts, localNotice, type Progress, type Step } from './plan.ts';
 import { endSilences, scopesOf, silence } from './silences.ts';
@@ -37,7 +37,7 @@ export async function takeTurn(turn: Turn): Promise<void> {
   const name = step.host.hostname;
   let host = await logins.reach(step.host);
   const reason = (await statusOf(host)).drained?.[name];
-  const staysDrained = markOf(reason).code === 'foreign';
+  const staysDrained = rebootMarkOf(reason).code === 'foreign';
   const noteDrained = (isDown: boolean): void =>
     report((before) => ({ ...before, current: { name, staysDrained, isDown } }));
   if (step.hasRebooted) {
@@ -98,7 +98,7 @@ async function drain(
   say('draining');
   const words = [
     ...[hostname, '--json', '--deadline', `${options.deadline}ms`],
-    ...(staysDrained ? [] : ['--reason', ownReason]),
+    ...(staysDrained ? [] : ['--reason', rebootReason]),
     ...(options.keepVolumes ? ['--keep-volumes'] : []),
   ];
   const onLine = (line: string): void => {
