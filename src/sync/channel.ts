@@ -1,5 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import pLimit from 'p-limit';
 import { parseJson } from '../base/json.ts';
 import { freeNow, takeBuffer } from './buffers.ts';
 
@@ -76,7 +77,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
   #answering = 0;
   #usedMs = performance.now();
   #flow = { sinceMs: performance.now(), bytes: 0 };
-  #paced: Promise<void> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(stream: Duplex, handlers: Handlers<Ours>, options: ChannelOptions) {
     this.#stream = stream;
@@ -216,7 +217,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
       void this.#write(head);
       return this.#write(body);
     }
-    this.#paced = this.#paced.then(async () => {
+    return this.#inTurn(async () => {
       await this.#write(head);
       for (let at = 0; at < body.length && this.isOpen; at += pacedBytes) {
         const part = body.subarray(at, at + pacedBytes);
@@ -224,7 +225,6 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
         await this.#write(part);
       }
     });
-    return this.#paced;
   }
 
   #write(bytes: Buffer): Promise<void> {

@@ -1,5 +1,6 @@
 // One operation under one leader: it claims the record, runs the kind, and stores what the kind reports.
 import { randomUUID } from 'node:crypto';
+import pLimit from 'p-limit';
 import { errorText } from '../../base/error-text.ts';
 import type { Json } from '../../base/json.ts';
 import type { WaitClock } from '../../client/clock.ts';
@@ -48,10 +49,10 @@ export class Run {
   readonly #options: RunOptions;
   readonly #cancel = new AbortController();
   readonly #programs = new Set<{ close(): void }>();
+  readonly #inTurn = pLimit(1);
   #phase: 'claiming' | 'running' | 'over' = 'claiming';
   #cancelledBy: string | null = null;
   #written: Operation | null = null;
-  #writing: Promise<void> = Promise.resolve();
 
   constructor(key: string, operation: Operation, options: RunOptions) {
     this.#key = key;
@@ -142,7 +143,7 @@ export class Run {
   #store(change: Partial<Omit<Operation, 'app' | 'host'>>): Promise<void> {
     if (this.isOver) return Promise.reject(new Deposed());
     this.operation = { ...this.operation, ...change, activeMs: this.#options.clock.wallMs() };
-    this.#writing = this.#writing.then(async () => {
+    return this.#inTurn(async () => {
       const { operation } = this;
       if (operation === this.#written) return;
       const next = (value: Json): Json | undefined => {
@@ -157,7 +158,6 @@ export class Run {
       await this.#withMajority(() => this.#options.records.advance(this.#key, next));
       this.#written = operation;
     });
-    return this.#writing;
   }
 
   #context(): OperationContext {

@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import pLimit from 'p-limit';
 import { syncFolder } from '../../base/replace-file.ts';
 import { fileStates, makeImageFolders, statesOfFiles } from '../../native/sync.ts';
 import { type Edit, editsBetween } from '../image/difference.ts';
@@ -53,7 +54,7 @@ export class Spares {
   /** By folder of images: those that get a spare. */
   readonly #due = new Map<string, readonly ImageRef[]>();
   #timer: NodeJS.Timeout | undefined;
-  #working: Promise<void> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   constructor(keeper: SharePlacer) {
     this.#keeper = keeper;
@@ -71,9 +72,8 @@ export class Spares {
     this.#timer = undefined;
     const due = [...this.#due];
     this.#due.clear();
-    for (const [parent, wanted] of due)
-      this.#working = this.#working.then(() => this.#workOn(parent, wanted)).catch(() => {});
-    return this.#working;
+    for (const [parent, wanted] of due) this.#inTurn(() => this.#workOn(parent, wanted)).catch(() => {});
+    return this.#inTurn(() => {});
   }
 
   /** Frees their space. Returns whether there were any. */

@@ -1,3 +1,4 @@
+import pLimit from 'p-limit';
 import { WebSocket } from 'ws';
 import { type FromClient, type TerminalSize, type ToClient, windowBytes } from '../../../agent/exec/messages.ts';
 import { errorText } from '../../../base/error-text.ts';
@@ -40,17 +41,17 @@ function converse(socket: WebSocket, { host, argv, terminal, complain }: Executi
   };
   const input = inputOf(send);
   return new Promise((resolve) => {
-    let written = Promise.resolve();
+    const inTurn = pLimit(1);
     let code: number | null = null;
     const finish = (value: number): void => {
       code ??= value;
-      void written.then(() => resolve(code ?? value));
+      void inTurn(() => resolve(code ?? value));
     };
     const write = (stream: NodeJS.WriteStream, text: string): void => {
       const bytes = Buffer.from(text, 'base64');
-      written = written.then(
+      void inTurn(
         () =>
-          new Promise((done) => {
+          new Promise<void>((done) => {
             stream.write(bytes, () => {
               send({ taken: bytes.length });
               done();
