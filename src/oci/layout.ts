@@ -56,7 +56,7 @@ const manifestTypes = [
 const deepest = 4;
 
 /**
- * Finds the wanted image and platform in an OCI layout (image-layout.md) or a docker-save archive. Throws a ImageRefused.
+ * Finds the wanted image and platform in an OCI layout (image-layout.md) or a docker-save archive. Throws ImageRefused.
  */
 export async function findImage(source: Source, wanted: ImageSelector): Promise<Image> {
   if (source.has('index.json')) {
@@ -68,7 +68,7 @@ export async function findImage(source: Source, wanted: ImageSelector): Promise<
   throw new ImageRefused('neither index.json (an OCI layout) nor manifest.json (docker save) is in it');
 }
 
-/** Returns the sha256 of the wanted index or manifest in an OCI layout, for pinning in a lock. Throws a ImageRefused. */
+/** Returns the sha256 of the wanted index or manifest in an OCI layout, for pinning in a lock. Throws ImageRefused. */
 export async function findDigest(source: Source, wanted: ImageSelector): Promise<string> {
   return source.has('index.json')
     ? digestOf((await choose(source, wanted)).digest)

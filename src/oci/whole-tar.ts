@@ -27,7 +27,7 @@ interface Extended {
   readonly sparse: PaxSparse | null;
 }
 
-/** With `needsEnd`, an archive without an end marker is refused. Throws a ImageRefused. */
+/** With `needsEnd`, an archive without an end marker is refused. Throws ImageRefused. */
 export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boolean): AsyncGenerator<Buffer> {
   const input = byteReader(chunks);
   let hasEnd = false;
@@ -279,7 +279,7 @@ function paxRecord(key: string, value: Buffer): Buffer {
 interface ByteReader {
   /** Returns fewer bytes only at the end of the input. */
   take(count: number): Promise<Buffer>;
-  /** Throws a ImageRefused if fewer bytes remain. */
+  /** Throws ImageRefused if fewer bytes remain. */
   whole(count: number): Promise<Buffer>;
   pass(count: number): AsyncGenerator<Buffer>;
   /** The next bytes, as far as they have been read. */

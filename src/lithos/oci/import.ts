@@ -38,7 +38,7 @@ function none(): Losses {
 
 /**
  * Unpacks an image under a temporary name and renames it when complete. An interrupted import therefore leaves nothing
- * that looks like an image, and the next import removes its leftovers. Throws a ImageRefused.
+ * that looks like an image, and the next import removes its leftovers. Throws ImageRefused.
  */
 export async function importInto({ source, imageDir, maxBytes, progress }: ImportOptions): Promise<Imported> {
   mkdirSync(imageDir, { recursive: true });
