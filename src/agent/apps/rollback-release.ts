@@ -25,6 +25,8 @@ async function uploadRelease(options: DerivedReleaseOptions, { params, body }: H
   const to = given ?? (app.updates[0]?.outcome === 'running' ? undefined : app.previous);
   const [target, serving] = [options.release(app, to), options.release(app, app.release)];
   if (to === undefined || target === undefined || serving === undefined) return {};
+  // The scheduler refuses this rollback. A release with the same code and this host's signature would pass as trusted.
+  if (app.releases.some(({ number, distrusted }) => number === to && distrusted)) return {};
   const isReady = (name: string): boolean =>
     Object.values(app.instances).some(({ process, was_ready }) => process === name && was_ready);
   const kept = withKeptDatabases(target, serving, isReady);

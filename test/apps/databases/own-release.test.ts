@@ -1,7 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { rollbackReleaseRoute } from '../../../src/agent/apps/rollback-release.ts';
 import { nextFit } from '../../../src/apps/databases/fit.ts';
 import { databasesFirst, withKeptDatabases } from '../../../src/apps/databases/own-release.ts';
 import type { Release } from '../../../src/apps/model/release.ts';
+import type { HttpRequest } from '../../../src/http/route.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { Shop } from '../scheduled.ts';
 
@@ -48,6 +50,22 @@ describe('a rollback', () => {
       await shop.settle();
     }
     expect([shop.running(), shop.state.apps.shop?.previous]).toEqual([['db-r3', 'web-r4'], 1]);
+  });
+
+  it('gets no signed substitute for a distrusted release', async () => {
+    const shop = new Shop(1);
+    const releases = [app('a', 'pg'), app('b', 'vector')];
+    for (const each of releases) await shop.deploy(each);
+    const signer = vi.fn(() => null);
+    const release = (_: unknown, number = 0) => releases[number - 1];
+    const state = () => ({ ...shop.state, hosts: { h1: { address: '10.0.0.1', level: 4 } } });
+    const route = rollbackReleaseRoute({ state, release, addr: '', signer });
+    const ask = () => route.handle({ params: { app: 'shop' }, body: { to: 1 } } as unknown as HttpRequest);
+    await ask();
+    expect(signer).toHaveBeenCalledOnce();
+    await shop.press('distrust', { releases: [1] });
+    expect(await ask()).toMatchObject({ status: 200 });
+    expect(signer).toHaveBeenCalledOnce();
   });
 });
 
