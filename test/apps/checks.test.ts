@@ -47,6 +47,15 @@ describe('the checker', () => {
     expect(logged).toEqual(['the command ended with code 1: wrong password: hunter']);
   });
 
+  it('does not admit a database whose long rebuild has lost its session', async () => {
+    const lost: CommandEnd = { kind: 'no-session', reason: 'the connection to the container was lost' };
+    const fit = vi.fn(async (): Promise<CommandEnd> => lost);
+    fit.mockImplementationOnce(() => new Promise((resolve) => setTimeout(resolve, 300_000, lost)));
+    const { resultAfter } = watching(ended(0), { fit });
+    expect(await resultAfter(310_000)).toMatchObject({ hasPassed: false });
+    expect(await resultAfter(60_000)).toMatchObject({ hasPassed: true });
+  });
+
   it('runs a command often until its first success, and then at its interval', async () => {
     const { state, resultAfter } = watching(ended(2, 'no response\n'));
     expect(await resultAfter(900)).toMatchObject({

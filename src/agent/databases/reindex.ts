@@ -1,13 +1,14 @@
 // The operation of `stellwerk db reindex`. A new leader begins it again.
 
 import { serverImageOf } from '../../apps/databases/engines.ts';
+import { scriptExits } from '../../apps/databases/scripts.ts';
 import { selectIn } from '../../apps/databases/select.ts';
 import { appNamePattern } from '../../apps/model/names.ts';
 import { checked, text } from '../../base/checks.ts';
 import { exits } from '../../client/exits.ts';
 import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import { isName } from './change.ts';
-import { ask, serverOf } from './server.ts';
+import { ask, serverOf, ToolFailure } from './server.ts';
 
 interface Reindex {
   readonly app: string;
@@ -34,15 +35,14 @@ export const reindex: OperationKind<Reindex, true> = {
       throw new Error(`${title} ${unfit.detail}. New indexes do not help; deploy an image that has the extension`);
     await context.step('reindex', true);
     context.progress({ text: `Rebuilding the indexes of ${title}` });
-    await ask({ ...serverOf(exec, selected), signal }, 'reindex', [serverImageOf(process)]).catch(
-      ({ message }: Error) => {
-        const duplicates = `If a key is duplicated, remove the surplus rows in "stellwerk db console ${title}". The index may hide them, so begin with:  SET enable_indexscan = off; SET enable_bitmapscan = off;`;
-        const lines = signal.aborted ? ['interrupted'] : [message, duplicates];
-        throw new (signal.aborted ? Cancelled : Error)(
-          [...lines, `No row has changed. To complete it:  stellwerk db reindex ${title}`].join('\n'),
-        );
-      },
-    );
+    await ask({ ...serverOf(exec, selected), signal }, 'reindex', [serverImageOf(process)]).catch((error: Error) => {
+      if (error instanceof ToolFailure && error.code === scriptExits.unable) throw error;
+      const duplicates = `If a key is duplicated, remove the surplus rows in "stellwerk db console ${title}". The index may hide them, so begin with:  SET enable_indexscan = off; SET enable_bitmapscan = off;`;
+      const lines = signal.aborted ? ['interrupted'] : [error.message, duplicates];
+      throw new (signal.aborted ? Cancelled : Error)(
+        [...lines, `No row has changed. To complete it:  stellwerk db reindex ${title}`].join('\n'),
+      );
+    });
     context.print(
       { app, name },
       `The indexes of ${title} have the sort order of its image. Its host notices that within a minute.`,

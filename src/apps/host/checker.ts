@@ -31,7 +31,7 @@ export interface CheckTarget {
   readonly probe: Probe | null;
   /** It runs after the port has passed. */
   readonly command: CommandProbe | null;
-  /** Compares a database with its files, after the other checks have passed. */
+  /** Completes a database and compares it with its files, after the other checks have passed. */
   readonly fit?: (serves: boolean) => Promise<CommandEnd>;
   /** It has passed a check of an earlier agent. */
   readonly hasPassed: boolean;
@@ -135,11 +135,14 @@ export class Checker {
   #beginFit(entry: Entry, serves: boolean): void {
     const run = entry.target.fit;
     if (!run || entry.fit || !entry.series.port.hasPassed || !entry.series.command.hasPassed) return;
-    const firstMs = performance.now();
+    let [firstMs, hadResult] = [performance.now(), true];
     const compare = async (before: Fit): Promise<void> => {
       const end = await run(serves);
       if (this.#entries.get(entry.name) !== entry) return;
       const { code, output } = end.kind === 'ended' ? end : { code: end.kind === 'not-started' ? 1 : null, output: '' };
+      // A session may be lost after a long rebuild. That time must not count as a wait for an answer.
+      if (code === null && hadResult) firstMs = performance.now();
+      hadResult = code !== null;
       const next = nextFit(before, code, output, performance.now() - firstMs);
       entry.fit = next;
       if (next.isAdmitted !== before.isAdmitted || next.misfit?.text !== before.misfit?.text) this.#onChange();

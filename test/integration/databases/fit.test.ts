@@ -1,11 +1,12 @@
 // The comparison of PostgreSQL with its files. A changed record or catalog stands for files from another image.
-import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ask } from '../../../src/agent/databases/server.ts';
 import { fitCall, nextFit, type Occasion } from '../../../src/apps/databases/fit.ts';
 import { postgres } from '../../../src/apps/databases/postgres.ts';
+import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
 
 describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, (engine) => {
@@ -65,6 +66,48 @@ describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, 
     expect(await server.sql(file)).not.toBe(before);
   });
 
+  it('get new indexes also for the text inside of JSON and composite values', async () => {
+    await server.sql("CREATE DATABASE shop TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en'");
+    await server.sql(
+      `CREATE TYPE pair AS (a text); CREATE TYPE words AS RANGE (subtype = text);
+      CREATE TABLE t (a jsonb UNIQUE, b pair UNIQUE, c words UNIQUE, d jsonb[] UNIQUE);
+      INSERT INTO t SELECT to_jsonb(w), ROW(w)::pair, words(w, NULL), ARRAY[to_jsonb(w)] FROM generate_series(1, 500) n, text(n) w;
+      UPDATE pg_database SET daticulocale = 'en-u-kn' WHERE datname = 'shop'`.replace(
+        'daticulocale',
+        await server.sql("SELECT attname FROM pg_attribute WHERE attname IN ('daticulocale', 'datlocale')"),
+      ),
+      'shop',
+    );
+    const counts = ['a', 'b', 'c', 'd'].map((key) => `count((SELECT 1 FROM t WHERE ${key} = own.${key}))`);
+    const found = async () =>
+      (await server.sql(`SET enable_seqscan = off; SELECT ${counts} FROM t AS own`, 'shop')).split('|');
+    expect(await found()).not.toContain('500');
+    await ask(server, 'reindex', ['a']);
+    expect(await found()).toEqual(['500', '500', '500', '500']);
+  });
+
+  it('are not admitted if the server fails during the rebuild', async () => {
+    await server.sql(`${withIcu}; CREATE FUNCTION slow(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT $1';
+      CREATE INDEX ON people (slow(name));
+      CREATE OR REPLACE FUNCTION slow(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT $1 FROM pg_sleep(600)'`);
+    recordOther(/ICU /);
+    const result = meet('b', 'first');
+    const pid = await until(() => server.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), {
+      limitMs: 60_000,
+    });
+    // The recovery of a small server would end too soon.
+    await server.sql('ALTER DATABASE template1 ALLOW_CONNECTIONS false');
+    process.kill(Number(pid), 'SIGKILL');
+    expect(await result).toMatchObject(refused('its indexes cannot be rebuilt'));
+  });
+
+  it('are not admitted if their record cannot be written before the rebuild', async () => {
+    await server.sql(withIcu);
+    recordOther(/ICU /);
+    chmodSync(record(), 0o400);
+    expect(await meet('b', 'first')).toMatchObject(refused('its indexes cannot be rebuilt: could not open file'));
+  });
+
   it('are not admitted with rows that another sort order puts into the wrong partition', async () => {
     await server.sql(`CREATE COLLATION own FROM "C"; CREATE TABLE words (word text COLLATE own) PARTITION BY RANGE (word);
       CREATE TABLE capitals PARTITION OF words FOR VALUES FROM ('A') TO ('b'); INSERT INTO words VALUES ('Z')`);
@@ -89,6 +132,12 @@ describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, 
     recordOther(/ICU /);
     utimesSync(record(), 0, 0);
     expect(await meet('b')).toMatchObject({ isAdmitted: false });
+  });
+
+  it('of version 9 are left alone by a rebuild', async () => {
+    await server.sql("UPDATE pg_proc SET proname = 'later' WHERE proname = 'pg_collation_actual_version'", 'template1');
+    await expect(ask(server, 'reindex', ['a'])).rejects.toThrow('needs PostgreSQL 10');
+    expect(await meet('a')).toEqual(fits);
   });
 
   it('accept a newer version of an extension, but no older one', async () => {

@@ -7,7 +7,7 @@
 #   PERMIT     the image that may rebuild the indexes if it starts within 15 minutes
 
 read_needs() {
-  line=$(aside -c "SELECT pg_read_file('stellwerk-needs', 0, 4096, true)")
+  line=$(aside -c "SELECT pg_read_file('stellwerk-needs', 0, 4096, true)") || return
   IFS='|' read -r served libc icu state permit _ << END
 $line
 END
@@ -61,7 +61,8 @@ WHERE (provider = 'i' OR locale NOT IN ('C', 'POSIX'))
 SQL
 }
 
-# Expressions and predicates may compare text too. ALTER DATABASE refuses a change to or from a library without versions.
+# Expressions and predicates may compare text too. So do JSON, composite values and ranges, whose indexes name no collation.
+# ALTER DATABASE refuses a change to or from a library without versions.
 # The order is fixed, so that after a failure the former image rebuilds all that the new one has reached.
 rebuild_database() {
   sql << 'SQL'
@@ -73,6 +74,8 @@ AND oid IN (SELECT inhrelid FROM pg_inherits JOIN pg_partitioned_table ON partre
   AND partcollation::oid[] && ARRAY(SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) \gexec
 SELECT format('REINDEX INDEX %s', indexrelid::regclass) FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid
 WHERE relkind = 'i' AND relpersistence <> 't' AND indisvalid AND (indexprs IS NOT NULL OR indpred IS NOT NULL
+  OR indclass::oid[] && ARRAY(SELECT oid FROM pg_opclass WHERE opcname ~ '^(jsonb|record|array|(multi)?range)_ops$'
+    AND opcmethod <> (SELECT oid FROM pg_am WHERE amname = 'gin'))
   OR indcollation::oid[] && ARRAY(SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) ORDER BY indexrelid \gexec
 UPDATE pg_collation SET collversion = pg_collation_actual_version(oid) WHERE collprovider <> 'd'
 AND (oid IN (SELECT unnest(indcollation::oid[]) FROM pg_index UNION SELECT attcollation FROM pg_attribute));
@@ -86,6 +89,9 @@ quietly() { PGOPTIONS="$PGOPTIONS -c client_min_messages=error -c log_min_messag
 # The argument is the image of the server.
 do_reindex() {
   quietly
+  # The record of a rebuild that can never end would keep the server from its clients.
+  found=$(aside -c "SELECT to_regproc('pg_collation_actual_version')")
+  [ -n "$found" ] || skip 'this needs PostgreSQL 10 or later; run REINDEX DATABASE in "stellwerk db console" instead'
   read_needs
   read_libraries
   state=$1
@@ -139,15 +145,14 @@ do_fit() {
   if is_unmet extension && [ "$served" != "$1" ]; then
     code=11
   elif is_unmet collation && [ "$permit" = "$1" ]; then
-    write_needs
     # The update can still fail.
     way_back=$served
-    reason=$(apart do_reindex "$1" 2>&1) || code=10
-    read_needs 2> /dev/null
-    permit=
-    write_needs 2> /dev/null || :
+    # A rebuild can fill the volume or end the server. Any exit code but 10 would then admit it.
+    reason=$(write_needs 2>&1 && apart do_reindex "$1" 2>&1) || code=10
+    { read_needs && permit= && write_needs; } 2> /dev/null || :
     # The details of an error quote rows.
-    reason="its indexes cannot be rebuilt: $(printf '%s\n' "$reason" | sed -n 's/^.*ERROR: *//p')"
+    reason=$(printf '%s\n' "$reason" | sed -n 's/^.*ERROR: *//p')
+    reason="its indexes cannot be rebuilt: ${reason:-the server has ended the connection; see its log}"
   elif is_unmet collation; then
     code=10
   elif is_unmet extension; then
