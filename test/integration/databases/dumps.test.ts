@@ -1,5 +1,6 @@
 // What `db dump` writes, `db load` reads.
-import { readFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
@@ -82,6 +83,36 @@ describe.each(installed(postgres))('$title', (engine) => {
       'The setting work_mem is left out: the server refuses it with the error code 22023.\n',
     );
     expect(JSON.parse(await server.sql("SELECT to_json(current_setting('app.key'))"))).toBe(`ü';\n"two\n`);
+  });
+
+  it('keeps a default collation from ICU, and the limit of connections', async () => {
+    await server.sql(
+      "DROP DATABASE app; CREATE DATABASE app TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-u-kn' CONNECTION LIMIT 7",
+      'postgres',
+    );
+    await server.sql("CREATE TABLE t AS VALUES ('10'), ('9')");
+    const before = await contents();
+    await server.load(await server.dump('plain'));
+    expect([await server.sql('SELECT * FROM t ORDER BY 1'), await contents()]).toEqual(['9\n10', before]);
+  });
+
+  it.each(['9.6.24', '10.23 (Debian 10.23-1)'])('refuses an upgrade from %s before it begins', async (version) => {
+    const tool = join(server.env.PATH!, 'pg_dump');
+    renameSync(tool, `${tool}.own`);
+    onTestFinished(() => renameSync(`${tool}.own`, tool));
+    writeFileSync(tool, `#!/bin/sh\necho 'pg_dump (PostgreSQL) ${version}'\n`, { mode: 0o755 });
+    await expect(ask(server, 'exportable')).rejects.toThrow('needs PostgreSQL 11 or later');
+  });
+
+  it('warns before an upgrade that a subscription stops', async () => {
+    await server.sql(`CREATE SUBSCRIPTION feed CONNECTION 'host=/none' PUBLICATION p WITH (connect = false);
+      UPDATE pg_subscription SET subenabled = true`);
+    onTestFinished(async () => {
+      await server.sql(
+        'ALTER SUBSCRIPTION feed DISABLE; ALTER SUBSCRIPTION feed SET (slot_name = NONE); DROP SUBSCRIPTION feed',
+      );
+    });
+    expect(await ask(server, 'exportable')).toMatch(/^The subscription feed of the database app .*\n$/);
   });
 
   it.each(['-Fp', '-Fc', '-Ft'])('refuses a dump without tables in %s', async (format) => {

@@ -124,10 +124,13 @@ fill() {
   sql -c "SELECT format('The replication slot %s is left out.', slot_name) FROM pg_replication_slots WHERE database = current_database()"
   # pg_cron can be created only in the database of its setting, and in one with this name.
   PGDATABASE=$(sql -c "SELECT CASE current_setting('cron.database_name', true) WHEN current_database() THEN 'contrib_regression' ELSE '$new' END")
+  # to_jsonb reads columns that only some versions have, and concat omits the options that are null.
   aside -v new="$new" -v name="$PGDATABASE" << 'SQL'
-SELECT format('CREATE DATABASE %I TEMPLATE template0 OWNER %I ENCODING %L LC_COLLATE %L LC_CTYPE %L',
-  :'new', pg_get_userbyid(datdba), pg_encoding_to_char(encoding), datcollate, datctype)
-FROM pg_database WHERE datname = :'live' \gexec
+SELECT concat(format('CREATE DATABASE %I TEMPLATE template0 OWNER %I ENCODING %L LC_COLLATE %L LC_CTYPE %L CONNECTION LIMIT %s',
+  :'new', pg_get_userbyid(datdba), pg_encoding_to_char(encoding), datcollate, datctype, datconnlimit), ' LOCALE_PROVIDER ' || provider,
+  ' ' || provider || '_LOCALE ' || quote_literal(coalesce(more->>'datlocale', more->>'daticulocale')), ' ICU_RULES ' || quote_literal(more->>'daticurules'))
+FROM pg_database AS d, to_jsonb(d) AS more, jsonb_extract_path_text('{"c": "libc", "i": "icu", "b": "builtin"}', more->>'datlocprovider') AS provider
+WHERE datname = :'live' \gexec
 SELECT format('COMMENT ON DATABASE %1$I IS %1$L; ALTER DATABASE %1$I RENAME TO %2$I', :'new', :'name') WHERE :'new' <> :'name' \gexec
 SQL
   (PGOPTIONS="$PGOPTIONS -c role=$(printf %s "$owner" | sed 's/[ \\]/\\&/g')"; piped incoming restore)
@@ -216,7 +219,13 @@ SQL
 }
 
 do_exportable() {
+  # Older ones can neither replace a template nor write the settings of a database.
+  case $(pg_dump --version) in *') 9.'* | *') 10.'*)
+    fail 'an upgrade needs PostgreSQL 11 or later. Run "stellwerk db dump", deploy the new version with --allow-version-change, and run "stellwerk db load"' ;;
+  esac
   aside -c "SELECT format('The replication slot %s is not copied. Create it again after the upgrade.', slot_name) FROM pg_replication_slots WHERE NOT temporary"
+  aside -c "SELECT format('The subscription %s of the database %s is disabled in the copy. Enable and refresh it after the upgrade.', subname, datname)
+    FROM pg_subscription JOIN pg_database AS d ON d.oid = subdbid WHERE subenabled"
   closed=$(aside -c "SELECT datname FROM pg_database WHERE NOT datallowconn AND datname <> 'template0' LIMIT 1")
   [ -z "$closed" ] || fail "the database $closed allows no connections; allow them, or drop it"
   names=$(databases)
