@@ -81,6 +81,24 @@ it.each(installed(mariadb, mysql))('$title refuses programs that name their form
   expect(await server.sql('INSERT INTO t VALUES (1); SELECT a FROM t')).toBe('https://shop.example.com');
 });
 
+it.each(installed(mariadb, mysql))(
+  '$title copies programs that use a table named like its database',
+  async (engine) => {
+    const server = await started(engine);
+    await server.sql(`${shop}; CREATE TABLE shop (id int, title text, audit text, old text); CREATE TABLE \`old-t\` (a text);
+    INSERT INTO shop (id, title) VALUES (1, 'one');
+    CREATE TRIGGER named BEFORE UPDATE ON t FOR EACH ROW SET NEW.a = (SELECT \`shop\`.Title FROM shop WHERE shop.id = 1);
+    CREATE PROCEDURE listed() SELECT shop.* FROM shop`);
+    await copyShop(server, 'a');
+    expect(await server.sql('INSERT INTO t VALUES (1); UPDATE t SET a = 2; SELECT a FROM t')).toBe('one');
+    const bodies = ['shop.id FROM shop.shop', '1 FROM shop.audit', '1 FROM shop.`old-t`', '1 FROM shop.made_later'];
+    for (const [index, body] of bodies.entries()) {
+      await server.sql(`DROP PROCEDURE IF EXISTS p; CREATE PROCEDURE p() SELECT ${body}`, 'shop');
+      await expect(copyShop(server, `b${index}`), body).rejects.toThrow(/^the routine p contains "shop\."/);
+    }
+  },
+);
+
 it.each(installed(mysql))('$title verifies the certificate of the other server', async (engine) => {
   const server = await started(engine);
   const pem = join(server.folder, 'own.pem');

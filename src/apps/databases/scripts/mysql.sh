@@ -99,13 +99,27 @@ without_origin() {
 
 pull() { piped dump_origin without_origin; }
 
+# Prints the names that may follow a table or an alias, but not the database. Its tables count by their first word.
+only_columns() {
+  objects=$(sql "$new" -e 'SHOW TABLES; SELECT routine_name FROM information_schema.routines WHERE routine_schema = DATABASE()')
+  printf '%s\n' "$objects" | LC_ALL=C sed 's/[^[:alnum:]_].*//' > "$columns.not"
+  echo '*'
+  sql "$new" -e 'SELECT DISTINCT column_name FROM information_schema.columns WHERE table_schema = DATABASE()' |
+    LC_ALL=C grep -aivxF -f "$columns.not" || :
+}
+
 # The server resolves the names in a body only when it runs. The name of a host in a URL or mail address does not count.
 check_bodies() {
   bodies=$(sql "$new" -e "SELECT title, REPLACE(REPLACE(REPLACE(REPLACE(body, CHAR(10), ' '), '\`', ''), '\"', ''), '//', '_') FROM (
     SELECT CONCAT('routine ', routine_name) AS title, BINARY routine_definition AS body FROM information_schema.routines WHERE routine_schema = DATABASE()
     UNION ALL SELECT CONCAT('trigger ', trigger_name), BINARY action_statement FROM information_schema.triggers WHERE trigger_schema = DATABASE()
     UNION ALL SELECT CONCAT('event ', event_name), BINARY event_definition FROM information_schema.events WHERE event_schema = DATABASE()) AS programs")
-  found=$(printf '%s\n' "$bodies" | LC_ALL=C sed -n "/[^[:alnum:]_@.']$(origin_pattern)\\.[^ ']/p" | cut -f 1 | tail -n 1)
+  columns=$jobs-$token.columns start="[^[:alnum:]_@.']$(origin_pattern)\\."
+  only_columns > "$columns"
+  found=$(printf '%s\n' "$bodies" | LC_ALL=C sed -n "/$start/p" | while IFS='	' read -r title body; do
+    others=$(printf ' %s\n' "$body" | LC_ALL=C grep -ao "${start}[^ '][[:alnum:]_]*" | LC_ALL=C sed "s/^$start//" | LC_ALL=C grep -aivxF -f "$columns") || :
+    [ -z "$others" ] || printf '%s\n' "$title"
+  done | tail -n 1)
   [ -z "$found" ] || fail "the $found contains \"$from_database.\", but the database is named $database here. Dump it with mysqldump --routines --events, and load that file, which adapts the name"
 }
 
