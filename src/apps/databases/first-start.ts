@@ -2,16 +2,29 @@
 // skip the rest. The host completes it before the check. In the release, this would restart the existing databases.
 import type { CheckCommand, ReleaseProcess } from '../model/release.ts';
 import { type Engine, passwordMark } from './engine.ts';
-import { engineNamed, isEntry } from './engines.ts';
+import { engineNamed, factsOf, isEntry } from './engines.ts';
 import { accountWithPassword, unlogged } from './mysql.ts';
+import { scriptCall } from './scripts.ts';
+import { noteTag } from './unfinished-start.ts';
 
 const completedMark = 'stellwerk-first-start-completed';
+const incompleteMark = 'stellwerk-first-start-incomplete';
 
-/** The line for the log of the database, if this output is that of a check that has completed its first start. */
+const notes: readonly (readonly [mark: string, text: string])[] = [
+  [
+    completedMark,
+    'The host has created the database and its login. The scripts in /docker-entrypoint-initdb.d have not run. If you need them, pass their SQL to "stellwerk db console".',
+  ],
+  [
+    incompleteMark,
+    'The server lacks its database or its accounts, and has no data. To repeat that start, run "stellwerk apps stop", empty the data folder in "stellwerk db shell", and run "stellwerk apps start".',
+  ],
+];
+
+/** The line for the log of the database, if this output is that of a check that has met an unfinished first start. */
 export function completionNote(output: string): string | undefined {
-  return output.includes(completedMark)
-    ? 'the first start had ended early, so the host has created the database and its login. The scripts in /docker-entrypoint-initdb.d have not run. If you need them, pass their SQL to "stellwerk db console".'
-    : undefined;
+  const [, text] = notes.find(([mark]) => output.includes(mark)) ?? [];
+  return text && `${noteTag} ${text}`;
 }
 
 const hadNoObject = '(pg_control_checkpoint()).next_oid <= 16384';
@@ -80,7 +93,17 @@ done
 export PGPORT="$1"
 while pg_isready -q -h 127.0.0.1 -U "$POSTGRES_USER" -d template1; [ $? = 1 ]; do sleep 0.2; done`;
 
-/** For a PostgreSQL that is defined by hand or by Compose, until its first release serves. Its failure has no effect. */
-export function completionByHand(port: number): Pick<CheckCommand, 'words' | 'timeoutMs'> {
-  return { words: ['sh', '-c', `${likeEntryPoint}\n${postgres(hadNoObject)}`, 'sh', `${port}`], timeoutMs: 30_000 };
+/** For a database that is defined by hand or by Compose, until its first release serves. Its failure has no effect. */
+export function completionByHand(engine: Engine, port: number): Pick<CheckCommand, 'words' | 'timeoutMs'> {
+  const words =
+    engine.family === 'postgres'
+      ? ['sh', '-c', `${likeEntryPoint}\n${postgres(hadNoObject)}`, 'sh', `${port}`]
+      : scriptCall({ engine, port }, 'complete', [completedMark, incompleteMark]);
+  return { words, timeoutMs: 30_000 };
+}
+
+/** The engine of a process that needs `completionByHand`. */
+export function engineToComplete(process: ReleaseProcess): Engine | undefined {
+  const engine = isEntry(process.database) ? undefined : engineNamed(factsOf(process)?.engine);
+  return engine?.family === 'redis' ? undefined : engine;
 }

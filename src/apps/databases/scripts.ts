@@ -28,9 +28,11 @@ import redis from './scripts/redis.sh';
  * - `space`: prints the KiB of the data, and those that are free.
  * - `stamp`: prints a time in seconds after its start, and changes the volume after that time, so that a later copy follows.
  *
- * Only PostgreSQL has `fit`, `permit` and `reindex`; see postgres-fit.sh.
+ * Only PostgreSQL has `fit`, `permit` and `reindex`; see postgres-fit.sh. Only MariaDB and MySQL have `complete DONE FAILED`, which
+ * completes a first start that has ended early, and then prints one of its arguments.
  */
 export type Verb =
+  | 'complete'
   | 'fit'
   | 'permit'
   | 'reindex'

@@ -2,8 +2,7 @@ import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
-import { isEntry } from '../databases/engines.ts';
-import { checkWithCompletion, completionByHand, completionNote } from '../databases/first-start.ts';
+import { checkWithCompletion, completionByHand, completionNote, engineToComplete } from '../databases/first-start.ts';
 import { comparedImageOf, fitCall, fitTimeoutMs } from '../databases/fit.ts';
 import { sandboxOf } from '../model/names.ts';
 import { programIn } from '../model/programs.ts';
@@ -69,6 +68,7 @@ function checkedProcess(
     ...(checkCommand && { checkCommand }),
     hasRoutes,
     comparedImage: comparedImageOf(stored),
+    engineToComplete: engineToComplete(stored),
     portWaitMs: portWaitMs(spec, instance.process, stored, history),
     preferredWaitMs: preferredWaitMs(stored, hasRoutes, app.processes[instance.process]?.port),
     hidesOutput: [stored.sealed, stored.sealedWords, stored.secretFiles].some(
@@ -138,12 +138,13 @@ function checkTarget(
     const otherPorts = instance.was_ready || instance.target ? undefined : process.otherPorts;
     const probe = { address: network.address, port, otherPorts, ...request, check: process.check };
     const start = specOf(app, app.release)?.processes[instance.process] ? 'starts' : 'first';
-    const image = container.allowsExec !== false && process.comparedImage;
+    const [image, engine] = [process.comparedImage, start === 'first' ? process.engineToComplete : undefined];
     const fit =
-      image &&
-      (async (serves: boolean) => {
-        if (!serves && start === 'first' && !isEntry(process.database))
-          noted(await runCommand(tree, name, completionByHand(port)));
+      container.allowsExec !== false &&
+      (image || engine) &&
+      (async (serves: boolean): Promise<CommandEnd> => {
+        if (engine && !serves) noted(await runCommand(tree, name, completionByHand(engine, port)));
+        if (!image) return { kind: 'ended', code: 0, signal: null, output: '' };
         return runCommand(tree, name, {
           words: fitCall(image, port, serves ? 'serves' : start),
           timeoutMs: fitTimeoutMs,

@@ -2,6 +2,7 @@ import { isLoopback, splitAddr } from '../../base/address.ts';
 import type { Cause } from '../../base/codes.ts';
 import { interruptedText } from '../../base/older-hosts.ts';
 import { awaitsKeeper, type ContainerEnd, type ContainerStatus } from '../../lithos/tree/status.ts';
+import type { Engine } from '../databases/engine.ts';
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './check-series.ts';
 import type { InstanceFacts } from './facts.ts';
@@ -14,6 +15,8 @@ export interface CheckedProcess
   > {
   /** The image of a database that must be compared with its files. */
   readonly comparedImage?: string | undefined;
+  /** That of a database whose first start may need the host, although it has no check of ours. */
+  readonly engineToComplete?: Engine | undefined;
   /** An HTTP route leads to it. */
   readonly hasRoutes: boolean;
   /** The result of `portWaitMs`. Absent: the usual time. */

@@ -66,7 +66,7 @@ describe('after a first start that has only created the files', () => {
       const server = new LocalServer(engine);
       onTestFinished(() => server.stop());
       const { env, folder, port } = await server.startBare();
-      const complete = async () => completionNote(`${await server.run(...completionByHand(port).words)}`);
+      const complete = async () => completionNote(`${await server.run(...completionByHand(engine, port).words)}`);
       Object.assign(env, { POSTGRES_USER: '', POSTGRES_DB: '', POSTGRES_DB_FILE: join(folder, 'name') });
       writeFileSync(join(folder, 'name'), 'shop\n');
       await expect(complete()).rejects.toThrow();
@@ -81,6 +81,34 @@ describe('after a first start that has only created the files', () => {
       expect(await complete()).toBeUndefined();
     },
   );
+
+  it.each(installed(mariadb, mysql))('$title of a Compose file gets them, and the password of root', async (engine) => {
+    const server = new LocalServer(engine);
+    onTestFinished(() => server.stop());
+    const { env, folder, port } = await server.startBare();
+    const complete = async (variables: Record<string, string> = {}) => {
+      Object.assign(env, variables);
+      return completionNote(`${await server.run(...completionByHand(engine, port).words)}`);
+    };
+    const password = "It's \\n $ecret";
+    writeFileSync(join(folder, 'password'), `${password}\n`);
+    Object.assign(env, { MYSQL_ROOT_HOST: '', MYSQL_DATABASE: 'my_shop', MYSQL_PASSWORD: password });
+    expect(await complete()).toBeUndefined();
+    writeFileSync(join(env.PATH!, 'docker-entrypoint.sh'), '', { mode: 0o755 });
+    await server.sql('CREATE DATABASE other', 'mysql');
+    expect(await complete()).toBeUndefined();
+    await server.sql('DROP DATABASE other', 'mysql');
+    expect(await complete({ MYSQL_RANDOM_ROOT_PASSWORD: '1' })).toContain('lacks its database');
+    const unknown = { MYSQL_RANDOM_ROOT_PASSWORD: '', MYSQL_ALLOW_EMPTY_PASSWORD: '' };
+    expect(await complete(unknown)).toContain('lacks its database');
+    expect(await complete({ MYSQL_ROOT_PASSWORD_FILE: join(folder, 'password') })).toContain('initdb.d have not run');
+    expect(await complete()).toBeUndefined();
+
+    const login = ['-h', '127.0.0.1', '-u', 'app', `-p${password}`];
+    await server.run(engine.name, ...login, '-e', 'CREATE TABLE t (a int)', 'my_shop');
+    const roots = "SELECT host, authentication_string <> '' FROM mysql.user WHERE user = 'root' ORDER BY host";
+    expect(await server.sql(roots)).toBe('%\t1\nlocalhost\t1');
+  });
 
   it('PostgreSQL 9 keeps its check', () => {
     const checkCommand = { words: ['true'], intervalMs: 0, timeoutMs: 0, retries: 1 };

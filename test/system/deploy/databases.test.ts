@@ -87,7 +87,7 @@ stages: {"*": {environ: {MODE: test}}}
     );
     expect(await run('deploy')).toMatchObject({ code: 1, output: expect.stringContaining('max_conections') });
     writeManifest(16);
-    await output('deploy');
+    expect(await output('deploy')).toContain('The first start of shop/db has ended early.');
     await ask('INSERT INTO orders (note) SELECT md5(id::text) FROM generate_series(1, 1000) id');
   }, 400_000);
   afterAll(() => cluster?.stop());

@@ -40,6 +40,37 @@ do_login() {
 
 do_console() { exec "$client" -u "$account" --default-character-set=utf8mb4 ${database:+"--database=$database"} "$@"; }
 
+literal() { printf "'%s'" "$(printf %s "$1" | sed "s/[\\']/&&/g")"; }
+
+# Prints the statements of the entry point for a new server. The new files of MariaDB have further accounts for root.
+first_statements() {
+  echo 'SET sql_log_bin = 0, sql_log_off = 1;'
+  sql -e "SELECT CONCAT('DROP USER root@', QUOTE(host), ';') FROM mysql.user WHERE user = 'root' AND host <> 'localhost'"
+  login="IDENTIFIED BY $(literal "$root_password");" admin=root@$(literal "$root_host") name=$(literal "$user")
+  [ -z "$root_password" ] || printf '%s\n' "ALTER USER root@localhost $login"
+  [ "$root_host" = localhost ] || printf '%s\n' "CREATE USER $admin $login GRANT ALL ON *.* TO $admin WITH GRANT OPTION;"
+  [ -z "$database" ] || printf '%s\n' "CREATE DATABASE \`$database\`;"
+  [ -z "$user" ] || printf '%s\n' "CREATE USER $name IDENTIFIED BY $(literal "$password");"
+  [ -z "$user" ] || [ -z "$database" ] || printf '%s\n' "GRANT ALL ON \`$(printf %s "$database" | sed 's/_/\\_/g')\`.* TO $name;"
+}
+
+# It acts only on files as they are before the setup: root has no password, and there is no database and no account for other hosts.
+do_complete() {
+  command -v docker-entrypoint.sh > /dev/null || return 0
+  unset MYSQL_HOST
+  [ -z "$MYSQL_PWD" ] || ! sql -e 'DO 1' || return 0
+  root_password=$MYSQL_PWD root_host=$(setting MARIADB_ROOT_HOST MYSQL_ROOT_HOST) known=$account account=root MYSQL_PWD=
+  [ -n "$password" ] || user=
+  # A complete server would look the same.
+  [ "${root_host:=%}" = % ] || [ -n "$user$database" ] || return 0
+  found=$(sql -e "SELECT 1 FROM mysql.user WHERE INSTR(host, '%')
+    UNION SELECT 1 FROM information_schema.schemata WHERE schema_name NOT IN ($own) AND schema_name NOT LIKE '#%'")
+  [ -z "$found" ] || return 0
+  # A password that is random or given as a hash must not become an empty one.
+  [ -n "$root_password$(setting MARIADB_ALLOW_EMPTY_ROOT_PASSWORD MYSQL_ALLOW_EMPTY_PASSWORD)" ] || known=
+  if [ "$known" = root ] && statements=$(first_statements) && printf '%s\n' "$statements" | sql; then echo "$1"; else echo "$2"; fi
+}
+
 dump() { dumper --routines --events "$database"; }
 do_dump() {
   needs_database
