@@ -5,7 +5,7 @@ import { UpdatePrinter } from '../../src/apps/deployment/start/update-printer.ts
 import type { AppView, UpdateStep, UpdateView } from '../../src/apps/model/api.ts';
 import { terminalReport } from '../../src/cli/apps/deploy/terminal-report.ts';
 
-const view = { runs: [], urls: [] } as unknown as AppView;
+const view = { runs: [], urls: [], processes: [] } as unknown as AppView;
 const container = 'app@shop/web-r2-0.0';
 
 /** `logReplies` are the statuses with which the agent answers successive requests for the log. */
@@ -167,6 +167,29 @@ it.each([
     expect({ code, logs }).toEqual(expected);
   },
 );
+
+it('names the failed script of a database if another process of the release fails', async () => {
+  const database = 'app@shop/db-r1-0.0';
+  const lines = [
+    'The files belonging to this database system',
+    'entry: running /docker-entrypoint-initdb.d/a.sql',
+    `----- Starting ${database} -----`,
+    'PostgreSQL Database directory appears to contain a database; Skipping initialization',
+  ].map((text) => ({ text }));
+  const db = { volumes: ['data'], instances: [{ container: database, release: 1, state: 'ready' }] };
+  const get = async (path: string) => {
+    const log = { lines: path.includes(database) ? lines : [{ text: 'no such table' }], notes: [] };
+    const release = { processes: { db: { ...db, database: { engine: 'postgres' } } }, jobs: {} };
+    return { status: 200, headers: {}, value: path.startsWith('/v1/logs/') ? log : release };
+  };
+  const warnings: string[] = [];
+  const report: Partial<Report> = { print() {}, log() {}, warn: (text) => warnings.push(text) };
+  const printer = new UpdatePrinter({ get }, 'shop', report as Report);
+  await printer.steps({ ...view, processes: [db] } as never, { release: 1, steps: [] } as never);
+  const failure = { text: 'has ended', container: 'app@shop/web-r1-0.0' };
+  await printer.result(view, { release: 1, outcome: 'failed', failure } as never);
+  expect(warnings).toEqual([expect.stringMatching(/shop\/db .*a\.sql/)]);
+});
 
 it('prints no log for an image that does not fit its data', async () => {
   const { printed, printer } = printing([200]);

@@ -48,6 +48,8 @@ export class UpdatePrinter {
   readonly #report: Report;
   #printedSteps = 0;
   #prepare: Container | undefined;
+  /** Instances with volumes that have been ready. The last view of a failed update no longer has them. */
+  readonly #withData = new Map<string, Container>();
   #prepareLog: { readonly lines: readonly LogLine[]; readonly readMs: number } = { lines: [], readMs: 0 };
 
   constructor(client: Pick<AgentClient, 'get' | 'clock'>, app: string, report: Report) {
@@ -59,6 +61,7 @@ export class UpdatePrinter {
   async steps(view: AppView, { steps, release }: UpdateView): Promise<void> {
     this.#prepare =
       view.runs.findLast((run) => run.release === release && processOf(run) === 'prepare') ?? this.#prepare;
+    for (const each of readyWithData(view, release)) this.#withData.set(each.container, each);
     // The leader's clock only tells how long before its newest event a step has ended.
     const offsetMs = performance.now() - Math.max(...steps.map(({ from, to = from }) => to));
     for (const step of steps.slice(this.#printedSteps)) {
@@ -103,10 +106,7 @@ export class UpdatePrinter {
   }
 
   /** Only the images of SQL servers run scripts in their first start. Returns whether one has not come to its end. */
-  async #checkFirstStarts({ processes }: AppView, number: number): Promise<boolean> {
-    const started = processes
-      .flatMap(({ volumes, instances }) => (volumes.length > 0 ? instances : []))
-      .filter(({ release, state, isAgentDown }) => release === number && state === 'ready' && !isAgentDown);
+  async #checkFirstStarts(started: readonly Container[], number: number): Promise<boolean> {
     const release = started.length === 0 ? null : await this.#releaseOf(number);
     let isUnfinished = false;
     for (const each of started) {
@@ -132,7 +132,7 @@ export class UpdatePrinter {
     const end = (...lines: readonly string[]): void =>
       this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
     if (outcome === 'done') {
-      const isUnfinished = await this.#checkFirstStarts(view, release);
+      const isUnfinished = await this.#checkFirstStarts(readyWithData(view, release), release);
       const missing = [...missingInstances(view), ...(isUnfinished && isStrict ? [strictText] : [])];
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
       for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
@@ -150,6 +150,9 @@ export class UpdatePrinter {
       const failed = { ...failure, container: failure.container };
       const isLogPrinted = this.#prepareLog.lines.length > 0 && failed.container === this.#prepare?.container;
       const lines = isLogPrinted ? this.#prepareLog.lines.slice(-lastLines) : await this.#printFailure(verdict, failed);
+      // A program may have failed for tables that a script has not created, and the next release has another log.
+      const others = [...this.#withData.values()].filter(({ container }) => container !== failed.container);
+      await this.#checkFirstStarts(others, release);
       await this.#printHints(release, failed, lines);
       if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
       else end(`All of it:  stellwerk logs ${app} --release r${release}`);
@@ -191,6 +194,12 @@ export class UpdatePrinter {
     });
     for (const text of hints) this.#report.print({ kind: 'hint', text }, [`hint: ${text}`]);
   }
+}
+
+function readyWithData({ processes }: AppView, number: number): readonly Container[] {
+  return processes
+    .flatMap(({ volumes, instances }) => (volumes.length > 0 ? instances : []))
+    .filter(({ release, state, isAgentDown }) => release === number && state === 'ready' && !isAgentDown);
 }
 
 /** lithos puts marks around each run. */
