@@ -177,3 +177,21 @@ export function isLocalAdvice(line: string): boolean {
     line,
   );
 }
+
+/**
+ * For a line of the comparison of two releases. Version 0.3.0 names the ids of images, the container configs of other stages,
+ * and the fields that it does not know.
+ */
+export function withoutInternals(line: string): readonly string[] {
+  const [, title = '', text = ''] = /^((?:image|settings)(?: of [^:]*)?): (.*)$/s.exec(line) ?? [];
+  if (title === '') return [line];
+  const items = text
+    .split(', ')
+    .filter((item) => !/^(?:\w{8} → \w{8}$|\/\.stellwerk\/|origins$|variables$)/.test(item));
+  return items.length === 0 ? [] : [`${title}: ${items.join(', ')}`];
+}
+
+/** For a line of the comparison of two releases. A limited token cannot compare the sealed values itself. */
+export function isAboutSecrets(line: string): boolean {
+  return line.startsWith('secrets:');
+}

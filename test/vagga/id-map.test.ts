@@ -8,6 +8,7 @@ import {
   requestedMap,
   subordinateIds,
 } from '../../src/vagga/run/id-map.ts';
+import { maximumIdMaps } from '../../src/vagga/run/own-id-maps.ts';
 
 const anna = { name: 'anna', uid: 1000, gid: 1000 };
 const parse = (text: string) => subordinateIds(text, '/etc/subuid', anna, anna.uid);
@@ -149,6 +150,14 @@ describe('the map of a container', () => {
         expect(map.flatMap((row) => numbers(row.inside, row.count))).toEqual(numbers(0, outsides.size + 1));
       }),
     );
+  });
+});
+
+it('names the reason for a map with one id apart from its remedy', () => {
+  const maps = maximumIdMaps({ user: anna, files: { uid: '/dev/null', gid: '/dev/null' }, path: '/dev/null' });
+  expect(maps).toMatchObject({
+    lack: { why: 'newuidmap is not found in PATH', fix: 'apt-get install uidmap' },
+    warnings: [expect.stringContaining('in PATH (Debian: apt-get install uidmap); the container has the one id 0')],
   });
 });
 

@@ -22,6 +22,9 @@ export interface IdMaps {
   readonly gidMap: readonly IdMapping[];
 }
 
+/** `lack` says why the maps have only one id. */
+type OwnMaps = Outcome<IdMaps> & { readonly lack?: { readonly why: string; readonly fix: string } };
+
 /** The sources of id maps. Tests substitute other files. */
 export interface IdSources {
   readonly user: User;
@@ -52,13 +55,13 @@ export function containerIdMaps(
 }
 
 /** The widest maps that this user has: for removing and copying files of any container. */
-export function maximumIdMaps(sources: IdSources = idSources()): Outcome<IdMaps> {
+export function maximumIdMaps(sources: IdSources = idSources()): OwnMaps {
   return bothMaps(sources, (_, granted, own) => ({ value: maximumMap(granted, own), warnings: [] }));
 }
 
 type Compute = (kind: IdKind, granted: readonly IdSpan[], own: number) => Outcome<readonly IdMapping[]>;
 
-function bothMaps(sources: IdSources, compute: Compute): Outcome<IdMaps> {
+function bothMaps(sources: IdSources, compute: Compute): OwnMaps {
   const uid = grantedIds('uid', sources);
   if ('problem' in uid) return uid;
   const gid = grantedIds('gid', sources);
@@ -77,13 +80,18 @@ function bothMaps(sources: IdSources, compute: Compute): Outcome<IdMaps> {
   const mapper = ['newuidmap', 'newgidmap'].find((name) => !isProgram(name, sources.path));
   // Root writes the maps without newuidmap and newgidmap.
   if (uid.value === 'none' || gid.value === 'none' || (mapper !== undefined && user.uid !== 0)) {
-    const why =
-      mapper !== undefined && user.uid !== 0
-        ? `${mapper} is not found in PATH (Debian: apt-get install uidmap)`
-        : `${sources.files.uid} and ${sources.files.gid} grant no ids to ${user.name} (usermod --add-subuids 100000-165535 --add-subgids 100000-165535 ${user.name})`;
+    const needsMapper = mapper !== undefined && user.uid !== 0;
+    const lack = needsMapper
+      ? { why: `${mapper} is not found in PATH`, fix: 'apt-get install uidmap' }
+      : {
+          why: `${sources.files.uid} and ${sources.files.gid} grant no ids to ${user.name}`,
+          fix: `usermod --add-subuids 100000-165535 --add-subgids 100000-165535 ${user.name}`,
+        };
+    const why = `${lack.why} (${needsMapper ? 'Debian: ' : ''}${lack.fix})`;
     return {
       value: { uidMap: singleMap(user.uid), gidMap: singleMap(user.gid) },
       warnings: [...warnings, `${why}; the container has the one id 0, and chown to any other fails`],
+      lack,
     };
   }
   const uidMap = compute('uid', uid.value, user.uid);

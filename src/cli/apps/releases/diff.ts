@@ -1,6 +1,7 @@
 import type { Comparison } from '../../../apps/changes/compare.ts';
 import { keptRelease, releaseBefore, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
 import { appNamed, appsView, patiently } from '../../../apps/deployment/cluster/requests.ts';
+import { isAboutSecrets } from '../../../base/older-hosts.ts';
 import { offered } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
@@ -33,7 +34,7 @@ export async function diff(
   ]);
   const { changes: compared, isComplete } = offered(reply, 'release-contents') as Comparison;
   const changes = differenceLines(before, after, compared);
-  const hasSameSecrets = Object.keys(after.secrets).length > 0 && !changes.some((line) => line.startsWith('secrets:'));
+  const hasSameSecrets = Object.keys(after.secrets).length > 0 && !changes.some(isAboutSecrets);
   print(
     { app, from: from.number, to: to.number, changes, isComplete },
     `${app} r${from.number} → r${to.number}`,

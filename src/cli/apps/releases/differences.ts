@@ -5,6 +5,7 @@ import { listText } from '../../../apps/changes/settings.ts';
 import { uncommittedText } from '../../../apps/model/process-text.ts';
 import type { ImageOrigin, Release } from '../../../apps/model/release.ts';
 import { groupBy } from '../../../base/group-by.ts';
+import { withoutInternals } from '../../../base/older-hosts.ts';
 
 /** `compared` are the lines of `compareReleases`, from an agent of any version. */
 export function differenceLines(before: Release, after: Release, compared: readonly string[]): readonly string[] {
@@ -17,16 +18,6 @@ export function differenceLines(before: Release, after: Release, compared: reado
     ...originLines(before, after),
     ...compared.flatMap(withoutInternals),
   ];
-}
-
-/** Version 0.3.0 names the ids of images, the container configs of other stages, and the fields that it does not know. */
-function withoutInternals(line: string): readonly string[] {
-  const [, title = '', text = ''] = /^((?:image|settings)(?: of [^:]*)?): (.*)$/s.exec(line) ?? [];
-  if (title === '') return [line];
-  const items = text
-    .split(', ')
-    .filter((item) => !/^(?:\w{8} → \w{8}$|\/\.stellwerk\/|origins$|variables$)/.test(item));
-  return items.length === 0 ? [] : [`${title}: ${items.join(', ')}`];
 }
 
 function originLines(before: Release, after: Release): readonly string[] {

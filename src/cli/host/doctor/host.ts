@@ -22,12 +22,11 @@ function subordinateIds(): Finding {
   const feature = 'subordinateIds';
   const maps = maximumIdMaps();
   if ('problem' in maps) return { feature, available: false, detail: maps.problem };
-  const [warning] = maps.warnings;
-  if (warning !== undefined) {
-    const [, why = warning, fix] = /^(.*?) \((?:Debian: )?([^()]+)\)(?=;)/.exec(warning) ?? [];
-    const detail = `${why}; all files in vagga’s containers have the same owner`;
-    return { feature, available: false, detail, ...(fix === undefined ? {} : { fix }) };
+  if (maps.lack !== undefined) {
+    const detail = `${maps.lack.why}; all files in vagga’s containers have the same owner`;
+    return { feature, available: false, detail, fix: maps.lack.fix };
   }
+  if (maps.warnings.length > 0) return { feature, available: false, detail: maps.warnings.join('; ') };
   const ids = maps.value.uidMap.reduce((sum, { count }) => sum + count, 0);
   return { feature, available: true, detail: `${ids} user ids for containers of vagga` };
 }
