@@ -120,6 +120,18 @@ describe.each(installed(postgres))('$title', (engine) => {
     await expect(server.load(await pgDump(format))).rejects.toThrow('it creates no table');
   });
 
+  it('fires no event trigger in the copy of an upgrade', async () => {
+    const next = new LocalServer(engine);
+    onTestFinished(() => next.stop());
+    await next.start();
+    await server.sql(`CREATE MATERIALIZED VIEW kept AS SELECT 1; CREATE TABLE changes (tag text);
+      CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.changes VALUES (tg_tag); END';
+      CREATE EVENT TRIGGER note ON ddl_command_end EXECUTE FUNCTION note()`);
+    await ask(next, 'import', [], outputOf(server, 'export'));
+    await next.sql('CREATE TABLE later ()');
+    expect(await next.sql('SELECT tag FROM changes')).toBe('CREATE TABLE');
+  });
+
   it('takes the jobs of pg_cron through a load and an upgrade', async () => {
     const [own, next] = [new LocalServer(engine), new LocalServer(engine)];
     for (const each of [own, next]) {

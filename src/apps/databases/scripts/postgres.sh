@@ -241,7 +241,8 @@ do_export() {
   piped dump_all pack
 }
 
-restore_all() { aside > /dev/null; }
+# A dump refreshes materialized views after it has created the event triggers, which must not change the copy.
+restore_all() { (PGOPTIONS="$PGOPTIONS -c session_replication_role=replica"; aside > /dev/null); }
 do_import() { piped unpack restore_all; }
 
 # The tables of extensions change with their version.
