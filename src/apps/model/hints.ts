@@ -123,7 +123,7 @@ export const unknownHostHint =
 const causeHints: { readonly [Code in CauseCode]?: string | ((failed: FailedStart, subject?: string) => string) } = {
   'out-of-memory': outOfMemory,
   'other-collation': ({ app, name }) =>
-    `With this image, indexes would miss rows and admit duplicates. To change to it and rebuild them, run \`${adviceText(stellwerk('db', 'upgrade', `${app}/${name}`))}\` in the project folder.`,
+    `With this image, indexes would miss rows and admit duplicates. To change to it and rebuild them, run \`${adviceText(stellwerk('db', 'upgrade', `${app}/${name}`))}\` in the project folder. If the rebuild fails at some rows, correct them in \`${adviceText(stellwerk('db', 'console', `${app}/${name}`))}\`, and repeat it.`,
   'missing-extension': () => 'Choose an image that has the extension, or drop the extension first.',
   'loopback-only':
     'Nothing outside the container can reach localhost. Make the program listen on 0.0.0.0, usually with args or environ.',
