@@ -45,6 +45,8 @@ export interface Engine {
   readonly scheme: string;
   /** The variables of the server with the parts of its login. */
   readonly loginVariables: Readonly<Partial<Record<keyof Login, string>> & { password: string }>;
+  /** Variables that the entry point prefers to those of `settings` and `loginVariables`, with the one that each replaces. */
+  readonly aliases?: Readonly<Record<string, string>>;
   dataPath(version: string): string;
   settings(memoryBytes: number): ServerSettings;
 }

@@ -72,6 +72,9 @@ export const mariadb: Engine = {
   images: /^mariadb$/,
   programs: ['mariadbd', 'mysqld'],
   versionVariable: 'MARIADB_VERSION',
+  aliases: Object.fromEntries(
+    ['USER', 'PASSWORD', 'DATABASE', 'ROOT_PASSWORD', 'ROOT_HOST'].map((name) => [`MARIADB_${name}`, `MYSQL_${name}`]),
+  ),
   settings: (memoryBytes) => ({
     args: ['mariadbd', bufferPool(memoryBytes)],
     // A tag such as 11 moves to later series, whose system tables differ.
