@@ -36,8 +36,9 @@ export function notIdleText({ name, updates, lock, stopped, standby }: AppView):
     return `${name} is locked by ${lock.by}: ${lock.reason}\nTo release the lock: stellwerk apps unlock ${name}`;
   const elsewhere = elsewhereText(name, standby);
   if (elsewhere !== null) return elsewhere;
-  if (stopped)
-    return `${name} was stopped by ${stopped.by}${stopped.reason ? ` for ${stopped.reason}` : ''}. Start it first: stellwerk apps start ${name}`;
+  if (stopped?.reason)
+    return `${name} was stopped by ${stopped.by} for ${stopped.reason}. It starts again by itself; try again then.`;
+  if (stopped) return `${name} was stopped by ${stopped.by}. Start it first: stellwerk apps start ${name}`;
   return null;
 }
 

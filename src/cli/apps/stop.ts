@@ -89,6 +89,8 @@ async function start(session: Session, app: string, { deadline }: WaitOptions): 
   const { cluster, print } = session;
   const before = appNamed(await appsView(cluster, app), app);
   if (before.stopped || before.standby?.isAhead) await spreadAction(cluster, app, { action: 'start' }, deadline);
+  if (before.stopped?.reason)
+    warn(`this ends ${before.stopped.reason}, for which ${before.stopped.by} had stopped ${app}.`);
   if (before.standby?.isAhead)
     warn(`the standby in ${before.standby.site} now gives up its later releases, settings and secrets of ${app}.`);
   const after = (await appView(cluster, app)) ?? before;

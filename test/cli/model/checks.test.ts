@@ -44,6 +44,14 @@ it.each([
   expect(await exits(1, 'deploy')).toContain(`${text}\nNothing was sent.`);
 });
 
+it('advises no start of an app that an upgrade has stopped, and says what a start ends', async () => {
+  const { exits, clock } = await deployed();
+  await clock.press({ role: 'shop', action: 'stop', token: 'a', reason: 'the upgrade of db' });
+  for (const line of ['deploy', 'deploy --release r1', 'secrets set KEY'])
+    expect(await exits(1, line, 'one'), line).toContain('for the upgrade of db. It starts again by itself');
+  expect(await exits(0, 'apps start')).toContain('this ends the upgrade of db');
+});
+
 it.each(['rollback', 'deploy --release r1 --strict'])('"%s" warns of an address that it loses', async (line) => {
   const { exits, write } = await deployed('http: a.example.test\n');
   write('http: [a.example.test, b.example.test]\n');

@@ -19,7 +19,12 @@ local lease_ms = 120000
 ---@param app AppState
 ---@return Answer?
 function halt.refusal(app)
-  return app.halt and { error = ('%s was stopped by %s. Start it first: stellwerk apps start %s'):format(app.name, app.halt.by, app.name) }
+  local stop = app.halt
+  -- A stop with a reason belongs to an upgrade or a shell, which a start would end.
+  if stop and stop.reason then
+    return { error = ('%s was stopped by %s for %s. It starts again by itself; try again then.'):format(app.name, stop.by, stop.reason) }
+  end
+  return stop and { error = ('%s was stopped by %s. Start it first: stellwerk apps start %s'):format(app.name, stop.by, app.name) }
 end
 
 --- Stops the app without a lease, whatever it is doing.
