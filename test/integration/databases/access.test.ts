@@ -151,3 +151,14 @@ it.each(installed(postgres))(
     await asApp('');
   },
 );
+
+it.each(installed(mariadb, mysql))(
+  '$title with a random password of root refuses a load and an upgrade',
+  async (engine) => {
+    const server = await started(engine);
+    server.env.MYSQL_RANDOM_ROOT_PASSWORD = '1';
+    await expect(server.load('CREATE TABLE t (a int);')).rejects.toThrow(/needs root.*db console/);
+    await expect(ask(server, 'exportable')).rejects.toThrow('needs root, whose password is random');
+    expect(await ask(server, 'discard', ['0123456789abcdef'])).toBe('');
+  },
+);

@@ -26,6 +26,10 @@ END
 # The SQL expression for an identifier in quotes.
 quoted() { echo "CONCAT('\`', REPLACE($1, '\`', '\`\`'), '\`')"; }
 needs_database() { [ -n "$database" ] || fail 'the server has no variable MYSQL_DATABASE; name the database with --database'; }
+is_administrator() { [ "$account" = root ] || sql -e 'SELECT 1 FROM mysql.user' > /dev/null 2>&1; }
+needs_administrator() {
+  is_administrator || fail "this needs root, whose password is random. The log of the first start has it. Set it as MYSQL_ROOT_PASSWORD, remove the variable for a random one, and deploy${1:-}"
+}
 
 do_ready() {
   # The server of the entry point, which creates the database, does not listen on TCP.
@@ -78,6 +82,8 @@ do_dump() {
 }
 
 drop() {
+  # Another account has created nothing.
+  is_administrator || return 0
   sql -e "SELECT CONCAT('KILL ', id, ';') FROM information_schema.processlist WHERE user = 'stellwerk_load_$1'" | sql -f || :
   sql -e "DROP USER IF EXISTS stellwerk_load_$1@localhost; DROP DATABASE IF EXISTS stellwerk_load_$1; DROP DATABASE IF EXISTS stellwerk_old_$1"
 }
@@ -157,6 +163,7 @@ check_bodies() {
 # A dump can name any database, so it is loaded by an account that can change only the new one.
 fill() {
   needs_database
+  needs_administrator '. Or pass the SQL to "stellwerk db console", which changes the live data directly'
   new=stellwerk_load_$1
   traits=$(sql "$database" -e "SELECT CONCAT('COLLATE ', @@collation_database)")
   sql -e "CREATE DATABASE $new $traits; CREATE USER $new@localhost IDENTIFIED BY 'Aa-$1'; GRANT ALL ON $new.* TO $new@localhost"
@@ -244,6 +251,7 @@ dump_all() {
 stop_events() { sql -e 'SET GLOBAL event_scheduler = OFF' 2> /dev/null || :; }
 
 do_exportable() {
+  needs_administrator
   versioned=$(sql -e "SELECT table_name FROM information_schema.tables WHERE table_type = 'SYSTEM VERSIONED' LIMIT 1")
   [ -z "$versioned" ] || fail "the table $versioned is system-versioned, and a dump would lack its history"
 }
