@@ -108,15 +108,24 @@ describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, 
     expect(await meet('b', 'first')).toMatchObject(refused('its indexes cannot be rebuilt: could not open file'));
   });
 
-  it('are not admitted with rows that another sort order puts into the wrong partition', async () => {
-    await server.sql(`CREATE COLLATION own FROM "C"; CREATE TABLE words (word text COLLATE own) PARTITION BY RANGE (word);
-      CREATE TABLE capitals PARTITION OF words FOR VALUES FROM ('A') TO ('b'); INSERT INTO words VALUES ('Z')`);
+  it.each([
+    [
+      'rows of capitals belong to another partition (database app)',
+      `CREATE TABLE words (word text COLLATE own) PARTITION BY RANGE (word);
+      CREATE TABLE capitals PARTITION OF words FOR VALUES FROM ('A') TO ('b')`,
+    ],
+    [
+      'rows of words violate the constraint early (database app)',
+      "CREATE TABLE words (word text COLLATE own CONSTRAINT early CHECK (word < 'b' AND word NOT LIKE '%$$'))",
+    ],
+  ])('are not admitted if in another sort order %s', async (message, tables) => {
+    await server.sql(`CREATE COLLATION own FROM "C"; ${tables}; INSERT INTO words VALUES ('Z')`);
     await ask(server, 'reindex', ['a']);
     await server.sql(
       `DELETE FROM pg_collation WHERE collname = 'own' RETURNING oid \\gset
       UPDATE pg_collation SET oid = :oid WHERE collname = 'en-x-icu'`,
     );
-    await expect(ask(server, 'reindex', ['b'])).rejects.toThrow('rows of capitals belong to another partition');
+    await expect(ask(server, 'reindex', ['b'])).rejects.toThrow(message);
     expect(await meet('b')).toMatchObject({ isAdmitted: false });
   });
 

@@ -67,11 +67,17 @@ SQL
 rebuild_database() {
   sql << 'SQL'
 SET lock_timeout = 0;
-SELECT format('DO %L', format('BEGIN IF EXISTS (SELECT FROM %s WHERE NOT (%s)) THEN RAISE %L, %L; END IF; END',
-  oid::regclass, pg_get_partition_constraintdef(oid), 'in this sort order, rows of % belong to another partition', oid::regclass))
+SELECT format('DO %L', format('BEGIN IF EXISTS (SELECT FROM %s WHERE NOT (%s)) THEN RAISE %L, %L, %L; END IF; END',
+  oid::regclass, pg_get_partition_constraintdef(oid), 'in this sort order, rows of % belong to another partition (database %)', oid::regclass, current_database()))
 FROM pg_class WHERE relispartition AND pg_get_partition_constraintdef(oid) IS NOT NULL
 AND oid IN (SELECT inhrelid FROM pg_inherits JOIN pg_partitioned_table ON partrelid = inhparent WHERE partstrat = 'r'
   AND partcollation::oid[] && ARRAY(SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) \gexec
+SELECT format('DO %L', format('BEGIN IF EXISTS (SELECT FROM ONLY %s WHERE NOT (%s)) THEN RAISE %L, %L, %L, %L; END IF; END',
+  conrelid::regclass, pg_get_expr(conbin, conrelid), 'in this sort order, rows of % violate the constraint % (database %)',
+  conrelid::regclass, conname, current_database()))
+FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid WHERE contype = 'c' AND convalidated AND relkind = 'r' AND relpersistence <> 't'
+AND pg_get_expr(conbin, conrelid) ~ ' [<>]=? ' AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = conrelid AND attnum = ANY(conkey)
+  AND attcollation IN (SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) \gexec
 SELECT format('REINDEX INDEX %s', indexrelid::regclass) FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid
 WHERE relkind = 'i' AND relpersistence <> 't' AND indisvalid AND (indexprs IS NOT NULL OR indpred IS NOT NULL
   OR indclass::oid[] && ARRAY(SELECT oid FROM pg_opclass WHERE opcname ~ '^(jsonb|record|array|(multi)?range)_ops$'
