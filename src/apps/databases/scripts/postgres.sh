@@ -4,6 +4,7 @@ PGUSER=$(setting POSTGRES_USER) PGPASSWORD=$(setting POSTGRES_PASSWORD)
 # The server of the entry point, which creates the database, does not listen on TCP.
 export PGUSER PGPASSWORD PGHOST=127.0.0.1 PGPORT="$port" PGDATABASE="${database:=$PGUSER}"
 export PGOPTIONS='-c client_min_messages=warning -c statement_timeout=0'
+add_option() { PGOPTIONS="$PGOPTIONS -c $1"; }
 
 sql() {
   outlive
@@ -133,7 +134,7 @@ FROM pg_database AS d, to_jsonb(d) AS more, jsonb_extract_path_text('{"c": "libc
 WHERE datname = :'live' \gexec
 SELECT format('COMMENT ON DATABASE %1$I IS %1$L; ALTER DATABASE %1$I RENAME TO %2$I', :'new', :'name') WHERE :'new' <> :'name' \gexec
 SQL
-  (PGOPTIONS="$PGOPTIONS -c role=$(printf %s "$owner" | sed 's/[ \\]/\\&/g')"; piped incoming restore)
+  (add_option "role=$(printf %s "$owner" | sed 's/[ \\]/\\&/g')"; piped incoming restore)
   found=$(sql -c "SELECT 1 FROM (SELECT tableoid, oid FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'f')) AS c
     WHERE oid > 16383 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e') LIMIT 1")
   [ -n "$found" ] || refuse_empty 'creates no table'
@@ -242,7 +243,7 @@ do_export() {
 }
 
 # A dump refreshes materialized views after it has created the event triggers, which must not change the copy.
-restore_all() { (PGOPTIONS="$PGOPTIONS -c session_replication_role=replica"; aside > /dev/null); }
+restore_all() { (add_option session_replication_role=replica; aside > /dev/null); }
 do_import() { piped unpack restore_all; }
 
 # The tables of extensions change with their version.
