@@ -29,6 +29,7 @@ import {
   type Work,
   workLine,
 } from './model/work.ts';
+import { awaitOperations, requireNoOperation } from './other-operations.ts';
 import { awaitStandbys } from './standbys.ts';
 import { awaitVisitors, moveAddresses } from './visitors.ts';
 import { moveVolumes } from './volumes.ts';
@@ -89,13 +90,15 @@ async function awaitReports({ cluster, host, progress }: Drain): Promise<void> {
   await lateHosts(cluster);
 }
 
-async function empty(drain: Drain, apps: readonly AppView[]): Promise<number> {
+async function empty(drain: Drain, found: readonly AppView[]): Promise<number> {
   const { cluster, print, warn, host, saved } = drain;
   const hasIngress = await moveAddresses(drain);
   const before = await overviewOf(cluster);
-  const stall = stallText(host, before, apps);
+  const stall = stallText(host, before, found);
   if (stall !== null) throw new PartlyDone(stall);
+  const apps = (await awaitOperations(drain, found)) ? await allApps(cluster) : found;
   let left = await (saved.stopped ? workOf(cluster, host, apps) : followMoves(drain, apps));
+  await requireNoOperation(drain, apps);
   const rest = drain.stopRest ? (left ?? []).filter(({ app }) => app !== null).map(({ name }) => name) : [];
   const stopped = [...new Set([...(saved.stopped ?? []), ...rest])];
   if (rest.length > 0) {

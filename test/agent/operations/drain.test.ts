@@ -13,6 +13,7 @@ function world() {
     /** When the move of an app ends. */
     moves: new Map<string, number>(),
     silentUntilMs: 0,
+    upgradeUntilMs: 0,
     requests: [] as string[],
     warnings: [] as string[],
     cancel: new AbortController(),
@@ -33,6 +34,13 @@ function world() {
     const node = { hostname: 'web1', liveness: 'alive', treeRunning: true, containers: [], failedRoles: [] };
     if (path.startsWith('/v1/overview')) return { nodes: [{ ...node, reachable: nowMs >= state.silentUntilMs }] };
     if (path.startsWith('/v1/apps/')) return app(path.slice('/v1/apps/'.length));
+    const upgrade = {
+      id: 'a1',
+      title: 'db upgrade shop/db',
+      app: 'shop',
+      exit: nowMs < state.upgradeUntilMs ? null : 0,
+    };
+    if (path === '/v1/operations') return { operations: [upgrade, { id: 'b2', app: 'elsewhere', exit: null }] };
     if (path === '/v1/apps') return { apps: ['blog', 'shop', 'wiki'].map(app) };
     return path === '/v1/drained' ? state.drained : { routers: [] };
   }
@@ -61,6 +69,24 @@ function world() {
 it('a drain marks the host, and moves one volume after the other', async () => {
   const { state, run } = world();
   expect([await run(null), state.requests]).toEqual([0, ['/v1/drain', 'blog', 'shop', 'wiki']]);
+});
+
+it('a drain moves no volume until an upgrade on its host has ended', async () => {
+  const { state, run } = world();
+  state.upgradeUntilMs = 50_000;
+  expect(await run(null)).toBe(0);
+  expect(state.moves.get('blog')).toBeGreaterThanOrEqual(50_000 + moveMs);
+});
+
+it.each([
+  ['outlasts the deadline', true, ['/v1/drain']],
+  ['begins during the drain', false, ['/v1/drain', 'blog', 'shop', 'wiki']],
+])('a drain does not call its host empty if an upgrade %s', async (_, isEarly, requests) => {
+  const { state, run } = world();
+  state.onMove = () => Object.assign(state, { upgradeUntilMs: Infinity });
+  if (isEarly) state.onMove();
+  await expect(run(null)).rejects.toThrow(/operations follow a1\nweb1 stays drained, but is not empty/);
+  expect(state.requests).toEqual(requests);
 });
 
 it.each([

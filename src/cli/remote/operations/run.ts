@@ -5,13 +5,13 @@ import {
   nextLine,
   noLeaderCode,
   type OperationSummary,
-  type OperationsView,
   type OperationView,
   operationsPath,
   type StartRefusal,
   type StartRequest,
   type Subject,
 } from '../../../agent/operations/api.ts';
+import { runningOperations } from '../../../agent/operations/client.ts';
 import { Cancelled, type OperationContext, type OperationKind } from '../../../agent/operations/kind.ts';
 import { patiently } from '../../../apps/deployment/cluster/requests.ts';
 import { errorText } from '../../../base/error-text.ts';
@@ -138,11 +138,7 @@ export async function cancelOperation(cluster: ClusterApi, id: string): Promise<
 
 /** Null also if the agent is too old for operations. */
 export async function runningOperation(cluster: ClusterApi, subject: Subject): Promise<OperationSummary | null> {
-  const reply = await patiently(clockOf(cluster), () => cluster.get(operationsPath));
-  if (lackIn(reply, 'operations') !== null) return null;
-  return (
-    (accepted(reply) as OperationsView).operations.find((each) => each.exit === null && isOn(each, subject)) ?? null
-  );
+  return (await runningOperations(cluster)).find((each) => isOn(each, subject)) ?? null;
 }
 
 function pathOf(id: string): string {

@@ -1,0 +1,13 @@
+import { patiently } from '../../apps/deployment/cluster/requests.ts';
+import { accepted } from '../../client/agent.ts';
+import { lackIn } from '../../client/capabilities.ts';
+import { clockOf } from '../../client/clock.ts';
+import type { ClusterApi } from '../../client/cluster.ts';
+import { type OperationSummary, type OperationsView, operationsPath } from './api.ts';
+
+/** Empty also if the agent is too old for operations. */
+export async function runningOperations(cluster: ClusterApi): Promise<readonly OperationSummary[]> {
+  const reply = await patiently(clockOf(cluster), () => cluster.get(operationsPath));
+  if (lackIn(reply, 'operations') !== null) return [];
+  return (accepted(reply) as OperationsView).operations.filter(({ exit }) => exit === null);
+}
