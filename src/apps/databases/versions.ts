@@ -38,6 +38,22 @@ export function renamingRefusal(
   return `The data of ${name} belongs to {${values}}, and other values rename nothing. Write these in its "environ".`;
 }
 
+/** A release that has never served may have created the files. `volumes` are those that exist. */
+export function firstRenamingRefusal(
+  app: string,
+  failed: Processes,
+  release: Processes,
+  volumes: readonly string[],
+): string | null {
+  const texts = Object.entries(release.processes).flatMap(([name, { database, volumes: own }]) => {
+    const before = failed.processes[name];
+    const volume = own.find((each) => volumes.includes(each) && before?.volumes.includes(each));
+    const renaming = volume && database && before?.database && renamingRefusal(name, before.database, database);
+    return renaming ? `${renaming} Or start without that data:  stellwerk volumes remove ${app}/${volume}` : [];
+  });
+  return texts.length === 0 ? null : texts.join('\n');
+}
+
 /** The entries of `databases` whose image in `release` is from before a `db upgrade` of `old`, or from after one elsewhere. */
 export function entriesWithOtherImages(old: Processes, release: Processes): readonly string[] {
   const tagOf = ({ pulled }: ReleaseProcess): string | undefined => pulled?.split('@')[0];

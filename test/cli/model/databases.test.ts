@@ -9,7 +9,7 @@ port: 8000
 tls: off
 instances: 1
 update: {watch: 1s}
-databases: {db: {image: ./db.tar, engine: "postgres:17"}}
+databases: {db: {image: ./db.tar, engine: "postgres:17", update: {ready-within: 10s}}}
 `;
 
 async function shop() {
@@ -22,10 +22,10 @@ async function shop() {
       { Cmd: ['server'] },
       ['sh', 'server', 'postgres'].map((name) => ({ name: `bin/${name}`, mode: 0o755, content })),
     );
-  const deploy = async (code: string, database: string) => {
+  const deploy = async (code: string, database: string, exit = 0) => {
     await writeImage('app.tar', code);
     await writeImage('db.tar', database);
-    return exits(0, 'deploy');
+    return exits(exit, 'deploy');
   };
   const numbers = async () => (await commands.app('shop')).releases.map(({ number }) => number);
   return { ...commands, exits, deploy, numbers };
@@ -50,4 +50,15 @@ describe('a kept release with another image of its database', () => {
     expect(await exits(0, 'deploy --release r1')).toContain('shop r7 ');
     expect((await app('shop')).releases[0]).toMatchObject({ number: 7, id: oldest?.id, state: 'serving' });
   });
+});
+
+it('refuses another name for the database that a failed first deployment has created', async () => {
+  const { deploy, exits, folder, model } = await shop();
+  for (const host of model.hosts.values()) host.isStuck = true;
+  await deploy('v1', 'first', 1);
+  for (const host of model.hosts.values()) host.isStuck = false;
+  folder('shop', { 'stellwerk.yaml': manifest.replace('engine:', 'environ: {POSTGRES_USER: anna}, engine:') });
+  expect(await exits(1, 'deploy')).toMatch(/belongs to {POSTGRES_USER: postgres}.*volumes remove shop\/db-17/);
+  folder('shop', { 'stellwerk.yaml': manifest });
+  await exits(0, 'deploy');
 });

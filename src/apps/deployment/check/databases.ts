@@ -2,10 +2,11 @@
 
 import { factsOf } from '../../databases/engines.ts';
 import { otherVersionRefusal } from '../../databases/other-versions.ts';
-import { allowOption, entriesWithOtherImages, versionRefusal } from '../../databases/versions.ts';
+import { allowOption, entriesWithOtherImages, firstRenamingRefusal, versionRefusal } from '../../databases/versions.ts';
 import { filledVolumes } from '../../model/filled-volumes.ts';
 import { stageOf } from '../../model/stages.ts';
 import type { Candidate } from '../candidate.ts';
+import { keptRelease } from '../cluster/kept-release.ts';
 import { keptVolumes } from '../cluster/volumes.ts';
 import { addedEntries, limitRefusals } from './database-rules.ts';
 import { unsent } from './decide.ts';
@@ -21,7 +22,11 @@ export async function changedDatabases({ session, view, old, release }: Candidat
     const added = addedEntries(old, release);
     const kept = Object.keys(added.processes).length === 0 ? [] : (await keptVolumes(cluster, app)).volumes;
     const ofAdded = otherVersionRefusal(app, added, kept);
-    return changed(ofAdded ?? (old && view && versionRefusal(app, old, release, filledVolumes(view))));
+    if (ofAdded !== null || !view) return changed(ofAdded);
+    if (old !== null) return changed(versionRefusal(app, old, release, filledVolumes(view)));
+    const [last] = view.releases;
+    const failed = last && kept.length > 0 ? await keptRelease(cluster, app, last.number).catch(() => null) : null;
+    return changed(failed && firstRenamingRefusal(app, failed, release, kept));
   }
   if (processes.every((each) => factsOf(each) === null)) return [];
   const text = `r${view.release} cannot be read, so the versions of its databases are unknown. Try again, or add ${allowOption}`;
