@@ -57,6 +57,19 @@ describe('the snapshot for a time', () => {
     expect(picked(volumes, { atMs: 50 })).toEqual([`a on ${home}`]);
     expect(picked(volumes, { ids: ['b'] })).toEqual([`b on ${home}`]);
   });
+
+  it('is not the late one that a host has taken of its old files after a reset', () => {
+    const own = [snapshot('old', 10, { usedAtMs: 5 }), snapshot('reset', 40, { usedAtMs: 5 })];
+    const historyOf = (volumes: ReturnType<typeof volumesWith>) =>
+      volumes[0]?.snapshots.flatMap((each) => (each.isHistory ? each.id : []));
+    const copied = { data: [snapshot('new', 30, { usedAtMs: 20 })] };
+    expect(historyOf(volumesWith({ data: own }, copied))).toEqual(['old', 'new']);
+    expect(historyOf(volumesWith({ data: own }))).toEqual(['old', 'reset']);
+    // Without a copy, only the schedule remembers the later start.
+    const later = structuredClone(state);
+    Object.assign(later.apps.shop!.identities!.data!, { used: 20 });
+    expect(historyOf(volumesView(later, new Map([[home, listOf({ data: own })]]), 'shop').volumes)).toEqual(['old']);
+  });
 });
 
 describe('the snapshots of several volumes for a time', () => {

@@ -5,6 +5,7 @@ import type { AppState, AppsState } from '../../model/state.ts';
 import { type Filling, identityOf } from '../../model/state.ts';
 import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason, SnapshotSet } from '../pool/api.ts';
 import type { VolumeOrder } from './orders.ts';
+import type { VolumeState } from './state.ts';
 
 export const volumesPath = '/v1/volumes';
 
@@ -60,7 +61,10 @@ export interface SnapshotView {
   readonly damagedOn?: readonly string[];
   /** Those of `hosts` that report it as writes which the volume lacks. Absent: none. */
   readonly divergedOn?: readonly string[];
-  /** The volume had these files at `atMs`. That is not so for an import, diverged data, or another volume of its name. */
+  /**
+   * The volume had these files at `atMs`. That is not so for an import, diverged data, the old files of a host
+   * that was reset, or another volume of its name.
+   */
   readonly isHistory: boolean;
   /** An upgrade was still filling the volume. */
   readonly isPartial?: true;
@@ -139,7 +143,7 @@ function volumeView(
   const host = home ?? newest?.host ?? null;
   const kept = lists.get(host ?? '')?.volumes[volume];
   const filled = app?.filled && Object.hasOwn(app.filled, name) ? app.filled[name] : undefined;
-  const snapshots = mergedSnapshots(places, identity?.id ?? newest?.live?.identity?.id ?? null).map(
+  const snapshots = mergedSnapshots(places, identity?.id ?? newest?.live?.identity?.id ?? null, identity).map(
     (each): SnapshotView =>
       each.isHistory && filled && each.atMs < filled.at ? { ...each, isHistory: false, isPartial: true } : each,
   );
@@ -171,11 +175,27 @@ function volumeView(
   };
 }
 
+/** After a reset, a host takes a snapshot of its old files. That has a late time, but lacks a start or end that had happened by then. */
+function outdatedAmong(all: readonly Snapshot[], identity: VolumeState | undefined): (snapshot: Snapshot) => boolean {
+  const known = new Map(all.map(({ volume, usedAtMs: used }) => [used, { ...volume, used }]));
+  const uses = [...known.values(), ...(identity ? [identity] : [])];
+  return ({ volume, usedAtMs = Infinity, atMs }) =>
+    uses.some(
+      ({ id, generation, used = 0 }) =>
+        id === volume?.id && generation === volume?.generation && usedAtMs < used && used < atMs,
+    );
+}
+
 /** `id` is that of the present volume, if there is one. */
 function mergedSnapshots(
   places: readonly { readonly host: string; readonly snapshots: readonly Snapshot[] }[],
   id: string | null,
+  identity: VolumeState | undefined,
 ): readonly SnapshotView[] {
+  const isOutdated = outdatedAmong(
+    places.flatMap(({ snapshots }) => snapshots),
+    identity,
+  );
   const byId = new Map<string, (Snapshot & { readonly host: string })[]>();
   for (const { host, snapshots } of places) {
     for (const snapshot of snapshots) byId.set(snapshot.id, [...(byId.get(snapshot.id) ?? []), { ...snapshot, host }]);
@@ -191,7 +211,7 @@ function mergedSnapshots(
       each.marks.some(({ fork }) => fork && fork.snapshot !== first.id) ? each.host : [],
     );
     const isDiverged = reason === 'diverged' || divergedOn.length > 0;
-    const isHistory = volume !== null && volume.id === (id ?? volume.id) && !isDiverged;
+    const isHistory = volume !== null && volume.id === (id ?? volume.id) && !isDiverged && !isOutdated(first);
     const sets = shown.flatMap((each) => each.set ?? []);
     const [set] = sets.sort((a, b) => b.others.length - a.others.length);
     const hosts = shown.map(({ host }) => host);
