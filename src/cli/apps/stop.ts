@@ -109,6 +109,8 @@ async function start(session: Session, app: string, { deadline }: WaitOptions): 
     () => appView(cluster, app, ''),
     (now) => !now?.starting,
   );
+  if (view?.stopped && view.stopped.since !== before.stopped?.since)
+    throw new Error(`${view.stopped.by} has stopped ${app} in the meantime`);
   const late = await lateHosts(cluster);
   const urls = after.urls.length > 0 ? `: ${after.urls.join(', ')}` : '.';
   print(

@@ -52,6 +52,17 @@ it('advises no start of an app that an upgrade has stopped, and says what a star
   expect(await exits(0, 'apps start')).toContain('this ends the upgrade of db');
 });
 
+it('a start fails if somebody stops the app before it is ready', async () => {
+  const { exits, clock, model } = await deployed();
+  await exits(0, 'apps stop --yes');
+  const { sleep } = clock;
+  vi.spyOn(clock, 'sleep').mockImplementation(async (ms) => {
+    if (model.state.apps.shop?.starting) await clock.press({ role: 'shop', action: 'stop', by: 'anna' });
+    return sleep.call(clock, ms);
+  });
+  expect(await exits(1, 'apps start')).toContain('anna has stopped shop in the meantime');
+});
+
 it.each(['rollback', 'deploy --release r1 --strict'])('"%s" warns of an address that it loses', async (line) => {
   const { exits, write } = await deployed('http: a.example.test\n');
   write('http: [a.example.test, b.example.test]\n');
