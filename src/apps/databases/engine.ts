@@ -45,8 +45,8 @@ export interface Engine {
   readonly scheme: string;
   /** The variables of the server with the parts of its login. */
   readonly loginVariables: Readonly<Partial<Record<keyof Login, string>> & { password: string }>;
-  /** Variables that the entry point prefers to those of `settings` and `loginVariables`, with the one that each replaces. */
-  readonly aliases?: Readonly<Record<string, string>>;
+  /** The variables of `settings` that follow from those of the user, because the entry point prefers other names. */
+  implied?(environ: ReadonlyMap<string, string>): readonly (readonly [string, string])[];
   dataPath(version: string): string;
   settings(memoryBytes: number): ServerSettings;
 }

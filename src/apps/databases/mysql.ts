@@ -72,9 +72,15 @@ export const mariadb: Engine = {
   images: /^mariadb$/,
   programs: ['mariadbd', 'mysqld'],
   versionVariable: 'MARIADB_VERSION',
-  aliases: Object.fromEntries(
-    ['USER', 'PASSWORD', 'DATABASE', 'ROOT_PASSWORD', 'ROOT_HOST'].map((name) => [`MARIADB_${name}`, `MYSQL_${name}`]),
-  ),
+  // With the usual user, version 0.4.0 has ignored MARIADB_DATABASE. Such an app may have its data in the usual database.
+  implied: (own) =>
+    [
+      'ROOT_PASSWORD',
+      ...((own.get('MARIADB_USER') || environ.MYSQL_USER) === environ.MYSQL_USER ? [] : ['USER', 'DATABASE']),
+    ].flatMap((name) => {
+      const value = own.get(`MARIADB_${name}`);
+      return value ? [[`MYSQL_${name}`, value] as const] : [];
+    }),
   settings: (memoryBytes) => ({
     args: ['mariadbd', bufferPool(memoryBytes)],
     // A tag such as 11 moves to later series, whose system tables differ.

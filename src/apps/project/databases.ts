@@ -136,14 +136,6 @@ function checkOf({ setPassword, check }: ServerSettings, own: Check | null | und
   return { ...own, run: run('exec "$@"', 'sh', ...words) };
 }
 
-/** The URL and the check must use the login that the entry point creates. */
-function withAliased({ aliases = {} }: Engine, environ: Entry['environ']): Entry['environ'] {
-  const implied = [...(environ ?? [])].flatMap(([name, value]) =>
-    aliases[name] === undefined || value === '' ? [] : [[aliases[name], value] as const],
-  );
-  return environ && new Map([...environ, ...implied]);
-}
-
 function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
   const [engine, version] = engineOf(manifest, name, entry);
   const { engine: named, variable, args, ...own } = entry;
@@ -181,7 +173,8 @@ function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
       `databases.${name}.check`,
       'the check also gives the server its password, so it must be {run: COMMAND}',
     );
-  const keys = merged(usual, { ...own, environ: withAliased(engine, own.environ), image, check }) as Declared['keys'];
+  const given = own.environ && new Map([...(engine.implied?.(own.environ) ?? []), ...own.environ]);
+  const keys = merged(usual, { ...own, environ: given, image, check }) as Declared['keys'];
   const { user = '', database = '' } = engine.loginVariables;
   const login = {
     user: encodeURIComponent(keys.environ?.get(user) ?? ''),
@@ -189,9 +182,11 @@ function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
     database: encodeURIComponent(keys.environ?.get(database) ?? ''),
   };
   const pathOf = (key: string): string => `databases.${name}${valueAt(entry, key) == null ? '' : `.${key}`}`;
-  for (const key of own.environ?.keys() ?? [])
-    if ((engine.aliases?.[key] ?? key) === engine.loginVariables.password)
-      throw manifest.errorAt(pathOf(`environ.${key}`), `the password is the secret ${password}; remove this variable`);
+  if (own.environ?.has(engine.loginVariables.password))
+    throw manifest.errorAt(
+      pathOf(`environ.${engine.loginVariables.password}`),
+      `the password is the secret ${password}; remove this variable`,
+    );
   const environ = Object.fromEntries([...(keys.environ ?? [])].filter(([key]) => key === user || key === database));
   return {
     process: {

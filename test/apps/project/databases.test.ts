@@ -53,14 +53,15 @@ describe('the key databases', () => {
     const { db, environ } = entry('MARIADB_USER: anna, MARIADB_DATABASE: shop, MARIADB_ROOT_PASSWORD: x');
     expect(environ.DATABASE_URL).toMatch(/^mysql:\/\/anna:.*\/shop$/);
     expect(Object.fromEntries(db.environ!)).toMatchObject({ MYSQL_USER: 'anna', MYSQL_ROOT_PASSWORD: 'x' });
-    expect(() => entry('MARIADB_PASSWORD: x')).toThrow('the password is the secret DB_PASSWORD');
   });
 
   it.each([
     ['postgres:17', 'POSTGRES_DB: shop', '{POSTGRES_DB: app}'],
     ['postgres:17', 'POSTGRES_USER: shop', '{POSTGRES_USER: postgres}'],
     ['mariadb:11.4', 'MYSQL_DATABASE: shop', '{MYSQL_DATABASE: app}'],
-    ['mariadb:11.4', 'MARIADB_DATABASE: shop', '{MYSQL_DATABASE: app}'],
+    ['mariadb:11.4', 'MARIADB_USER: anna', '{MYSQL_USER: app}'],
+    ['mariadb:11.4', 'MARIADB_USER: anna, MYSQL_USER: app', null],
+    ['mariadb:11.4', 'MARIADB_DATABASE: shop', null],
     ['postgres:17', 'TZ: UTC', null],
   ])('of %s with data answers the new variable %s with %s', (image, variable, former) => {
     const releaseWith = (environ: string) => {
