@@ -129,6 +129,14 @@ describe.each(installed(postgres))('the files of $title', { timeout: 120_000 }, 
     expect(await meet('b')).toMatchObject({ isAdmitted: false });
   });
 
+  it('are rebuilt although a constraint that depends on the time no longer holds', async () => {
+    await server.sql(`CREATE TABLE tasks (state text COLLATE "en-x-icu", due timestamptz,
+      CHECK (state = 'done' OR due > now()), CHECK (state = 'done' OR due > CURRENT_TIMESTAMP));
+      INSERT INTO tasks VALUES ('open', now() + '1 ms'); SELECT pg_sleep(0.01)`);
+    await ask(server, 'reindex', ['a']);
+    expect(await meet('a')).toMatchObject({ isAdmitted: true });
+  });
+
   it('are rebuilt for a first release and for the return from it, but not for an old permit', async () => {
     await server.sql(withIcu);
     for (const [image, occasion] of [

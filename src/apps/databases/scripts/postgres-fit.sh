@@ -63,6 +63,7 @@ SQL
 
 # Expressions and predicates may compare text too. So do JSON, composite values and ranges, whose indexes name no collation.
 # ALTER DATABASE refuses a change to or from a library without versions.
+# A constraint that depends on the time may fail in any sort order, so it is not checked.
 # The order is fixed, so that after a failure the former image rebuilds all that the new one has reached.
 rebuild_database() {
   sql << 'SQL'
@@ -76,6 +77,8 @@ SELECT format('DO %L', format('BEGIN IF EXISTS (SELECT FROM ONLY %s WHERE NOT (%
   conrelid::regclass, pg_get_expr(conbin, conrelid), 'in this sort order, rows of % violate the constraint % (database %)',
   conrelid::regclass, conname, current_database()))
 FROM pg_constraint JOIN pg_class ON pg_class.oid = conrelid WHERE contype = 'c' AND convalidated AND relkind = 'r' AND relpersistence <> 't'
+AND conbin::text !~ 'SQLVALUEFUNCTION' AND NOT EXISTS (SELECT FROM regexp_matches(conbin::text, 'funcid (\d+)', 'g') AS found
+  JOIN pg_proc ON pg_proc.oid = found[1]::oid WHERE provolatile <> 'i')
 AND pg_get_expr(conbin, conrelid) ~ ' [<>]=? ' AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = conrelid AND attnum = ANY(conkey)
   AND attcollation IN (SELECT oid FROM pg_collation WHERE collname NOT IN ('C', 'POSIX'))) \gexec
 SELECT format('REINDEX INDEX %s', indexrelid::regclass) FROM pg_index JOIN pg_class ON pg_class.oid = indexrelid
