@@ -49,7 +49,11 @@ export function firstRenamingRefusal(
     const before = failed.processes[name];
     const volume = own.find((each) => volumes.includes(each) && before?.volumes.includes(each));
     const renaming = volume && database && before?.database && renamingRefusal(name, before.database, database);
-    return renaming ? `${renaming} Or start without that data:  stellwerk volumes remove ${app}/${volume}` : [];
+    if (!renaming) return [];
+    return [
+      `${renaming} This assumes that the failed deployment has created the data.`,
+      `If the data is older and has the new names, add ${allowOption}. If it is of no value:  stellwerk volumes remove ${app}/${volume}`,
+    ];
   });
   return texts.length === 0 ? null : texts.join('\n');
 }

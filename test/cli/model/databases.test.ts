@@ -58,7 +58,9 @@ it('refuses another name for the database that a failed first deployment has cre
   await deploy('v1', 'first', 1);
   for (const host of model.hosts.values()) host.isStuck = false;
   folder('shop', { 'stellwerk.yaml': manifest.replace('engine:', 'environ: {POSTGRES_USER: anna}, engine:') });
-  expect(await exits(1, 'deploy')).toMatch(/belongs to {POSTGRES_USER: postgres}.*volumes remove shop\/db-17/);
+  expect(await exits(1, 'deploy')).toMatch(
+    /belongs to {POSTGRES_USER: postgres}.*\n.*--allow-version-change.*volumes remove shop\/db-17/,
+  );
   folder('shop', { 'stellwerk.yaml': manifest });
   await exits(0, 'deploy');
 });

@@ -39,7 +39,7 @@ const searchedLines = 2_000;
 const logEveryMs = 1_000;
 /** For the final read of a log. A failed start often overloads its host, but a dead host must not hold up the result. */
 const logPatienceMs = 20_000;
-const strictText = '--strict fails, because the first start of a database is incomplete. The release stays.';
+const strictText = '--strict fails, because the first start of a database has ended early. The release stays.';
 
 /** Prints what is new in the successive views of one update. */
 export class UpdatePrinter {
