@@ -73,7 +73,8 @@ describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? 
     async function continueFromCopy(host: SoakHost): Promise<void> {
       const ways = await wait('the ways out', async () => {
         const { output } = await asked().run('stellwerk status notes');
-        return output.includes(`is older on ${host.name} than its copy`) && output;
+        // The problem of another host can arrive before the schedule from which the asked one lists the ways.
+        return output.includes(`is older on ${host.name} than its copy`) && output.includes('from its copy') && output;
       });
       expect(ways).toMatch(/folder on \w+, without the writes since that snapshot.*--use-copy/);
       expect(await runningOn(host)).not.toContainEqual(expect.stringContaining('notes'));
