@@ -17,11 +17,14 @@ export function startOperations(
   let isStopped = false;
   const isLeader = (): boolean => hasKey && !isStopped && peers.leadership().role === 'leader';
   const shared = { records, isLeader, kinds: operationKinds, clock: realTime };
-  const runner = operationRunner({ ...shared, hostname, warn, apiFor: (operation) => ownApi(api, operation) });
+  const runner = operationRunner({ ...shared, hostname, warn, apiFor: (operation) => ownApi(own, operation) });
+  const routes = operationRoutes({ ...shared, runner, peers, http, hasKey });
+  // A drain reads the list of the other operations.
+  const own: OwnApiOptions = { ...api, routes: [...api.routes, ...routes.filter(({ method }) => method === 'GET')] };
   stops.push(peers.onChange(runner.notice), records.onChange(runner.notice), () => {
     isStopped = true;
     runner.notice();
   });
   runner.notice();
-  return operationRoutes({ ...shared, runner, peers, http, hasKey });
+  return routes;
 }
