@@ -90,6 +90,16 @@ read_contents() {
   [ -s "$start" ] && pg_restore -l "$start"
 }
 
+# Heroku keeps the extensions of older databases in a schema that its backups can lack. Its servers search that schema.
+add_heroku_schema() {
+  ! grep -q '^[0-9; ]* SCHEMA - heroku_ext ' "$start.list" || return 0
+  pg_restore --schema-only -f - "$start" | grep -E '^CREATE EXTENSION .* WITH SCHEMA "?heroku_ext"?;$' > /dev/null || return 0
+  cat << 'SQL'
+CREATE SCHEMA heroku_ext;
+SELECT pg_temp.carry_over('ALTER DATABASE name SET search_path = "$user", public, heroku_ext');
+SQL
+}
+
 restore_archive() {
   trap 'rm -f "$start" "$start.list"' EXIT
   contents=$(read_contents)
@@ -98,6 +108,7 @@ restore_archive() {
   # shellcheck disable=SC2016
   call='s/.*/SELECT pg_temp.carry_over($stellwerk$&$stellwerk$);/' whole="^([^'\"]|'[^']*'|\"[^\"]*\")*;\$"
   {
+    add_heroku_schema
     # A value can have several lines.
     pg_restore --create -L /dev/null -f - "$start" |
       LC_ALL=C sed -E -e '/^ALTER .*DATABASE .* SET /!d' -e :more -e "/$whole/!{" -e N -e 'b more' -e '}' -e "$call"
