@@ -10,7 +10,7 @@ import { clockOf } from '../../client/clock.ts';
 import { poll } from '../../client/poll.ts';
 import { volumeDeadlineMs, type Work } from './change.ts';
 import type { Isolation } from './isolation.ts';
-import { adviseDump, cloneStopped, completeLink, prepareLink, runLink } from './link.ts';
+import { adviseDump, cloneStopped, completeLink, type Link, prepareLink, runLink } from './link.ts';
 import { ask, hasZstd, outputOf, type Server, stampOf } from './server.ts';
 
 interface Filling extends Work {
@@ -24,6 +24,13 @@ export interface Filled {
   readonly filledMs: number;
   /** The time for its copies. */
   readonly withinMs: number;
+}
+
+/** The data has reached the new server. */
+interface Copy {
+  /** The text of the step. */
+  readonly text: string;
+  readonly oldCounts: Promise<string>;
 }
 
 type Enter = (step: 'stop' | 'copy' | 'compare') => Promise<void>;
@@ -65,22 +72,17 @@ export async function fill(work: Filling, isolation: Isolation, enter: Enter): P
   report.step('stop', `no program of ${app} runs, and nothing else reaches ${titleOf(from)}`);
 
   await enter('copy');
-  let oldCounts = clone === null ? undefined : startCounting(source);
-  if (clone !== null) report.progress('copy', 'pg_upgrade');
-  const isLinked = link !== null && clone !== null && (await runLink(work, target, link, clone));
+  const linked = link !== null && clone !== null ? await tryLink(work, source, target, link, clone) : null;
   const fail = (error: unknown): never => {
-    if (isLinked) adviseDump(target, error);
+    if (linked !== null) adviseDump(target, error);
     throw error;
   };
   if (link !== null) target = await restart(work, isolation, target).catch(fail);
-  const copying = isLinked
-    ? completeLink(work, source, target).then(() => 'with pg_upgrade')
-    : dump(work, source, target, () => {
-        oldCounts = startCounting(source);
-      });
+  const copying = linked === null ? dump(work, source, target) : completeLink(work, source, target).then(() => linked);
   const explained = (error: Error): never =>
     fail(isolation.signal.aborted ? error : new Error(`the copy has failed: ${error.message}`));
-  report.step('copy', await copying.catch(explained));
+  const { text, oldCounts } = await copying.catch(explained);
+  report.step('copy', text);
   // These settings apply at the next start, and after the switch there would be no way back.
   if (isPostgres && (await ask(source, 'altered')) !== '')
     target = await restart(work, isolation, target).catch(({ message }: Error) =>
@@ -90,7 +92,7 @@ export async function fill(work: Filling, isolation: Isolation, enter: Enter): P
   await enter('compare');
   report.progress('compare', 'counting rows');
   const [old, copied, filledMs] = await Promise.all([
-    (oldCounts ?? ask(source, 'counts')).then(countsIn),
+    oldCounts.then(countsIn),
     ask(target, 'counts').then(countsIn),
     stampOf(target),
   ]);
@@ -100,22 +102,28 @@ export async function fill(work: Filling, isolation: Isolation, enter: Enter): P
   return { filledMs, withinMs: Math.max(volumeDeadlineMs, clock.nowMs() - startMs) };
 }
 
-/** Returns the text of the step. */
-async function dump({ report }: Work, source: Server, target: Server, onExported: () => void): Promise<string> {
+/** Null: it needs a dump. */
+async function tryLink(work: Work, source: Server, idle: Server, link: Link, clone: string): Promise<Copy | null> {
+  const oldCounts = startCounting(source);
+  work.report.progress('copy', 'pg_upgrade');
+  return (await runLink(work, idle, link, clone)) ? { text: 'with pg_upgrade', oldCounts } : null;
+}
+
+async function dump({ report }: Work, source: Server, target: Server): Promise<Copy> {
   const packer = (await Promise.all([source, target].map(hasZstd))).every(Boolean) ? 'zstd' : 'gzip';
-  let [bytes, isExported] = [0, false];
+  let bytes = 0;
+  let oldCounts: Promise<string> | undefined;
   async function* exported(): AsyncGenerator<Buffer> {
     for await (const chunk of outputOf(source, 'export', [packer])) {
       bytes += chunk.length;
       report.progress('copy', `${formatBytes(bytes)} compressed`);
       yield chunk;
     }
-    isExported = true;
-    onExported();
+    oldCounts = startCounting(source);
   }
   await ask(target, 'import', [packer], exported());
-  if (!isExported) throw new Error('the import has ended before the export');
-  return `${formatBytes(bytes)} compressed`;
+  if (oldCounts === undefined) throw new Error('the import has ended before the export');
+  return { text: `${formatBytes(bytes)} compressed`, oldCounts };
 }
 
 /** Returns whether it has waited. `step` is for the progress. */

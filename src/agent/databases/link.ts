@@ -3,6 +3,7 @@
 import { type Installation, installationIn, linkObstacle } from '../../apps/databases/linkable.ts';
 import { scriptExits } from '../../apps/databases/scripts.ts';
 import { selectIn } from '../../apps/databases/select.ts';
+import { spaceIn } from '../../apps/databases/upgrade.ts';
 import { appsView } from '../../apps/deployment/cluster/requests.ts';
 import { operateUntilDone } from '../../apps/deployment/cluster/volumes.ts';
 import { errorText } from '../../base/error-text.ts';
@@ -62,7 +63,7 @@ export async function prepareLink(work: Work, fresh: Server, token: string): Pro
     await ask(fresh, 'adopt', [next.data, former.programs], outputOf(serving, 'programs'));
     await cloneFormer(work, fresh, `upgrade ${token} early`);
     const [space, clonedMs] = await Promise.all([ask(serving, 'space'), stampOf(fresh)]);
-    return { former, next, bytes: 1024 * Number.parseInt(space, 10) || 0, clonedMs };
+    return { former, next, bytes: spaceIn(space).dataBytes || 0, clonedMs };
   } catch (error) {
     return fallBack(work, fresh, next, error);
   }

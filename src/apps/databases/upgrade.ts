@@ -109,13 +109,19 @@ export function partialCopies(copies: readonly CopyView[], filledMs: number): re
   return copies.flatMap(({ host, state, upTo }) => (state !== 'lost' && (upTo ?? 0) < filledMs ? host : []));
 }
 
-/** `space` is the output of that verb. The log of the new server grows during the copy. Null: it fits. */
-export function spaceShortage(space: string, host: string, growthBytes = 0): string | null {
-  const [data = Number.NaN, inPool = Number.NaN] = space
+/** Reads the output of the verb `space`. A figure that it lacks is NaN. */
+export function spaceIn(output: string): { readonly dataBytes: number; readonly freeBytes: number } {
+  const [dataBytes = Number.NaN, freeBytes = Number.NaN] = output
     .trim()
     .split('\n')
     .map((line) => Number(line) * 1024);
-  const free = inPool + growthBytes;
+  return { dataBytes, freeBytes };
+}
+
+/** `space` is the output of that verb. The log of the new server grows during the copy. Null: it fits. */
+export function spaceShortage(space: string, host: string, growthBytes = 0): string | null {
+  const { dataBytes: data, freeBytes } = spaceIn(space);
+  const free = freeBytes + growthBytes;
   const needed = 1.2 * data + Math.min(data, 2 ** 30);
   if (Number.isNaN(needed + free)) return `the free space on ${host} is unknown`;
   return needed <= free
