@@ -1,5 +1,6 @@
-import { constants, lstatSync, openSync, readSync } from 'node:fs';
+import { constants, openSync, readSync } from 'node:fs';
 import { closing } from '../../base/closing.ts';
+import { isPresent } from '../../base/is-present.ts';
 import { chunkBytes, digestOf, digestParts, openBeneath, readSpans } from '../../native/sync.ts';
 import { takeBuffer } from '../buffers.ts';
 import { type Chunk, sizeOf } from './layout.ts';
@@ -42,10 +43,7 @@ export function readChunks(root: number, chunks: readonly Chunk[], base: string 
     return { path: places[0].file.path, offset: places[0].offset, size, at: end - size };
   });
   const bytes = takeBuffer(end);
-  // Not existsSync: access(2) ignores the capability with which the agent reads closed folders.
-  const isInRoot = (path: string) =>
-    lstatSync(pathIn(`/proc/self/fd/${root}`, path), { throwIfNoEntry: false }) !== undefined;
-  const isOwn = spans.map(({ path }) => base === null || isInRoot(path));
+  const isOwn = spans.map(({ path }) => base === null || isPresent(pathIn(`/proc/self/fd/${root}`, path)));
   const [own, others] = [spans.filter((_, at) => isOwn[at]), spans.filter((_, at) => !isOwn[at])];
   readSpans(root, own, bytes);
   if (base !== null) closing(openFolder(base), (folder) => readSpans(folder, others, bytes));

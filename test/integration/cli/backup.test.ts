@@ -25,6 +25,7 @@ import { restoreBackup } from '../../../src/apps/storage/backup/state/restore.ts
 import { noServices, type Services } from '../../../src/apps/storage/backup/state/services.ts';
 import { type Swap, undoInterrupted } from '../../../src/apps/storage/backup/state/swap.ts';
 import { writeBackup } from '../../../src/apps/storage/backup/state/write.ts';
+import { runAsAgent } from '../../support/as-agent.ts';
 import { skipped } from '../../support/skipped.ts';
 
 const own = 'a'.repeat(32);
@@ -106,6 +107,21 @@ describe('a backup', () => {
     await expect(restore(base)).rejects.toThrow('router is a symbolic link');
     await expect(save(base)).rejects.toThrow('router is a symbolic link');
   });
+
+  test.skipIf(skipped(process.geteuid?.() === 0, 'a backup by the agent', 'needs root'))(
+    'has the paths below a closed folder, which the agent reads only by its capability',
+    () => {
+      const base = host('old', {
+        'etc/verwalter/verwalter.yaml': 'token-file: /srv/closed/tokens\n',
+        'srv/closed/tokens': 'admin admin secret\n',
+        'srv/closed/more/note': 'kept',
+      });
+      chmodSync(join(base, 'srv/closed'), 0o700);
+      chmodSync(dir, 0o777);
+      const backup = ['backup', file, '--root', base, '--include', '/srv/closed/more'];
+      expect(`${runAsAgent(backup)}`).toContain('/srv/closed/tokens, /srv/closed/more');
+    },
+  );
 
   test('has everything except metrics and what was rendered, and only its owner can read it', async () => {
     const { roots, entries } = await save(host('old'));

@@ -28,6 +28,7 @@ import { loadShares } from '../../../src/sync/placer/config.ts';
 import { flattenShare } from '../../../src/sync/placer/flatten.ts';
 import { Ledger } from '../../../src/sync/placer/ledger.ts';
 import { minSpareFiles } from '../../../src/sync/placer/spares.ts';
+import { runAsAgent } from '../../support/as-agent.ts';
 import { skipped } from '../../support/skipped.ts';
 import { LocalPlacer } from '../../sync/local-placer.ts';
 import { describeTree } from '../../sync/trees.ts';
@@ -171,10 +172,7 @@ describe.skipIf(skipped(process.getuid?.() === 0, 'layers', 'it needs root'))('a
     const { node, push } = await host();
     const { image } = await push('b', { '/app/main': file('two'), '/app/new': file('new') });
     chmodSync(node.dir, 0o755);
-    const agent =
-      '--reuid=65534 --clear-groups --regid=65534 --inh-caps=+dac_read_search --ambient-caps=+dac_read_search';
-    const command = [join(packageRoot(), 'bin/stellwerk.js'), 'backups', 'export-image', node.directory, image.path];
-    const exported = execFileSync('setpriv', [...agent.split(' '), process.execPath, ...command, image.id]);
+    const exported = runAsAgent(['backups', 'export-image', node.directory, image.path, image.id]);
     expect(exported.equals(Buffer.concat([...imageStream(node.directory, image.path, image.id)]))).toBe(true);
   });
 

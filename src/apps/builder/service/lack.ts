@@ -1,7 +1,8 @@
 // What a host lacks for the builder. Only files are read, because the agent asks often.
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { diskOf, type Space } from '../../../base/disk-budget.ts';
+import { isPresent } from '../../../base/is-present.ts';
 import { shortHostname } from '../../../base/short-hostname.ts';
 import type { BuilderLimits } from '../api.ts';
 import type { TaskProgram } from '../task.ts';
@@ -21,8 +22,7 @@ export interface HostFiles {
 type MemorySetting = Pick<BuilderLimits, 'memoryBytes'>;
 
 export const ownFiles: HostFiles = {
-  // existsSync calls access(2), which ignores the capabilities of the agent.
-  has: (path) => unlessInDoubt(() => statSync(path, { throwIfNoEntry: false }) ?? null) !== null,
+  has: (path) => unlessInDoubt(() => isPresent(path)) ?? false,
   read: (path) => readFileSync(path, 'utf8'),
   list: (path) => (existsSync(path) ? readdirSync(path) : []),
   disk() {

@@ -1,9 +1,10 @@
 // The backup of the cluster's state, and of the images that serve.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createReadStream, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { createReadStream, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { isPresent } from '../../../base/is-present.ts';
 import { packageRoot } from '../../../native/load.ts';
 import type { SyncView } from '../../../sync/api.ts';
 import { imagePath } from '../../model/missing-images.ts';
@@ -46,7 +47,7 @@ export async function saveState(writer: Writer, sources: StateSources): Promise<
   try {
     const file = join(dir, 'state.backup');
     const before = imagesOf(sources.state());
-    const included = sources.folders().flatMap((folder) => (existsSync(folder) ? ['--include', folder] : []));
+    const included = sources.folders().flatMap((folder) => (isPresent(folder) ? ['--include', folder] : []));
     await text(outputOf(['backup', file, ...included]));
     // The file has a schedule from between these two.
     const images = new Map([...before, ...imagesOf(sources.state())]);

@@ -7,6 +7,7 @@ import { volumeNotes } from '../../../apps/storage/backup/state/left-out.ts';
 import { isBelow } from '../../../apps/storage/backup/state/manifest.ts';
 import { withRecords } from '../../../apps/storage/backup/state/volumes.ts';
 import { writeBackup } from '../../../apps/storage/backup/state/write.ts';
+import { isPresent } from '../../../base/is-present.ts';
 import { version } from '../../../base/version.ts';
 import { attempt, exits, UsageError } from '../../../client/exits.ts';
 import { nameOf } from '../../program/noun.ts';
@@ -47,7 +48,7 @@ async function backup(given: string, options: Options): Promise<number> {
   if (existsSync(file)) throw new Error(`${given} exists already`);
   for (const path of options.include) {
     if (!path.startsWith('/')) throw new Error(`--include ${path}: expected an absolute path`);
-    if (!existsSync(resolve(base, `.${path}`))) throw new Error(`--include ${path}: it does not exist`);
+    if (!isPresent(resolve(base, `.${path}`))) throw new Error(`--include ${path}: it does not exist`);
   }
   const roots = rootsOf(base, withRecords(base, options.include));
   if (roots.length === 0) throw new Error(`there are no Stellwerk files in ${base}`);

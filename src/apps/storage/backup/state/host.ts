@@ -1,6 +1,7 @@
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parse } from 'yaml';
+import { isPresent } from '../../../../base/is-present.ts';
 import { isObject, parseJson } from '../../../../base/json.ts';
 import { shortHostname } from '../../../../base/short-hostname.ts';
 import { readTextFile } from '../../../../base/text-file.ts';
@@ -37,7 +38,7 @@ export function rootsOf(base: string, included: readonly string[]): readonly str
   const all = [...usualRoots, ...named.filter((path) => path.startsWith('/')), ...included].map((path) =>
     resolve(path),
   );
-  const found = [...new Set(all)].filter((path) => path !== '/' && existsSync(join(base, path)));
+  const found = [...new Set(all)].filter((path) => path !== '/' && isPresent(join(base, path)));
   const present = [...new Set(found.flatMap((path) => [path, ...targetOfLink(base, path)]))];
   // Omit paths that are inside another listed folder.
   return present.filter((path) => !present.some((other) => other !== path && isBelow(path, other)));
