@@ -21,6 +21,7 @@ const entry = (program: string, deb: string, without: string | null, rpm = deb):
 });
 
 const noTunnel = 'this host has no encrypted tunnel to the others';
+const noBuilds = 'this host cannot build images';
 
 /** The tree talks to nf_tables itself, so it needs no nftables. */
 const entries: readonly Entry[] = [
@@ -31,6 +32,9 @@ const entries: readonly Entry[] = [
   entry('dnsmasq', 'dnsmasq-base', 'the names of processes are not in DNS', 'dnsmasq'),
   entry('wg', 'wireguard-tools', noTunnel),
   entry('wireguard-go', 'wireguard-go', noTunnel),
+  entry('slirp4netns', 'slirp4netns', noBuilds),
+  entry('mkfs.ext4', 'e2fsprogs', noBuilds),
+  entry('git', 'git', 'this host cannot deploy what "git push" sends', 'git-core'),
 ];
 
 export const dependencyPrograms: readonly string[] = entries.map(({ program }) => program);

@@ -119,6 +119,11 @@ describe('the installation', () => {
     expect(names({})).not.toContain('wireguard-go');
     expect(names({ hasWireguardModule: false })).toContain('wireguard-go');
   });
+
+  it('includes the programs of the builder', () => {
+    const names = missingDependencies(fresh(1, { programs: [] }), undefined).map(({ name }) => name);
+    expect(names).toEqual(expect.arrayContaining(['slirp4netns', 'e2fsprogs', 'git']));
+  });
 });
 
 describe('the addresses', () => {
