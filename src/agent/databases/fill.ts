@@ -10,7 +10,7 @@ import { clockOf } from '../../client/clock.ts';
 import { poll } from '../../client/poll.ts';
 import { volumeDeadlineMs, type Work } from './change.ts';
 import type { Isolation } from './isolation.ts';
-import { adviseDump, cloneStopped, completeLink, type Link, prepareLink, runLink } from './link.ts';
+import { adviseDump, cloneStopped, completeLink, isStillLinkable, type Link, prepareLink, runLink } from './link.ts';
 import { ask, hasZstd, outputOf, type Server, stampOf } from './server.ts';
 
 interface Filling extends Work {
@@ -57,7 +57,7 @@ export async function fill(work: Filling, isolation: Isolation, enter: Enter): P
   const link = isPostgres && !work.byDump ? await prepareLink(work, target, isolation.token) : null;
   if (link !== null) {
     const early = { filledMs: link.clonedMs, withinMs: Math.max(volumeDeadlineMs, copyDeadlineMs(link.bytes)) };
-    await awaitCopies(work, isolation, 'start', early).catch((error: unknown) => adviseDump(target, error));
+    await awaitCopies(work, isolation, 'start', early);
     await isolation.endContainer(target.container);
     target = { ...target, container: await isolation.startContainer(work.release, true) };
   }
@@ -79,8 +79,8 @@ export async function fill(work: Filling, isolation: Isolation, enter: Enter): P
   };
   if (link !== null) target = await restart(work, isolation, target).catch(fail);
   const copying = linked === null ? dump(work, source, target) : completeLink(work, source, target).then(() => linked);
-  const explained = (error: Error): never =>
-    fail(isolation.signal.aborted ? error : new Error(`the copy has failed: ${error.message}`));
+  const explained = (error: Error): Promise<never> =>
+    Promise.reject(isolation.signal.aborted ? error : new Error(`the copy has failed: ${error.message}`));
   const { text, oldCounts } = await copying.catch(explained);
   report.step('copy', text);
   // These settings apply at the next start, and after the switch there would be no way back.
@@ -104,6 +104,7 @@ export async function fill(work: Filling, isolation: Isolation, enter: Enter): P
 
 /** Null: it needs a dump. */
 async function tryLink(work: Work, source: Server, idle: Server, link: Link, clone: string): Promise<Copy | null> {
+  if (!(await isStillLinkable(work, source, idle, link))) return null;
   const oldCounts = startCounting(source);
   work.report.progress('copy', 'pg_upgrade');
   return (await runLink(work, idle, link, clone)) ? { text: 'with pg_upgrade', oldCounts } : null;

@@ -41,6 +41,11 @@ async function fallBack({ report }: Work, server: Server, next: Installation | n
   return null;
 }
 
+function requireLinkable(former: Installation, next: Installation): void {
+  const obstacle = linkObstacle(former, next);
+  if (obstacle !== null) throw new Error(obstacle);
+}
+
 /**
  * Does all that needs no stop of the app. `fresh` is the new server, without data. Null: it needs a dump.
  *
@@ -58,8 +63,7 @@ export async function prepareLink(work: Work, fresh: Server, token: string): Pro
     const serving = { ...fresh, ...serverOf(fresh.exec, await selectIn(cluster, app, name)) };
     const former = installationIn(await ask(serving, 'linkable'));
     next = installationIn(await ask(fresh, 'linkable'));
-    const obstacle = linkObstacle(former, next);
-    if (obstacle !== null) throw new Error(obstacle);
+    requireLinkable(former, next);
     await ask(fresh, 'adopt', [next.data, former.programs], outputOf(serving, 'programs'));
     await cloneFormer(work, fresh, `upgrade ${token} early`);
     const [space, clonedMs] = await Promise.all([ask(serving, 'space'), stampOf(fresh)]);
@@ -72,6 +76,17 @@ export async function prepareLink(work: Work, fresh: Server, token: string): Pro
 /** Call it while no server has the old volume. Null: it needs a dump. */
 export function cloneStopped(work: Work, idle: Server, { next }: Link, token: string): Promise<string | null> {
   return cloneFormer(work, idle, `upgrade ${token}`).catch((error: unknown) => fallBack(work, idle, next, error));
+}
+
+/** The app has run since `prepareLink`, and may have added a subscription or an extension. */
+export async function isStillLinkable(work: Work, source: Server, idle: Server, { next }: Link): Promise<boolean> {
+  try {
+    requireLinkable(installationIn(await ask(source, 'linkable')), next);
+    return true;
+  } catch (error) {
+    await fallBack(work, idle, next, error);
+    return false;
+  }
 }
 
 /** `idle` is a container of the new version without a server. Returns whether its data folder has the data now. */
@@ -88,6 +103,8 @@ export async function runLink(work: Work, idle: Server, { former, next }: Link, 
 
 /** Adds what pg_upgrade leaves out. */
 export async function completeLink({ report }: Work, source: Server, target: Server): Promise<void> {
-  for (const line of (await ask(target, 'refresh')).match(/.+/g) ?? []) report.warn(line);
+  const warnings = await ask(target, 'refresh').catch((error: unknown) => adviseDump(target, error));
+  for (const line of warnings.match(/.+/g) ?? []) report.warn(line);
+  // A dump ends with the same settings, so it would fail too.
   await ask(target, 'import', [], outputOf(source, 'settings'));
 }

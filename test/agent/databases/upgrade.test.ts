@@ -238,6 +238,25 @@ describe('an upgrade with pg_upgrade', () => {
     expect([count('exec unlink'), count('exec export')]).toEqual([1, 1]);
   });
 
+  it('uses a dump if the app has added an obstacle since the first check', async () => {
+    const { model, run, count } = await linkable();
+    const change = async () => {
+      model.scripts.linkable = () => 'glibc 2.36\n/bin\n/data\ninstalled|adminpack|2.1\n';
+    };
+    expect(await run([['stop', change]])).toMatchObject(dumped);
+    expect([count('exec link'), count('exec unlink'), count('exec export')]).toEqual([0, 1, 1]);
+  });
+
+  it.each([
+    ['refresh', true],
+    ['import', false],
+  ] as const)('advises a dump after a failure of %s only if that can help: %s', async (verb, advises) => {
+    const { model, run } = await linkable();
+    model.scripts[verb] = () => 1;
+    const { code, outcome, output } = await run();
+    expect([code, outcome, output.includes('--dump')]).toEqual([1, old, advises]);
+  });
+
   it.each([1, 2])('uses a dump if clone %i fails', async (number) => {
     const { model, run, count } = await linkable();
     model.keeper.clone = () => (count('clone') + 1 === number ? { error: 'no room' } : { folder: 'a' });
