@@ -59,15 +59,15 @@ describe.each(installed(postgres))('$title', (engine) => {
   });
 
   it.each([
-    ['lacks', ['-Fc', '-N', 'heroku_ext', '-e', '*'], '"$user", public, heroku_ext'],
-    ['has', ['-Fc'], '"$user", public'],
-  ])('loads an archive that %s the schema of its extensions from Heroku', async (_, words, path) => {
+    ['lacks', ['-Fc', '-N', 'heroku_ext', '-e', '*']],
+    ['has', ['-Ft']],
+  ])('loads an archive that %s the schema of its extensions from Heroku', async (_, words) => {
     await server.sql(`CREATE SCHEMA heroku_ext; CREATE EXTENSION citext SCHEMA heroku_ext;
       CREATE TABLE t AS SELECT 'A'::heroku_ext.citext, md5(n::text) FROM generate_series(1, 100000) n`);
     const file = await pgDump(...words);
     await empty();
     expect(await server.load(file)).toBe('');
-    expect(await server.sql('SELECT count(*) FROM t; SHOW search_path')).toBe(`100000\n${path}`);
+    expect(await server.sql("SELECT count(*) FROM t WHERE citext = 'a'")).toBe('100000');
   });
 
   it.each(['-Fp', '-Fc'])(

@@ -91,11 +91,11 @@ read_contents() {
 }
 
 # Heroku keeps the extensions of older databases in a schema that its backups can lack. Its servers search that schema.
+# A search path in the archive comes later, and wins.
 add_heroku_schema() {
-  ! grep -q '^[0-9; ]* SCHEMA - heroku_ext ' "$start.list" || return 0
   pg_restore --schema-only -f - "$start" | grep -E '^CREATE EXTENSION .* WITH SCHEMA "?heroku_ext"?;$' > /dev/null || return 0
+  grep -q '^[0-9; ]* SCHEMA - heroku_ext ' "$start.list" || echo 'CREATE SCHEMA heroku_ext;'
   cat << 'SQL'
-CREATE SCHEMA heroku_ext;
 SELECT pg_temp.carry_over('ALTER DATABASE name SET search_path = "$user", public, heroku_ext');
 SQL
 }
