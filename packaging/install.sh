@@ -31,7 +31,11 @@ download() {
   if command -v curl > /dev/null; then
     curl -fsSL --retry 3 --connect-timeout 30 --speed-limit 1 --speed-time 30 -o "$work/$1" "$url/$1"
   else
-    wget -nv --tries 3 --timeout 30 -O "$work/$1" "$url/$1"
+    # The wget of BusyBox may have no option for a time limit.
+    limits='-nv --tries 3 --timeout 30'
+    wget --version > /dev/null 2>&1 || limits=
+    # shellcheck disable=SC2086
+    wget $limits -O "$work/$1" "$url/$1"
   fi || fail "cannot download $url/$1. Nothing was installed"
 }
 
@@ -74,6 +78,8 @@ try() {
 }
 
 main() {
+  # With it, cd would print the folder.
+  unset CDPATH
   prefix=${HOME:-}/.local
   folder=
   while [ $# -gt 0 ]; do

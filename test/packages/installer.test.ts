@@ -15,14 +15,16 @@ import {
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { installerText } from '../../scripts/release/installer.mjs';
 import { readPublicKey, signRelease, writeChecksums } from '../../scripts/release/sign.mjs';
 import { follow } from '../support/running.ts';
+import { missingPrograms, skipped } from '../support/skipped.ts';
 import { archive, repository } from './place.ts';
 
 const { version } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
+const noBusybox = missingPrograms('busybox');
 
 describe('install.sh', { timeout: 120_000 }, () => {
   let [top, site, home, script] = ['', '', '', ''];
@@ -68,6 +70,25 @@ describe('install.sh', { timeout: 120_000 }, () => {
       expect(run('vagga', '--help')).toMatch(/usage/i);
       expect(readdirSync(join(home, '.local/lib/stellwerk'))).toEqual([basename(archive(), '.tar.gz')]);
     }
+  });
+
+  it.skipIf(skipped(noBusybox === null, 'install.sh with BusyBox', noBusybox ?? ''))(
+    'needs only the programs of BusyBox and ssh-keygen',
+    async () => {
+      const bin = join(top, 'bin');
+      mkdirSync(bin);
+      execFileSync('busybox', ['--install', '-s', bin]);
+      symlinkSync('/usr/bin/ssh-keygen', join(bin, 'ssh-keygen'));
+      expect(await follow(spawn('sh', [], { env: { PATH: bin, HOME: home } }), script)).toMatchObject({ code: 0 });
+      expect(run('stellwerk', '--version')).toContain(version);
+    },
+  );
+
+  it('links a relative folder although CDPATH is set', async () => {
+    const options = { cwd: dirname(repository), env: { PATH: process.env.PATH, HOME: home, CDPATH: '.' } };
+    const shell = spawn('sh', ['-s', '--', '--from', basename(repository)], options);
+    expect(await follow(shell, script)).toMatchObject({ code: 0 });
+    expect(run('stellwerk', '--version')).toContain(version);
   });
 
   it.each<[string, () => unknown]>([
