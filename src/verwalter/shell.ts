@@ -148,9 +148,11 @@ export function startShell(
         return;
       case 'may-lead':
         if (!effect.allowed && state.outageSinceMs !== null) {
-          log('most hosts cannot reach this one by TCP: it leads no longer, and lets others try for a minute');
+          log('most hosts cannot reach this one by TCP: it is no longer the leader, and lets others try for a minute');
         } else if (!effect.allowed && state.errors.scheduler !== null) {
-          log('no round has gone well for five minutes: this host leads no longer, and lets others try for a minute');
+          log(
+            'no round has gone well for five minutes: this host is no longer the leader, and lets others try for a minute',
+          );
         }
         peers.mayLead(effect.allowed);
         return;

@@ -55,7 +55,7 @@ async function printOnce(proc: Proc, { config, json, color }: PsOptions): Promis
     process.stdout.write(treesText(trees, Date.now(), paintFor(color)));
   }
   if (config === null || found.trees.some(({ pid }) => pid !== null)) return 0;
-  return fail(`no tree is running with ${resolve(config)}`);
+  return fail(`no supervisor is running with ${resolve(config)}`);
 }
 
 async function ask({ pid, socket }: SurveyedTree): Promise<Answer> {

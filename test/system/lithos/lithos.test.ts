@@ -272,7 +272,7 @@ describe('a tree', () => {
     host.want({});
     const { code, err } = host.lithos('ps', '-C', host.master);
     expect(code).toBe(1);
-    expect(err).toContain('no tree is running');
+    expect(err).toContain('no supervisor is running');
     const switched = host.lithos('switch', '--master', host.master, 'box', host.file({ sleeper: 1 }));
     expect(switched.code).toBe(0);
     expect(switched.err).toContain('warning: no supervisor is running');

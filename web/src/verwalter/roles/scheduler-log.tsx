@@ -29,7 +29,7 @@ function useText(path: string, wanted: boolean): string | null {
     const ask = async () => {
       const found = await fetch(agentPath(path), { signal: AbortSignal.timeout(requestTimeoutMs) }).then(
         async (reply) =>
-          reply.ok ? await reply.text() : `The agent answered ${reply.status}: this host leads no longer.`,
+          reply.ok ? await reply.text() : `The agent answered ${reply.status}: this host is no longer the leader.`,
         () => 'The agent is not reachable.',
       );
       if (!gone) setText(found);
