@@ -214,13 +214,13 @@ describe('a round without the settled apps', () => {
     ['a wildcard', { domain: '*.own.example' }, 'a.own.example'],
     ['a free path of a domain', { domain: 'a.own.example', path: '/own' }, '*.own.example'],
     ['an unused default domain', { domain: 'own.example' }, 'owner.apps.test'],
-  ])('refuses %s of a settled app', async (_, owned, domain) => {
+  ])('refuses %s of an app at rest', async (_, owned, domain) => {
     const cluster = new Twice(3);
     await cluster.round({ role: 'hosts', action: 'domain', name: 'apps.test' });
     await cluster.offer('owner', { routes: [{ path: '/', process: 'web', ...owned }] });
     await cluster.deploy('plain', 'v1');
     await cluster.rounds(8);
-    expect(cluster.seen).toEqual([]);
+    expect(cluster.seen).toEqual(owned.domain.startsWith('*') ? ['owner'] : []);
     const text = expect.stringContaining('the app owner');
     const answers = await cluster.offer('guest', { routes: [{ domain, path: '/a', process: 'web' }] });
     expect(answers).toMatchObject([{ refusal: text }, { error: text }]);

@@ -115,6 +115,24 @@ describe('a domain', () => {
     expect(await sites.claim('next', ['a.test'], {}, 'shop')).toContain('newer version of Stellwerk on h1');
   });
 
+  it.each([
+    ['a.test', 'early', 'a.test', ['shop']],
+    ['a.test', 'then', 'a.test', ['shop']],
+    ['a.test', 'blog', 'a.test/blog', []],
+    ['*.a.test', 'blog', 'blog.a.test', []],
+  ])('%s stays until the first release of %s is ready for %s', async (domain, app, address, takeFrom) => {
+    const sites = new Sites();
+    await sites.claim('shop', [domain]);
+    const before = sites.served;
+    sites.behave = (image) => (image === 'i1' ? {} : ready);
+    await sites.round({ ...sites.upload(sites.release(app, [address, 'own.test'])), takeFrom });
+    for (let count = 0; count < 5; count++) await sites.round();
+    expect(sites.served).toEqual({ ...before, 'own.test/': app });
+    sites.behave = () => ready;
+    while (sites.state.apps[app]?.updates[0]?.outcome === 'running') await sites.round();
+    expect(sites.served[address.includes('/') ? address : `${address}/`]).toBe(app);
+  });
+
   it('leaves the old app deployable, although no router counts its requests any more', async () => {
     const sites = new Sites();
     await sites.claim('shop', ['a.test']);

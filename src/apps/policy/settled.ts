@@ -85,12 +85,15 @@ export function sitesOf(state: AppsState, app: AppState): ReadonlySet<string> {
   );
 }
 
+/** A wildcard shares the names below it with any app that may claim one. */
 function appsWithSharedSites(state: AppsState): readonly string[] {
   const claims = Object.values(state.apps).flatMap((app) =>
     Array.from(sitesOf(state, app), (site) => ({ site, name: app.name })),
   );
-  const sharing = [...groupBy(claims, ({ site }) => site).values()].filter(({ length }) => length > 1);
-  return sharing.flat().map(({ name }) => name);
+  const sharing = [...groupBy(claims, ({ site }) => site)].filter(
+    ([site, all]) => all.length > 1 || site.startsWith('*.'),
+  );
+  return sharing.flatMap(([, all]) => all.map(({ name }) => name));
 }
 
 /** Of a key in the facts of a host. */

@@ -169,6 +169,18 @@ local function owners_of(held, claim)
   return {}, nil
 end
 
+--- The claims for the routers. Until a first release serves, it gets no requests that another app would answer.
+---@param round Round
+---@param app AppState
+---@param spec Release
+---@return AddressClaim[]
+function domains.routed(round, app, spec)
+  local claims, served = domains.claims(round, app, spec), {}
+  if releases.held(app) then return claims end
+  for domain, held in pairs(holdings(round)) do served[domain] = func.filter(held, function(each) return each.serves end) end
+  return func.filter(claims, function(claim) return not owners_of(served, claim)[1] end)
+end
+
 --- An app that has exactly this domain, or is being deployed with it.
 ---@param round Round
 ---@param domain string

@@ -68,7 +68,7 @@ function router.role(round)
   local role = { template = 'stellwerk/router', sites = {}, paused = {}, files = {} }
   for name, app in pairs(round.apps) do
     local specs, files, is_standby = specs_of(app), {}, app.standby and app.standby.role == 'standby'
-    local own, is_stopped = specs[1] and claims(round, app, specs[1]) or {}, not app.release and releases.held(app)
+    local own, is_stopped = specs[1] and domains.routed(round, app, specs[1]) or {}, not app.release and releases.held(app)
     if is_stopped then specs[1] = addresses_only(specs[1]) end
     for _, claim in ipairs(own) do
       local site = role.sites[claim.domain] or { tls = specs[1].tls, redirect = claim.redirect, locations = {}, standby = true }
