@@ -20,6 +20,8 @@ import type { SnapshotLog } from './api.ts';
 const absent = ignoring('ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO');
 /** A volume with other content may have any number of folders. */
 const maxFolders = 50;
+/** An image has its data up to two levels deep. A subpath of the volume and `PGDATA` can add more. */
+const maxLevels = 6;
 
 /** Gives `use` a path that stays in this folder below `top`, whatever is renamed meanwhile. Child processes can use it too. */
 export function within<T>(top: string, below: string, use: (path: string) => Promise<T>): Promise<T> {
@@ -31,15 +33,21 @@ export function pathOf(fd: number): string {
   return `/proc/${process.pid}/fd/${fd}`;
 }
 
-/** The first folder that fits, relative to `top`. Images have their data at most two levels deep. */
-export function findFolder(top: string, fits: (folder: string) => boolean, levels = 2): string | null {
-  if (fits(top)) return '';
-  const folders = levels === 0 ? [] : entriesOf(top).filter((each) => each.isDirectory());
-  for (const { name } of folders.slice(0, maxFolders)) {
-    const found = findFolder(join(top, name), fits, levels - 1);
-    if (found !== null) return join(name, found);
+/** The nearest folder that fits, relative to `top`. The search skips the inside of a database, which may hold a clone of another. */
+export function findFolder(top: string, fits: (folder: string) => boolean): string | null {
+  const below = (folder: string): readonly string[] =>
+    statOf(join(top, folder, 'PG_VERSION')) !== undefined
+      ? []
+      : entriesOf(join(top, folder))
+          .filter((each) => each.isDirectory())
+          .slice(0, maxFolders)
+          .map(({ name }) => join(folder, name));
+  let folders: readonly string[] = [''];
+  for (let level = 0; ; level++) {
+    const found = folders.find((folder) => fits(join(top, folder)));
+    if (found !== undefined || level === maxLevels) return found ?? null;
+    folders = folders.flatMap(below).slice(0, maxFolders ** 2);
   }
-  return null;
 }
 
 export function statOf(path: string): ReturnType<typeof lstatSync> {

@@ -19,7 +19,7 @@ import { Mover, strayText } from './mover.ts';
 import { sweepLogs } from './outside.ts';
 import { isLogged } from './ranges.ts';
 
-const asideProblem = `its snapshots have the log in a folder ${walFolder}-ID instead of in that of the database; move the database to at most two levels below the top of the volume`;
+const asideProblem = `its snapshots have the log in a folder ${walFolder}-ID instead of in that of the database; move the database to at most six levels below the top of the volume`;
 
 interface Followed {
   readonly seen: Set<string>;
