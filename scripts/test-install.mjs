@@ -10,7 +10,7 @@ const usage = 'usage: npm run test:install [-- --long]\n--long also installs QEM
 
 const common = `apt-utils binutils btrfs-progs bubblewrap bundler busybox-static bzip2 ccache cmake composer crun curl
   debian-archive-keyring debootstrap dnsmasq-base docker-registry e2fsprogs fish g++ git gnupg gpgv graphite-carbon
-  haproxy iproute2 jq keepalived knot lego libgtest-dev lua-check lua5.3 make man-db mariadb-client
+  haproxy iproute2 jq keepalived knot lego libgtest-dev libnss-wrapper lua-check lua5.3 make man-db mariadb-client
   mariadb-server-core locales mmdebstrap musl-tools nftables
   nginx-light openssh-client openssh-server openssl pebble php-cli postgresql procps prometheus
   prometheus-alertmanager prometheus-node-exporter python3 python3-aiosmtpd python3-venv redis-server

@@ -1,6 +1,6 @@
 // Images of this machine's programs that start as the official ones of the same names do.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { findProgram } from '../../src/base/find-program.ts';
 import type { ImageConfig } from '../../src/oci/layout.ts';
@@ -34,11 +34,16 @@ exec "$@"
 
 const createDatabase = `if [ ! -e "$PGDATA/PG_VERSION" ]; then
   echo "$POSTGRES_PASSWORD" > /tmp/password
-  initdb --pwfile=/tmp/password --locale="\${LANG:-C}" --no-sync
+  grep -q "^[^:]*:x:$(id -u):" /etc/passwd || {
+    echo "postgres:x:$(id -u):$(id -g)::/:/bin/sh" > /tmp/passwd
+    echo "postgres:x:$(id -g):" > /tmp/group
+    wrapped="LD_PRELOAD=$(ls /usr/lib/*/libnss_wrapper.so) NSS_WRAPPER_PASSWD=/tmp/passwd NSS_WRAPPER_GROUP=/tmp/group"
+  }
+  env \${wrapped:-} initdb --pwfile=/tmp/password --locale="\${LANG:-C}" --no-sync \${POSTGRES_INITDB_ARGS:-}
   rm /tmp/password
   printf '%s\\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" 'jit = off' >> "$PGDATA/postgresql.conf"
   [ "$1" != postgres ] || (shift && postgres -C password_encryption "$@")
-  [ -z "\${POSTGRES_DB:-}" ] || echo "CREATE DATABASE $POSTGRES_DB" | postgres --single -F template1 > /dev/null
+  [ -z "\${POSTGRES_DB:-}" ] || echo "CREATE DATABASE $POSTGRES_DB" | env \${wrapped:-} postgres --single -F template1 > /dev/null
   printf '%s\\n' 'host all all 127.0.0.1/32 trust' 'host all all all scram-sha-256' > "$PGDATA/pg_hba.conf"
 fi`;
 
@@ -130,6 +135,12 @@ export function redisImage(tools: readonly string[] = []): Promise<OneLayerImage
   const start = '[ "$1" != redis-server ] || set -- "$@" --protected-mode no';
   const more = [entryPoint('redis', '/data', start), { name: 'data', type: 'directory', mode: 0o755 } as const];
   return image('redis:7', config, ['redis-server', 'redis-cli', 'setpriv', ...tools], more);
+}
+
+/** With this library, an image can run PostgreSQL as a user that /etc/passwd lacks. Null: it is not installed. */
+export function nssWrapper(): string | null {
+  const paths = readdirSync('/usr/lib').map((name) => join('/usr/lib', name, 'libnss_wrapper.so'));
+  return paths.find((path) => existsSync(path)) ?? null;
 }
 
 /** With these and the tools for dumps, an image can run pg_upgrade. */

@@ -104,6 +104,7 @@ export async function fill(work: Filling, isolation: Isolation, enter: Enter): P
 
 /** Null: it needs a dump. */
 async function tryLink(work: Work, source: Server, idle: Server, link: Link, clone: string): Promise<Copy | null> {
+  await ask(source, 'settled');
   if (!(await isStillLinkable(work, source, idle, link))) return null;
   const oldCounts = startCounting(source);
   work.report.progress('copy', 'pg_upgrade');

@@ -5,10 +5,10 @@ import { scriptExits } from '../../apps/databases/scripts.ts';
 import { selectIn } from '../../apps/databases/select.ts';
 import { spaceIn } from '../../apps/databases/upgrade.ts';
 import { appsView } from '../../apps/deployment/cluster/requests.ts';
-import { operateUntilDone } from '../../apps/deployment/cluster/volumes.ts';
+import { operateUntilDone, volumesOn } from '../../apps/deployment/cluster/volumes.ts';
 import { errorText } from '../../base/error-text.ts';
 import { can } from '../../base/host-capabilities.ts';
-import { volumesOnlyOf, type Work } from './change.ts';
+import type { Work } from './change.ts';
 import { ask, outputOf, type Server, serverOf, stampOf, ToolFailure } from './server.ts';
 
 export interface Link {
@@ -19,6 +19,9 @@ export interface Link {
   /** When the new volume had its first clone. */
   readonly clonedMs: number;
 }
+
+/** A reason for a dump. Any other failure, such as a lost connection, must not choose the longer stop. */
+class Unfit extends Error {}
 
 /** For a failure that a dump may not have. */
 export function adviseDump({ signal }: Server, error: unknown): never {
@@ -43,7 +46,7 @@ async function fallBack({ report }: Work, server: Server, next: Installation | n
 
 function requireLinkable(former: Installation, next: Installation): void {
   const obstacle = linkObstacle(former, next);
-  if (obstacle !== null) throw new Error(obstacle);
+  if (obstacle !== null) throw new Unfit(obstacle);
 }
 
 /**
@@ -55,20 +58,26 @@ export async function prepareLink(work: Work, fresh: Server, token: string): Pro
   const { cluster, app, name, from, to } = work;
   let next: Installation | null = null;
   try {
-    if (from.volumes.length !== 1 || to.volumes.length !== 1) throw new Error('the database has several volumes');
+    if (from.volumes.length !== 1 || to.volumes.length !== 1) throw new Unfit('the database has several volumes');
     if (!can((await appsView(cluster, '')).level ?? 0, 'database-shells'))
-      throw new Error('a host has a version before 0.5.0');
-    const [old] = await volumesOnlyOf(work, from, to);
-    if (old?.obstacle) throw new Error(`the volume "${old.name}" gets no snapshots: ${old.obstacle}`);
+      throw new Unfit('a host has a version before 0.5.0');
+    const { volumes, silent } = await volumesOn(cluster, app);
+    const old = volumes.find((each) => each.name === from.volumes[0]);
+    // A host that is late with its list can still clone, or else refuses that.
+    if (old?.obstacle && !Object.hasOwn(silent, old.host ?? ''))
+      throw new Unfit(`the volume "${old.name}" gets no snapshots: ${old.obstacle}`);
     const serving = { ...fresh, ...serverOf(fresh.exec, await selectIn(cluster, app, name)) };
     const former = installationIn(await ask(serving, 'linkable'));
     next = installationIn(await ask(fresh, 'linkable'));
     requireLinkable(former, next);
     await ask(fresh, 'adopt', [next.data, former.programs], outputOf(serving, 'programs'));
-    await cloneFormer(work, fresh, `upgrade ${token} early`);
+    await cloneFormer(work, fresh, `upgrade ${token} early`).catch((error: unknown) =>
+      Promise.reject(new Unfit(errorText(error))),
+    );
     const [space, clonedMs] = await Promise.all([ask(serving, 'space'), stampOf(fresh)]);
     return { former, next, bytes: spaceIn(space).dataBytes || 0, clonedMs };
   } catch (error) {
+    if (!(error instanceof Unfit || error instanceof ToolFailure)) adviseDump(fresh, error);
     return fallBack(work, fresh, next, error);
   }
 }

@@ -31,8 +31,9 @@ import redis from './scripts/redis.sh';
  * - `stamp`: prints a time in seconds after its start, and changes the volume after that time, so that a later copy follows.
  *
  * Only PostgreSQL has `fit`, `permit` and `reindex` (postgres-fit.sh), and the verbs for pg_upgrade (postgres-link.sh).
- * Its `altered` prints the names of the settings of ALTER SYSTEM. Only MariaDB and MySQL have `complete DONE FAILED`, which
- * completes a first start that has ended early, and then prints one of its arguments.
+ * Its `altered` prints the names of the settings of ALTER SYSTEM, and its `settled` fails while a transaction is prepared.
+ * Only MariaDB and MySQL have `complete DONE FAILED`, which completes a first start that has ended early, and then
+ * prints one of its arguments.
  */
 export type Verb =
   | 'complete'
@@ -59,6 +60,7 @@ export type Verb =
   | 'discard'
   | 'export'
   | 'exportable'
+  | 'settled'
   | 'import'
   | 'packer'
   | 'counts'

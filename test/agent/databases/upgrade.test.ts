@@ -257,6 +257,20 @@ describe('an upgrade with pg_upgrade', () => {
     expect([code, outcome, output.includes('--dump')]).toEqual([1, old, advises]);
   });
 
+  it('ends before the stop, and chooses no dump, if a check loses its connection', async () => {
+    const { model, run, count } = await linkable();
+    model.scripts.linkable = () => new Error('the connection is lost');
+    expect(await run()).toMatchObject({ code: 1, outcome: old, output: expect.stringContaining('add --dump') });
+    expect([count('stop'), count('exec export')]).toEqual([0, 0]);
+  });
+
+  it('tries neither way while a transaction is prepared', async () => {
+    const { model, run, count } = await linkable();
+    model.scripts.settled = () => 1;
+    expect(await run()).toMatchObject({ code: 1, outcome: old });
+    expect([count('exec link'), count('exec export')]).toEqual([0, 0]);
+  });
+
   it.each([1, 2])('uses a dump if clone %i fails', async (number) => {
     const { model, run, count } = await linkable();
     model.keeper.clone = () => (count('clone') + 1 === number ? { error: 'no room' } : { folder: 'a' });

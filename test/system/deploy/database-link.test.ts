@@ -10,7 +10,7 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { serveImages } from '../../support/cluster/registry.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
-import { postgresImage, upgradeTools } from '../../support/stack-images.ts';
+import { nssWrapper, postgresImage, upgradeTools, withLibraries } from '../../support/stack-images.ts';
 import { story } from '../../support/story.ts';
 
 const postgres = postgresVersion();
@@ -18,20 +18,22 @@ const obstacle =
   clusterObstacle() ??
   poolsObstacle() ??
   missingPrograms('docker-registry', 'openssl') ??
+  (nssWrapper() === null ? 'nss_wrapper is missing (apt-get install libnss-wrapper)' : null) ??
   (postgres === null ? 'PostgreSQL is missing (apt-get install postgresql)' : null);
 
 describe.skipIf(skipped(obstacle === null, 'pg_upgrade', obstacle ?? ''))('pg_upgrade', { timeout: 500_000 }, () => {
   let cluster: DeployCluster;
   let env: NodeJS.ProcessEnv;
+  let app = 'shop';
   const output = async (words: string, input?: string) => {
-    const options = { cwd: join(cluster.home, 'shop'), env, ...(input && { input }) };
+    const options = { cwd: join(cluster.home, app), env, ...(input && { input }) };
     return succeed(cluster.exec([...stellwerk, ...words.split(' ')], options));
   };
   const sql = async (text: string) => (await output('db console db -- -XAtq', text)).stdout.trim();
-  const withVersion = async (version: number, words: string) => {
-    const entry = `{image: "postgres:${version}", memory: 256Mi, update: {watch: 0s, drain: 0s}}`;
+  const withVersion = async (version: number, words: string, more = '') => {
+    const entry = `{image: "postgres:${version}", memory: 256Mi, update: {watch: 0s, drain: 0s}, ${more}}`;
     const manifest = `cluster: ${cluster.entry.addr}\ndatabases: {db: ${entry}}\nprocesses: {}\n`;
-    ensureText(join(cluster.home, 'shop/stellwerk.yaml'), manifest);
+    ensureText(join(cluster.home, app, 'stellwerk.yaml'), manifest);
     return (await output(words)).output;
   };
   const contents = () =>
@@ -47,11 +49,12 @@ SELECT count(*) FROM pg_stats WHERE tablename = 'orders'; SELECT name FROM pg_ls
   beforeAll(async () => {
     cluster = new DeployCluster(2);
     const tools = ['psql', 'pg_dump', 'pg_dumpall', 'pg_restore', ...upgradeTools];
-    const server = await postgresImage(postgres ?? '', tools);
+    const files = withLibraries([nssWrapper() ?? '']);
+    const server = await postgresImage(postgres ?? '', tools, files);
     const images = [
       ...[15, 16].map((version) => ({ ...server, name: `postgres:${version}` })),
       {
-        ...(await postgresImage(postgres ?? '', tools, [], ['/var/lib/postgresql', '/18/docker'])),
+        ...(await postgresImage(postgres ?? '', tools, files, ['/var/lib/postgresql', '/18/docker'])),
         name: 'postgres:18',
       },
     ];
@@ -99,5 +102,26 @@ ${useKey('keys/tls.pem')}`);
     await sql('DELETE FROM orders');
     await output('db upgrade --undo');
     await cluster.untilPasses('the former data', async () => expect(await contents()).toBe(before));
+  });
+
+  step('works in a subpath, for a user that the image lacks, and with large segments of the log', async () => {
+    await output('apps remove shop --volumes --yes');
+    app = 'blog';
+    const entry = (volumes: string) =>
+      `user: "1234:1234", environ: {POSTGRES_INITDB_ARGS: --wal-segsize=64}, volumes: {${volumes}}`;
+    await withVersion(16, 'deploy', entry('/var/lib/postgresql/data: db/a/b/c'));
+    await sql('CREATE TABLE posts AS SELECT 7');
+    expect(await withVersion(18, 'db upgrade', entry('/var/lib/postgresql: db-18/pg'))).toMatch(
+      /copy +with pg_upgrade/,
+    );
+    expect(await sql('SELECT * FROM posts; SHOW wal_segment_size')).toBe('7\n64MB');
+  });
+
+  step('keeps the log of a data folder that lies deep in its volume', async () => {
+    await output('volumes snapshot blog/db-18');
+    const at = await sql(`INSERT INTO posts VALUES (8); SELECT FROM pg_sleep(1);
+SELECT to_char(now() AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'); SELECT FROM pg_sleep(1); DROP TABLE posts`);
+    await output(`db restore --at ${at} --yes`);
+    expect(await sql('SELECT * FROM posts')).toBe('7\n8');
   });
 });

@@ -87,22 +87,34 @@ link_failure() {
     tr -s ' \n' ' ' | sed 's/\([a-z)]\.\) [A-Z].*/\1/'
 }
 
+# initdb and pg_upgrade look up their user. The official images have a library for one that /etc/passwd lacks.
+name_owner() {
+  ! cut -d : -f 3 /etc/passwd 2> /dev/null | grep -qx "${owner%:*}" || return 0
+  echo "postgres:x:$owner::$PWD:/bin/false" > passwd
+  echo "postgres:x:${owner#*:}:" > group
+  chmod a+r passwd group
+  for library in /usr/lib/libnss_wrapper.so /usr/lib/*/libnss_wrapper.so; do
+    [ ! -e "$library" ] || export LD_PRELOAD="$library" NSS_WRAPPER_PASSWD="$PWD/passwd" NSS_WRAPPER_GROUP="$PWD/group"
+  done
+}
+
 # The former settings could name the folders of the new server, or send the log of the clone to an archive.
 make_linked() {
   bin=$2 former_bin=$1/stellwerk-former/programs$3 owner=$(stat -c %u:%g "$1")
   cd "$4" || exit
-  former=
-  for path in "$PWD/files" "$PWD"/files/* "$PWD"/files/*/*; do
-    [ -e "$path/global/pg_control" ] || continue
-    [ -z "$former" ] || fail 'the old volume has several data folders'
-    former=$path
-  done
-  [ -n "$former" ] || fail 'the old data folder is more than two levels below the top of its volume'
+  former=$(find files -path '*/global/pg_control')
+  [ -n "$former" ] || fail 'the old volume has no data folder'
+  [ -e "$former" ] || fail 'the old volume has several data folders'
+  former=$PWD/${former%/global/pg_control}
   for name in postgresql.conf postgresql.auto.conf pg_ident.conf pg_hba.conf; do
     rm -f "$former/$name"
     as_owner touch "$former/$name"
   done
   echo 'local all all trust' > "$former/pg_hba.conf"
+  # The defaults do not fit large segments.
+  segment=$(control "$former_bin" "$former" 'Bytes per WAL segment')
+  printf '%s\n' "min_wal_size = $((5 * segment >> 20))MB" "max_wal_size = $((64 * segment >> 20))MB" > "$former/postgresql.conf"
+  name_owner
   unset PGHOST PGPORT PGDATABASE PGOPTIONS PGPASSWORD PGDATA
   # The settings that stay depend on the size of a segment.
   segment=$(control "$bin" "$1" 'Bytes per WAL segment')

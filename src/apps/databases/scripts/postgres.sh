@@ -245,6 +245,8 @@ refuse_prepared() {
   [ -z "$found" ] || fail "$found; end it with COMMIT PREPARED or ROLLBACK PREPARED"
 }
 
+do_settled() { refuse_prepared '0 s'; }
+
 do_exportable() {
   # Older ones can neither replace a template nor write the settings of a database.
   case $(pg_dump --version) in *') 9.'* | *') 10.'*)
@@ -266,7 +268,7 @@ do_exportable() {
 do_export() {
   export stellwerk_packer="${1:-}"
   do_exportable > /dev/null
-  refuse_prepared '0 s'
+  do_settled
   sweep
   piped dump_all pack
 }
@@ -300,9 +302,12 @@ do_space() {
   free_kibibytes "$(data_folder)"
 }
 
+# Prints the nearest data folder, up to six levels deep.
 find_data() {
-  for folder in "$1" "$1"/* "$1"/*/*; do
-    [ ! -e "$folder/PG_VERSION" ] || { echo "$folder" && return; }
+  for below in '' '/*' '/*/*' '/*/*/*' '/*/*/*/*' '/*/*/*/*/*' '/*/*/*/*/*/*'; do
+    for folder in "$1"$below; do
+      [ ! -e "$folder/PG_VERSION" ] || { echo "$folder" && return; }
+    done
   done
   return 1
 }
