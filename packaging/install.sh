@@ -104,11 +104,15 @@ main() {
   if [ -n "$folder" ]; then try "$folder"; else fetch_release; fi
   for command in stellwerk vagga; do
     { mkdir -p "$prefix/bin" && ln -sfn "$folder/bin/$command" "$prefix/bin/$command"; } || fail "cannot write to $prefix/bin"
+    # man looks beside each folder of PATH. A checkout has no pages.
+    page=share/man/man1/$command.1
+    [ ! -e "$folder/$page" ] || { mkdir -p "$prefix/${page%/*}" && ln -sfn "$folder/$page" "$prefix/$page"; } || :
   done
   echo "Installed $prefix/bin/stellwerk, from $folder."
+  quoted=$(printf %s "$prefix" | sed 's/[$`"\\]/\\&/g')
   [ "$(command -v stellwerk)" = "$prefix/bin/stellwerk" ] ||
-    echo "To use it, run this, and add it to your shell's profile:  export PATH=\"$prefix/bin:\$PATH\""
+    printf '%s\n' "To use it, run this, and add it to your shell's profile:  export PATH=\"$quoted/bin:\$PATH\""
 }
 
-# The shell reads a function whole, so a download of this script that breaks off runs nothing.
-main "$@"
+# The shell reads a function and a group whole, so a download of this script that breaks off runs nothing.
+{ main "$@"; }

@@ -68,6 +68,7 @@ describe('install.sh', { timeout: 120_000 }, () => {
       expect(await install(script)).toMatchObject({ code: 0, output: expect.stringContaining('export PATH=') });
       expect(run('stellwerk', '--version')).toContain(version);
       expect(run('vagga', '--help')).toMatch(/usage/i);
+      expect(existsSync(join(home, '.local/share/man/man1/stellwerk.1'))).toBe(true);
       expect(readdirSync(join(home, '.local/lib/stellwerk'))).toEqual([basename(archive(), '.tar.gz')]);
     }
   });
@@ -101,8 +102,14 @@ describe('install.sh', { timeout: 120_000 }, () => {
     expect(installed()).toEqual(['.local', '.local/lib', '.local/lib/stellwerk']);
   });
 
+  it('prints a command for PATH that works', async () => {
+    const { output } = await install(script, '--prefix', join(home, 'a$b"c'), '--from', repository);
+    const line = `${/export PATH=.*/.exec(output)}; stellwerk --version`;
+    expect(execFileSync('sh', ['-c', line], { encoding: 'utf8' })).toContain(version);
+  });
+
   it('does nothing if its own download breaks off', async () => {
-    await install(script.slice(0, script.indexOf('  if [ -n "$folder" ]')));
+    for (const end of ['  if [ -n "$folder" ]', ' "$@"']) await install(script.slice(0, script.lastIndexOf(end)));
     expect(installed()).toEqual([]);
   });
 
