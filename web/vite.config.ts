@@ -54,8 +54,11 @@ const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '..', 'pac
 const shellModules =
   /web\/(index\.html|src\/(main|client\/held-socket|cantal\/units|common\/(page|pill|mark)|client\/connection(-state)?)\.tsx?)$/;
 
+/** In a later group, each of these would load that whole group into the page of a host. */
+const smallModules = /src\/(apps\/address|common\/use-visible|base\/quantities)\.ts$/;
+
 /** The same for other sets of pages. A group takes the imports that no earlier group has. */
-const stateModules = /web\/src\/(apps\/(address|words|problems)|cluster\/problem-text|common\/plain-text)\.ts$/;
+const stateModules = /web\/src\/(apps\/(words|problems)|cluster\/problem-text|common\/plain-text)\.ts$/;
 const appListModules = /web\/src\/(apps\/app-list|builds\/(build-notices|use-builds))\.tsx?$/;
 const clusterModules =
   /web\/src\/(client\/live|common\/(foldable|scrolled-text)|apps\/(daemons|table)|verwalter\/roles\/(links|press-button|moment))\.tsx?$/;
@@ -83,6 +86,7 @@ export default defineConfig({
         codeSplitting: {
           groups: [
             { name: 'shell', test: shellModules },
+            { name: 'small', test: smallModules },
             { name: 'states', test: stateModules },
             { name: 'charts', test: chartModules },
             { name: 'processes', test: processModules },
