@@ -54,7 +54,7 @@ export async function acceptedFaults(look: Look, start: Start, time = realTime):
   if (errors.length > 0)
     throw new NothingChanged([
       ...errors.map(({ text }) => text),
-      'Correct these errors of the cluster first, or add --force.',
+      'Correct these errors of the cluster first, or add --force. An error whose cause has passed can stay for some minutes.',
     ]);
   const accepted = faults.filter(({ isWarning }) => acceptsErrors || isWarning);
   print(...accepted.map(({ text }) => `warning: already before the ${what}: ${text}`));

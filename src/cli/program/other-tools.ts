@@ -399,7 +399,7 @@ export const tasks: readonly Task[] = [
     dokku: 'apps:rename',
     also: ['rename'],
     isUnsupported: true,
-    note: 'Deploy it under the new name with --take-from, and export and import its volumes.',
+    note: 'Deploy it under the new name without its domain. Stop the writers of the old app, and copy the data with db dump, db load, volumes export and volumes import. Only then add the domain, and deploy with --take-from.',
   },
   {
     title: 'Send the logs to another service',

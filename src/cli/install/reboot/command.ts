@@ -31,7 +31,7 @@ export function rebootCommand(): Command {
     examples: [
       ['stellwerk hosts reboot root@web1 root@web2 root@web3', 'Reboot them in turn.'],
       [
-        'stellwerk hosts reboot --run "apt-get update && apt-get upgrade --yes --with-new-pkgs -o Dpkg::Options::=--force-confold" root@web1 root@web2',
+        'stellwerk hosts reboot --run "apt-get update --error-on=any && apt-get upgrade --yes --with-new-pkgs -o Dpkg::Options::=--force-confold" root@web1 root@web2',
         'Install the updates of the distribution first, and keep changed config files.',
       ],
     ],
