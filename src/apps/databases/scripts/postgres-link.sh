@@ -102,10 +102,11 @@ name_owner() {
 make_linked() {
   bin=$2 former_bin=$1/stellwerk-former/programs$3 owner=$(stat -c %u:%g "$1")
   cd "$4" || exit
-  former=$(find files -path '*/global/pg_control')
+  # A base backup has no such file.
+  former=$(find files -name postmaster.opts)
   [ -n "$former" ] || fail 'the old volume has no data folder'
   [ -e "$former" ] || fail 'the old volume has several data folders'
-  former=$PWD/${former%/global/pg_control}
+  former=$PWD/${former%/*}
   for name in postgresql.conf postgresql.auto.conf pg_ident.conf pg_hba.conf; do
     rm -f "$former/$name"
     as_owner touch "$former/$name"

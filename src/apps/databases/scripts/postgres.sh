@@ -302,11 +302,13 @@ do_space() {
   free_kibibytes "$(data_folder)"
 }
 
-# Prints the nearest data folder, up to six levels deep.
+# Prints the nearest data folder, up to six levels deep. A base backup has no postmaster.opts, so it comes last.
 find_data() {
-  for below in '' '/*' '/*/*' '/*/*/*' '/*/*/*/*' '/*/*/*/*/*' '/*/*/*/*/*/*'; do
-    for folder in "$1"$below; do
-      [ ! -e "$folder/PG_VERSION" ] || { echo "$folder" && return; }
+  for name in postmaster.opts PG_VERSION; do
+    for below in '' '/*' '/*/*' '/*/*/*' '/*/*/*/*' '/*/*/*/*/*' '/*/*/*/*/*/*'; do
+      for folder in "$1"$below; do
+        [ ! -e "$folder/$name" ] || { echo "$folder" && return; }
+      done
     done
   done
   return 1

@@ -21,7 +21,7 @@ const absent = ignoring('ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO');
 /** A volume with other content may have any number of folders. */
 const maxFolders = 50;
 /** An image has its data up to two levels deep. A subpath of the volume and `PGDATA` can add more. */
-const maxLevels = 6;
+const [usualLevels, maxLevels] = [2, 6];
 
 /** Gives `use` a path that stays in this folder below `top`, whatever is renamed meanwhile. Child processes can use it too. */
 export function within<T>(top: string, below: string, use: (path: string) => Promise<T>): Promise<T> {
@@ -33,8 +33,8 @@ export function pathOf(fd: number): string {
   return `/proc/${process.pid}/fd/${fd}`;
 }
 
-/** The nearest folder that fits, relative to `top`. The search skips the inside of a database, which may hold a clone of another. */
-export function findFolder(top: string, fits: (folder: string) => boolean): string | null {
+/** The folders of each level, relative to `top`. It skips the inside of a database, which may hold a clone of another. */
+function* levelsIn(top: string): Generator<readonly [level: number, folders: readonly string[]]> {
   const below = (folder: string): readonly string[] =>
     statOf(join(top, folder, 'PG_VERSION')) !== undefined
       ? []
@@ -43,11 +43,19 @@ export function findFolder(top: string, fits: (folder: string) => boolean): stri
           .slice(0, maxFolders)
           .map(({ name }) => join(folder, name));
   let folders: readonly string[] = [''];
-  for (let level = 0; ; level++) {
-    const found = folders.find((folder) => fits(join(top, folder)));
-    if (found !== undefined || level === maxLevels) return found ?? null;
-    folders = folders.flatMap(below).slice(0, maxFolders ** 2);
+  for (let level = 0; level <= maxLevels; level++) {
+    if (level > 0) folders = folders.flatMap(below).slice(0, maxFolders ** 2);
+    yield [level, folders];
   }
+}
+
+/** The nearest folder that fits, relative to `top`. */
+export function findFolder(top: string, fits: (folder: string) => boolean): string | null {
+  for (const [, folders] of levelsIn(top)) {
+    const found = folders.find((folder) => fits(join(top, folder)));
+    if (found !== undefined) return found;
+  }
+  return null;
 }
 
 export function statOf(path: string): ReturnType<typeof lstatSync> {
@@ -58,8 +66,17 @@ export function statOf(path: string): ReturnType<typeof lstatSync> {
   }
 }
 
+/** A volume may also hold a base backup or an earlier version. The server writes postmaster.opts at each start. */
 export function dataFolderIn(top: string): string | null {
-  return findFolder(top, (folder) => statOf(join(folder, controlFile))?.isFile() === true);
+  let [found, latestMs]: [string | null, number] = [null, -1];
+  for (const [level, folders] of levelsIn(top)) {
+    for (const folder of folders.filter((each) => statOf(join(top, each, controlFile))?.isFile())) {
+      const startedMs = Number(statOf(join(top, folder, 'postmaster.opts'))?.mtimeMs ?? 0);
+      if (startedMs > latestMs) [found, latestMs] = [folder, startedMs];
+    }
+    if (level >= usualLevels && latestMs > 0) break;
+  }
+  return found;
 }
 
 export function withControlFile<T>(
