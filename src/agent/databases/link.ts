@@ -8,6 +8,7 @@ import { appsView } from '../../apps/deployment/cluster/requests.ts';
 import { operateUntilDone, volumesOn } from '../../apps/deployment/cluster/volumes.ts';
 import { errorText } from '../../base/error-text.ts';
 import { can } from '../../base/host-capabilities.ts';
+import { AgentUnreachable } from '../../client/exits.ts';
 import type { Work } from './change.ts';
 import { ask, outputOf, type Server, serverOf, stampOf, ToolFailure } from './server.ts';
 
@@ -44,6 +45,11 @@ async function fallBack({ report }: Work, server: Server, next: Installation | n
   return null;
 }
 
+function fallBackIfUnfit(work: Work, server: Server, next: Installation | null, error: unknown): Promise<null> {
+  if (!(error instanceof Unfit || error instanceof ToolFailure)) adviseDump(server, error);
+  return fallBack(work, server, next, error);
+}
+
 function requireLinkable(former: Installation, next: Installation): void {
   const obstacle = linkObstacle(former, next);
   if (obstacle !== null) throw new Unfit(obstacle);
@@ -72,13 +78,12 @@ export async function prepareLink(work: Work, fresh: Server, token: string): Pro
     requireLinkable(former, next);
     await ask(fresh, 'adopt', [next.data, former.programs], outputOf(serving, 'programs'));
     await cloneFormer(work, fresh, `upgrade ${token} early`).catch((error: unknown) =>
-      Promise.reject(new Unfit(errorText(error))),
+      Promise.reject(error instanceof AgentUnreachable ? error : new Unfit(errorText(error))),
     );
     const [space, clonedMs] = await Promise.all([ask(serving, 'space'), stampOf(fresh)]);
     return { former, next, bytes: spaceIn(space).dataBytes || 0, clonedMs };
   } catch (error) {
-    if (!(error instanceof Unfit || error instanceof ToolFailure)) adviseDump(fresh, error);
-    return fallBack(work, fresh, next, error);
+    return fallBackIfUnfit(work, fresh, next, error);
   }
 }
 
@@ -93,7 +98,7 @@ export async function isStillLinkable(work: Work, source: Server, idle: Server, 
     requireLinkable(installationIn(await ask(source, 'linkable')), next);
     return true;
   } catch (error) {
-    await fallBack(work, idle, next, error);
+    await fallBackIfUnfit(work, idle, next, error);
     return false;
   }
 }
