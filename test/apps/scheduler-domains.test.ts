@@ -133,6 +133,16 @@ describe('a domain', () => {
     expect(sites.served[address.includes('/') ? address : `${address}/`]).toBe(app);
   });
 
+  it('stays with the app for all names until the first release of another is ready', async () => {
+    const sites = new Sites();
+    await sites.deploy(releaseOf('all', { routes: [{ path: '/', process: 'web' }] }));
+    const before = sites.served;
+    await sites.round(sites.upload(sites.release('next', ['a.test'])));
+    expect([Object.values(before), sites.served]).toEqual([['shop'], before]);
+    while (sites.state.apps.next?.updates[0]?.outcome === 'running') await sites.round();
+    expect(sites.served).toEqual({ ...before, 'a.test/': 'next' });
+  });
+
   it('leaves the old app deployable, although no router counts its requests any more', async () => {
     const sites = new Sites();
     await sites.claim('shop', ['a.test']);

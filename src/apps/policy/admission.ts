@@ -50,7 +50,7 @@ export function admissionOf(action: Json, state: AppsState, runtime: Json | unde
   const domains = domainsOf(state, app, release);
   if (domains === null || processes.some((process) => itemsOf(objectOf(process).publish).length > 0)) return null;
   const holders = Object.values(state.apps).filter((other) =>
-    [...sitesOf(state, other)].some((site) => site.includes('*') || domains.includes(site)),
+    [...sitesOf(state, other)].some((site) => domains.includes(site)),
   );
   // An app has its default domain even while it does not use it.
   const labels = domains.map((domain) => domain.split('.', 1)[0] ?? '');

@@ -85,13 +85,13 @@ export function sitesOf(state: AppsState, app: AppState): ReadonlySet<string> {
   );
 }
 
-/** A wildcard shares the names below it with any app that may claim one. */
+/** A wildcard, and the site for all names, share their names with any app that may claim one. */
 function appsWithSharedSites(state: AppsState): readonly string[] {
   const claims = Object.values(state.apps).flatMap((app) =>
     Array.from(sitesOf(state, app), (site) => ({ site, name: app.name })),
   );
   const sharing = [...groupBy(claims, ({ site }) => site)].filter(
-    ([site, all]) => all.length > 1 || site.startsWith('*.'),
+    ([site, all]) => all.length > 1 || site.startsWith('*.') || site === anyDomain,
   );
   return sharing.flatMap(([, all]) => all.map(({ name }) => name));
 }

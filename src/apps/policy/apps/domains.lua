@@ -178,7 +178,9 @@ function domains.routed(round, app, spec)
   local claims, served = domains.claims(round, app, spec), {}
   if releases.held(app) then return claims end
   for domain, held in pairs(holdings(round)) do served[domain] = func.filter(held, function(each) return each.serves end) end
-  return func.filter(claims, function(claim) return not owners_of(served, claim)[1] end)
+  return func.filter(claims, function(claim)
+    return not (owners_of(served, claim)[1] or owners_of(served, { domain = domains.all_names, path = claim.path })[1])
+  end)
 end
 
 --- An app that has exactly this domain, or is being deployed with it.
