@@ -121,6 +121,16 @@ describe('the judge of stopped instances', () => {
     expect(brokenBy('instances', '+', movedTo('web3'))).toHaveLength(1);
   });
 
+  it('allows an instance to move back after a silent agent only if that host has lost one', () => {
+    const moved = (...more: readonly (typeof web)[]) => ({
+      lives: [web, life('web', 'web2', 128), ...more],
+      faults: [fault('stop agent', 'web2', 10, 70)],
+      steps: [step(5, 75, { mayStop: ['ledger/web'] }), step(100, 200)],
+    });
+    expect(brokenBy('instances', '+', moved({ ...life('web', 'web2'), toMs: 72_000 }))).toEqual([]);
+    expect(brokenBy('instances', '+', moved())).toHaveLength(1);
+  });
+
   it('allows an instance to move to a host that was undrained in the step before', () => {
     const movedTo = (host: string, atMs = 70_000) => ({
       lives: [web, life('web', host, 128)],

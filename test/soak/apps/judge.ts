@@ -102,7 +102,13 @@ function canStop({ kind, host }: Fault, life: Life): boolean {
 
 /** Its successor has started on a host that has returned lately. */
 function movesBack(life: Life, { lives, faults, undrains }: History, patience: number): boolean {
-  const mended = faults.filter(({ kind }) => pathFaults.includes(kind) || kind === 'reboot without agent');
+  // A deployment starts nothing on a host whose agent is silent, so that host has room for the app afterwards.
+  const hasLostInstance = ({ kind, host, fromMs }: Fault): boolean =>
+    silencing.includes(kind) &&
+    lives.some((each) => each.app === life.app && each.host === host && each.toMs > fromMs && each.toMs < life.toMs);
+  const mended = faults.filter(
+    (fault) => pathFaults.includes(fault.kind) || fault.kind === 'reboot without agent' || hasLostInstance(fault),
+  );
   const returns = [...undrains, ...mended.map(({ host, toMs }) => ({ host, atMs: toMs }))];
   const isRecent = (atMs: number, limitMs: number): boolean =>
     atMs <= life.toMs && life.toMs < atMs + limitMs * patience;
