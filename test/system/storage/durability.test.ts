@@ -54,15 +54,18 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
 
   step('continues unprotected without its receiver, says so, and then does not fail over', async () => {
     const { holder, receiver } = await ledger.protected();
+    // The third host would become the receiver within seconds.
+    const third = ledger.cluster.hosts.find((host) => host !== holder && host !== receiver)?.name;
+    await ledger.run(`hosts drain ${third}`);
     await ledger.underWrites(() => receiver.switchOff().then(() => ledger.resumed()));
     await expect.poll(() => ledger.status(), patiently).toContain(`The commits of ${ledger.title} are unprotected`);
-    // The third host must not become the receiver first.
     await holder.switchOff();
     await receiver.switchOn();
     await expect.poll(() => ledger.status(), patiently).toContain('does not fail over by itself');
     await holder.switchOn();
     await ledger.resumed();
     expect([(await ledger.protected()).holder.name, await ledger.missing()]).toEqual([holder.name, []]);
+    await ledger.run(`hosts undrain ${third}`);
   });
 
   step('moves, and gives a stage its data without its receiver', async () => {
