@@ -17,6 +17,9 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { Database, postgresObstacle } from './database.ts';
 
+/** A data folder in it is one level beyond the search. */
+const tooDeep = 'a/b/c/d/e/f';
+
 const obstacle = poolsObstacle() ?? missingPrograms('mke2fs') ?? postgresObstacle;
 const [volume, mebibyte] = ['shop/db', 2 ** 20];
 
@@ -137,11 +140,11 @@ describe.skipIf(skipped(obstacle === null, 'a log outside the pool', obstacle ??
       await expectRows(1);
 
       await begin();
-      host.sh(volume, 'mkdir -p a/b; mv data a/b');
+      host.sh(volume, `mkdir -p ${tooDeep}; mv data ${tooDeep}`);
       await host.snapshot(volume);
       expect((await kept())?.problem).toContain('move the database');
       expect(await host.keeper.returnLogs()).toEqual([]);
-      host.sh(volume, 'mv a/b/data .');
+      host.sh(volume, `mv ${tooDeep}/data .`);
       await host.snapshot(volume);
       expect(await kept()).not.toHaveProperty('problem');
       await expectRows(2);
@@ -150,7 +153,7 @@ describe.skipIf(skipped(obstacle === null, 'a log outside the pool', obstacle ??
     it('does not take the place of the log of another database', async () => {
       await begin();
       execFileSync('umount', [point()]);
-      host.sh(volume, 'mkdir -p a/b; mv data a/b');
+      host.sh(volume, `mkdir -p ${tooDeep}; mv data ${tooDeep}`);
       db.program('initdb', '--no-sync', '-D', 'data');
       const own = readdirSync(point());
       await expect(bindLog(host.root, host.path(volume))).rejects.toMatchObject({ code: 'missing' });
