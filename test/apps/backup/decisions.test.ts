@@ -352,10 +352,16 @@ function wiki(identity: object = {}, more: object = {}): AppState {
 
 describe('the tasks', () => {
   const target = { repository: '/mnt/b', repositoryId: 'r', cluster: 'ours', sealed: 'v2:', sinceMs: start };
-  function plan(nowMs: number, results: Record<string, Result> = {}, more: Partial<Shared> = {}, app = wiki()) {
+  function plan(
+    nowMs: number,
+    results: Record<string, Result> = {},
+    more: Partial<Shared> = {},
+    app = wiki(),
+    hasRoom = false,
+  ) {
     const shared = { target, policy: usualPolicy, requests: {}, results: new Map(Object.entries(results)), ...more };
     const state: AppsState = { apps: { wiki: app }, hosts: {}, serial: 0 };
-    return Object.fromEntries(planTasks(shared, state, nowMs).map((task) => [task.name, task]));
+    return Object.fromEntries(planTasks(shared, state, nowMs, () => hasRoom).map((task) => [task.name, task]));
   }
   const due = (tasks: Record<string, Task>) => Object.keys(tasks).filter((name) => tasks[name]?.isDue);
   const done = (atMs: number, names = ['wiki/data', 'state', 'verify', 'prune']): Record<string, Result> =>
@@ -463,6 +469,16 @@ describe('the tasks', () => {
     expect(due(plan(start + minute, failed({ isWaiting: true })))).toEqual(['wiki/data']);
     expect(due(plan(start + 5 * minute, failed()))).toEqual(['wiki/data']);
     expect(due(plan(start + 5 * hour, failed({ hasStopped: true })))).toEqual([]);
+  });
+
+  it('are repeated early only if a disk that was full has room again', () => {
+    const dueWith = (failure: object, hasRoom: boolean, afterMs = minute) =>
+      due(plan(start + afterMs, failed(failure), {}, wiki(), hasRoom));
+    expect(dueWith({ lackedRoom: true }, true)).toEqual(['wiki/data']);
+    expect(dueWith({ lackedRoom: true }, false)).toEqual([]);
+    expect(dueWith({ lackedRoom: true }, false, 5 * minute)).toEqual(['wiki/data']);
+    expect(dueWith({ lackedRoom: true, hasStopped: true }, true)).toEqual([]);
+    expect(dueWith({}, true)).toEqual([]);
   });
 
   it('are problems if they fail or are overdue', () => {

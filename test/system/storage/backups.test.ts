@@ -205,6 +205,18 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
   });
 
   if (kind === 'a folder')
+    step('are repeated as soon as a full disk has room again', async () => {
+      const folder = host.path('data/state/backups');
+      await succeed(host.exec(['mount', '-t', 'tmpfs', '-o', 'size=4k,nr_inodes=1,mode=777', 'tmpfs', folder]));
+      const { code, output } = await backups('run');
+      expect([code, output]).toEqual([1, expect.stringMatching(/notes\/data.*failed on web1: ENOSPC/)]);
+      await expect.poll(problems, patiently).toHaveLength(2);
+      await succeed(host.exec(['mount', '-o', 'remount,size=1g,nr_inodes=10k', folder]));
+      await expect.poll(problems, patiently).toEqual([]);
+      await succeed(host.exec(['umount', '--lazy', folder]));
+    });
+
+  if (kind === 'a folder')
     step('from before a reset of the cluster stay, and are reported until an operator decides', async () => {
       const [root, storage] = [host.path('data/volumes'), host.path('storage')];
       const [pool, image] = [poolFileOf(root), host.path('pool.img')];

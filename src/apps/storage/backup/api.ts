@@ -115,6 +115,8 @@ export type Failure = {
   readonly isWaiting?: true;
   /** The attempt has stopped programs, so the next one comes only with the next period. */
   readonly hasStopped?: true;
+  /** The disk of the host was nearly full, so the next attempt comes as soon as it has room. */
+  readonly lackedRoom?: true;
 };
 
 /** POST /v1/cluster-backups/policy takes some of these. `keep…` count the periods that have a backup. */

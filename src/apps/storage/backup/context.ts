@@ -1,6 +1,8 @@
 // What the tasks and the routes of backups need from the agent.
 
 import { dirname, join } from 'node:path';
+import { diskOf, reserveBytes } from '../../../base/disk-budget.ts';
+import { isPresent } from '../../../base/is-present.ts';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { Records } from '../../certificates/catalog.ts';
@@ -46,6 +48,15 @@ export function resticOptions({ settings, signal, records }: BackupContext, stal
   const state = settings()?.state;
   if (state === undefined) throw new Error('this host is not set up for apps (stellwerk setup)');
   return { workDir: join(state, 'backups'), signal, stalledMs, isReadOnly: drillOf(records) !== undefined };
+}
+
+/** Whether the disk with the files of restic has less than its reserve free. */
+export function lacksRoom({ settings }: BackupContext): boolean {
+  const state = settings()?.state;
+  // A full disk may have prevented the folder of the backups.
+  const folder = state === undefined ? undefined : [join(state, 'backups'), state].find(isPresent);
+  const disk = folder === undefined ? null : diskOf(folder);
+  return disk !== null && disk.freeBytes < reserveBytes(disk);
 }
 
 export function isRecovering({ settings }: BackupContext): boolean {

@@ -70,8 +70,13 @@ export function runOf({ policy, requests }: Shared, nowMs: number): string {
   return `${Math.floor(nowMs / policy.everyMs)} ${requests.backup ?? ''}`.trim();
 }
 
-/** Empty while backups are off, and in a drill. */
-export function planTasks(shared: Shared, state: AppsState | null, nowMs: number): readonly Task[] {
+/** Empty while backups are off, and in a drill. Only the host that performs a task knows whether its disk has room. */
+export function planTasks(
+  shared: Shared,
+  state: AppsState | null,
+  nowMs: number,
+  hasRoom = (): boolean => false,
+): readonly Task[] {
   const { target, policy, requests, results } = shared;
   if (target?.sealed == null || shared.drill !== undefined) return [];
 
@@ -91,7 +96,7 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
     const isRequested = request !== undefined && request !== result?.request;
     const record = more.keepsLog && shared.logs?.get(name);
     const log = record?.series === series && record.generation === more.volume?.generation ? record : undefined;
-    const usualMs = nextRunMs(result, { everyMs, isRequested, isChanged: version !== result?.version, nowMs });
+    const usualMs = nextRunMs(result, { everyMs, isRequested, isChanged: version !== result?.version, nowMs, hasRoom });
     const nextMs = failure === null ? Math.min(usualMs, baseDueMs(log, last)) : usualMs;
     const waitedMs = nowMs - (last?.atMs ?? Math.max(target.sinceMs, sinceMs));
     return {
@@ -150,15 +155,23 @@ export function planTasks(shared: Shared, state: AppsState | null, nowMs: number
 /** Periods begin at multiples of their length, so that the backups of all hosts are from about the same time. */
 function nextRunMs(
   result: Result | undefined,
-  of: { readonly everyMs: number; readonly isRequested: boolean; readonly isChanged: boolean; readonly nowMs: number },
+  of: {
+    readonly everyMs: number;
+    readonly isRequested: boolean;
+    readonly isChanged: boolean;
+    readonly nowMs: number;
+    readonly hasRoom: () => boolean;
+  },
 ): number {
-  const { everyMs, isRequested, isChanged, nowMs } = of;
+  const { everyMs, isRequested, isChanged, nowMs, hasRoom } = of;
   const { last, failure } = result ?? {};
   // A result from the future was written with a wrong clock.
   if (((failure ?? last)?.atMs ?? 0) > nowMs + minGraceMs) return nowMs;
   if (failure?.isWaiting) return failure.atMs + retryMs.waiting;
   if (isRequested) return nowMs;
-  if (failure !== undefined) return failure.atMs + (failure.hasStopped ? everyMs : Math.min(retryMs.failed, everyMs));
+  if (failure?.hasStopped) return failure.atMs + everyMs;
+  if (failure?.lackedRoom && hasRoom()) return failure.atMs + retryMs.waiting;
+  if (failure !== undefined) return failure.atMs + Math.min(retryMs.failed, everyMs);
   if (last === undefined) return nowMs;
   if (Object.values(last.databases ?? {}).some(({ repeats }) => repeats)) return last.atMs + retryMs.failed;
   const periodicMs = (Math.floor(last.atMs / everyMs) + 1) * everyMs;

@@ -4,7 +4,7 @@ import { errorText } from '../../../base/error-text.ts';
 import type { Success } from './api.ts';
 import { type Backup, stateSubject, viewOf } from './catalog.ts';
 import { type Comparisons, catchUp, numberBackup } from './comparison.ts';
-import { type BackupContext, inRepository, isRecovering, patienceMs, resticOptions } from './context.ts';
+import { type BackupContext, inRepository, isRecovering, lacksRoom, patienceMs, resticOptions } from './context.ts';
 import { baseOf } from './log/parts.ts';
 import { isTaskOf, planTasks, runOf, type Task } from './plan.ts';
 import { type Result, readShared, resultKey } from './records.ts';
@@ -23,7 +23,7 @@ const maxFailureLetters = 1_000;
 /** Does the next task that is due. Returns the pause until the next call, or null while backups are off. */
 export async function runNext(context: BackupContext, comparisons: Comparisons): Promise<number | null> {
   const { records, peers } = context;
-  const plan = () => planTasks(readShared(records), context.state(), Date.now());
+  const plan = () => planTasks(readShared(records), context.state(), Date.now(), () => !lacksRoom(context));
   if (plan().length === 0) return null;
   // A cluster that is being recovered is incomplete, and must not add to the backups from which it comes.
   if (isRecovering(context)) return lookMs;
@@ -150,11 +150,19 @@ async function attempt(
     const before = readShared(records).results.get(task.name);
     const { series, request } = task.stamp;
     const isWaiting = error instanceof MustWait || (isLocked(error) && !stop());
+    // The disk decides instead of the error, because restic and the keeper report a lack of space without a code.
+    const lackedRoom = lacksRoom(context);
     return {
       ...(before?.series === series && before),
       series,
       ...(request !== undefined && !isWaiting && { request }),
-      failure: { atMs: Date.now(), text, ...(isWaiting && { isWaiting }), ...stop() },
+      failure: {
+        atMs: Date.now(),
+        text,
+        ...(isWaiting && { isWaiting }),
+        ...(lackedRoom && { lackedRoom }),
+        ...stop(),
+      },
     };
   }
 }
