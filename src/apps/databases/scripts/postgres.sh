@@ -302,13 +302,22 @@ do_space() {
   free_kibibytes "$(data_folder)"
 }
 
-# Prints the nearest data folder, up to six levels deep. A base backup has no postmaster.opts, so it comes last.
+# Prints the data folder in which a server started last, as dataFolderIn of src/apps/storage/pool/log/files.ts does.
+# A base backup has no postmaster.opts, so it comes last.
 find_data() {
+  found=
   for name in postmaster.opts PG_VERSION; do
     for below in '' '/*' '/*/*' '/*/*/*' '/*/*/*/*' '/*/*/*/*/*' '/*/*/*/*/*/*'; do
       for folder in "$1"$below; do
-        [ ! -e "$folder/$name" ] || { echo "$folder" && return; }
+        [ -e "$folder/$name" ] || continue
+        # The inside of a database may hold a clone of another.
+        case $folder in "${found:-.}"/*) continue ;; esac
+        # shellcheck disable=SC3013
+        if [ -z "$found" ] || [ "$folder/$name" -nt "$found/$name" ]; then found=$folder; fi
       done
+      # The usual places of the images compete with each other.
+      case $below in '' | '/*') continue ;; esac
+      [ -z "$found" ] || { echo "$found" && return; }
     done
   done
   return 1
