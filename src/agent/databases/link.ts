@@ -33,21 +33,24 @@ export function adviseDump({ signal }: Server, error: unknown): never {
 /** Returns the name of the folder in the new volume. */
 async function cloneFormer({ cluster, app, from, to }: Work, { host, signal }: Server, label: string): Promise<string> {
   const request = { host, to: to.volumes[0] ?? '', label };
-  const { folder } = await operateUntilDone(cluster, [app, from.volumes[0] ?? '', 'clone'], request, signal);
-  if (folder === undefined) throw new Error(`${host} has named no folder`);
+  const { folder } = await operateUntilDone(cluster, [app, from.volumes[0] ?? '', 'clone'], request, signal).catch(
+    (error: unknown) => Promise.reject(error instanceof AgentUnreachable ? error : new Unfit(errorText(error))),
+  );
+  if (folder === undefined) throw new Unfit(`${host} has named no folder`);
   return folder;
 }
 
-async function fallBack({ report }: Work, server: Server, next: Installation | null, error: unknown): Promise<null> {
+async function fallBackIfUnfit(
+  { report }: Work,
+  server: Server,
+  next: Installation | null,
+  error: unknown,
+): Promise<null> {
+  if (!(error instanceof Unfit || error instanceof ToolFailure)) adviseDump(server, error);
   server.signal?.throwIfAborted();
   report.note(`pg_upgrade does not fit, so the data is dumped and loaded: ${errorText(error)}`);
   if (next !== null) await ask(server, 'unlink', [next.data]).catch((failure: unknown) => adviseDump(server, failure));
   return null;
-}
-
-function fallBackIfUnfit(work: Work, server: Server, next: Installation | null, error: unknown): Promise<null> {
-  if (!(error instanceof Unfit || error instanceof ToolFailure)) adviseDump(server, error);
-  return fallBack(work, server, next, error);
 }
 
 function requireLinkable(former: Installation, next: Installation): void {
@@ -77,9 +80,7 @@ export async function prepareLink(work: Work, fresh: Server, token: string): Pro
     next = installationIn(await ask(fresh, 'linkable'));
     requireLinkable(former, next);
     await ask(fresh, 'adopt', [next.data, former.programs], outputOf(serving, 'programs'));
-    await cloneFormer(work, fresh, `upgrade ${token} early`).catch((error: unknown) =>
-      Promise.reject(error instanceof AgentUnreachable ? error : new Unfit(errorText(error))),
-    );
+    await cloneFormer(work, fresh, `upgrade ${token} early`);
     const [space, clonedMs] = await Promise.all([ask(serving, 'space'), stampOf(fresh)]);
     return { former, next, bytes: spaceIn(space).dataBytes || 0, clonedMs };
   } catch (error) {
@@ -89,7 +90,9 @@ export async function prepareLink(work: Work, fresh: Server, token: string): Pro
 
 /** Call it while no server has the old volume. Null: it needs a dump. */
 export function cloneStopped(work: Work, idle: Server, { next }: Link, token: string): Promise<string | null> {
-  return cloneFormer(work, idle, `upgrade ${token}`).catch((error: unknown) => fallBack(work, idle, next, error));
+  return cloneFormer(work, idle, `upgrade ${token}`).catch((error: unknown) =>
+    fallBackIfUnfit(work, idle, next, error),
+  );
 }
 
 /** The app has run since `prepareLink`, and may have added a subscription or an extension. */
@@ -110,7 +113,7 @@ export async function runLink(work: Work, idle: Server, { former, next }: Link, 
     return true;
   } catch (error) {
     if (!(error instanceof ToolFailure && error.code === scriptExits.failed)) adviseDump(idle, error);
-    await fallBack(work, idle, next, error);
+    await fallBackIfUnfit(work, idle, next, error);
     return false;
   }
 }
