@@ -48,6 +48,14 @@ it('a forced leader keeps leading in any case', () => {
   expect(stepElection(leading, { kind: 'willing', willing: false }, env).state.role.kind).toBe('leader');
 });
 
+it('a forced leader leads before it has a list of peers, and after a stall', () => {
+  const forced = startElection({ ...election, forceLeader: true }, 'a', 1, env);
+  const leading = stepElection(forced, { kind: 'tick' }, env).state;
+  expect(leading.role.kind).toBe('leader');
+  const known = stepElection(leading, { kind: 'peers', peers }, env).state;
+  expect(stepElection(known, { kind: 'tick' }, { ...env, nowMs: env.nowMs + 600_000 }).state.role.kind).toBe('leader');
+});
+
 it('a host does not report a leader that it knows only from others', () => {
   const started = stepElection(startElection(election, 'a', 1, env), { kind: 'peers', peers }, env).state;
   const { state } = told(started, 'b', { kind: 'current', epoch: 3, leader: 'c' });

@@ -89,7 +89,7 @@ function timers(draft: Draft): void {
   }
   // While the only node of a cluster is stalled, no other one can take its place.
   const leadsAlone = role.kind === 'leader' && state.peers.size === 0;
-  if (!leadsAlone && !peersAreFresh(state, env.nowMs)) {
+  if (!config.forceLeader && !leadsAlone && !peersAreFresh(state, env.nowMs)) {
     restart(draft);
     return;
   }
