@@ -19,6 +19,7 @@ import {
 import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
+import { lastWorkLines } from './last-work.ts';
 
 interface ForgetOptions extends RemoteOptions {
   readonly force: boolean;
@@ -110,7 +111,13 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
       ...(isOn || state?.hosts[host]?.router !== undefined ? await keptAddressLines({ cluster }, isOn) : []),
     ];
     const failovers = answer?.before ? [] : failoverLines(held);
-    print(answer, ...doneText(node, accepted(reply) as Answer), ...runsOn, ...failovers, ...ways('removed'));
+    print(
+      answer,
+      ...doneText(node, accepted(reply) as Answer, held.length > 0),
+      ...runsOn,
+      ...failovers,
+      ...ways('removed'),
+    );
     return exits.fine;
   }
   const option = answer.danger === 'alive' ? '--force' : '--without-majority';
@@ -130,7 +137,7 @@ function runsOnText(doubled: readonly string[]): string {
     : `It may still accept writes for ${doubled.join(', ')}, which continued on another host. Switch it off now: status no longer reports this.`;
 }
 
-function doneText(node: string, answer: Answer): readonly string[] {
+function doneText(node: string, answer: Answer, listsVolumes: boolean): readonly string[] {
   const { removed, returned, untold = [], before, known, needed, expectedPeers, work } = answer;
   const later =
     untold.length === 0
@@ -152,23 +159,6 @@ function doneText(node: string, answer: Answer): readonly string[] {
     ...(expectedPeers === undefined
       ? []
       : [`--expected-peers ${expectedPeers} is set and still counts the host. Lower it on every host.`]),
-    ...(work === undefined ? [] : workText(work)),
-  ];
-}
-
-function workText({ containers, roles, folders, diverged = [] }: LastWork): readonly string[] {
-  const ran = [
-    ...diverged.map((message) => `Keep its disk until you have decided about this data: ${message}.`),
-    ...(containers === null
-      ? ['It is not known which containers ran there last.']
-      : [`Containers that ran there last: ${containers.join(', ') || 'none'}.`]),
-    ...(roles.length === 0 ? [] : [`Roles in its last schedule: ${roles.join(', ')}.`]),
-  ];
-  if (folders.length === 0) return ran;
-  return [
-    ...ran,
-    `They could write to ${folders.join(', ')}. Only the volumes of apps can have copies on other hosts; see docs/guides/recovery.md.`,
-    'On other hosts, containers that are not apps start with what is in their folders there. To fill such a folder from a backup file, run on the host that takes over:',
-    '  stellwerk hosts restore BACKUP --only FOLDER',
+    ...(work === undefined ? [] : lastWorkLines(work, listsVolumes)),
   ];
 }
