@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
@@ -555,6 +555,23 @@ it('a leader that has lost its schedule does not back up its state', async () =>
   }
   expect([await attempts(true), await attempts(false)]).toEqual([[], ['backup-result/state']]);
   expect(await attempts(false, false)).toEqual([]);
+});
+
+it('a backup whose folder cannot be read reports that failure', async () => {
+  const state = mkdtempSync(join(tmpdir(), 'backup-state-'));
+  onTestFinished(() => rmSync(state, { recursive: true }));
+  symlinkSync('backups', join(state, 'backups'));
+  const target = { repository: '/repository', repositoryId: 'r', cluster: 'ours', sealed: 'sealed', sinceMs: 0 };
+  const all = (kind: string) => new Map(kind === 'backups' ? [['target', target]] : []);
+  const setWithoutMajority = vi.fn();
+  const context = {
+    records: { all, get: () => null, setWithoutMajority },
+    peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
+    ...{ state: () => null, settings: () => ({ state }), lacksSchedule: () => false, isConfirmed: () => true },
+    ...{ signal: new AbortController().signal, log: () => {} },
+  } as never;
+  await runNext(context, new Comparisons());
+  expect(setWithoutMajority.mock.calls[0]?.[0]['backup-result/state'].failure.text).toMatch(/^on a: /);
 });
 
 it('backups wait for a failing scheduler only for 3 minutes with a leader', () => {

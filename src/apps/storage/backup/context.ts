@@ -53,10 +53,16 @@ export function resticOptions({ settings, signal, records }: BackupContext, stal
 /** Whether the disk with the files of restic has less than its reserve free. */
 export function lacksRoom({ settings }: BackupContext): boolean {
   const state = settings()?.state;
-  // A full disk may have prevented the folder of the backups.
-  const folder = state === undefined ? undefined : [join(state, 'backups'), state].find(isPresent);
-  const disk = folder === undefined ? null : diskOf(folder);
-  return disk !== null && disk.freeBytes < reserveBytes(disk);
+  if (state === undefined) return false;
+  try {
+    // A full disk may have prevented the folder of the backups.
+    const folder = join(state, 'backups');
+    const disk = diskOf(isPresent(folder) ? folder : state);
+    return disk.freeBytes < reserveBytes(disk);
+  } catch {
+    // The attempt meets the same error, and reports it.
+    return false;
+  }
 }
 
 export function isRecovering({ settings }: BackupContext): boolean {

@@ -109,8 +109,12 @@ function successOf(backup: Backup): Success {
   return { id, atMs, bytes, ...(log && { log }) };
 }
 
-async function share({ records }: BackupContext, task: Task, result: Result | null): Promise<void> {
-  if (result !== null) await records.setWithoutMajority({ [resultKey(task.name)]: result });
+/** Call it when the temporary files of the attempt are gone, so that they do not count as a full disk. */
+async function share(context: BackupContext, task: Task, result: Result | null): Promise<void> {
+  if (result === null) return;
+  // The disk decides instead of the error, because restic and the keeper report a lack of space without a code.
+  const marked = result.failure && lacksRoom(context) && { failure: { ...result.failure, lackedRoom: true } };
+  await context.records.setWithoutMajority({ [resultKey(task.name)]: { ...result, ...marked } });
 }
 
 /** Null: the agent is stopping. */
@@ -150,19 +154,11 @@ async function attempt(
     const before = readShared(records).results.get(task.name);
     const { series, request } = task.stamp;
     const isWaiting = error instanceof MustWait || (isLocked(error) && !stop());
-    // The disk decides instead of the error, because restic and the keeper report a lack of space without a code.
-    const lackedRoom = lacksRoom(context);
     return {
       ...(before?.series === series && before),
       series,
       ...(request !== undefined && !isWaiting && { request }),
-      failure: {
-        atMs: Date.now(),
-        text,
-        ...(isWaiting && { isWaiting }),
-        ...(lackedRoom && { lackedRoom }),
-        ...stop(),
-      },
+      failure: { atMs: Date.now(), text, ...(isWaiting && { isWaiting }), ...stop() },
     };
   }
 }
