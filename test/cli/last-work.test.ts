@@ -27,4 +27,5 @@ it('names the other containers of a removed host, with their roles and folders',
 it('tells a removed host without containers from one that has not reported', () => {
   const first = (containers: string[] | null) => lastWorkLines({ containers, roles: [], folders: [] }, false)[0];
   expect([first([]), first(null)]).toEqual([expect.stringContaining('none'), expect.stringContaining('not known')]);
+  expect(first([`${routerSandbox}/nginx.0`])).toBeUndefined();
 });

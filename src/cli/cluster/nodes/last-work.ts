@@ -5,19 +5,19 @@ import { appOfSandbox, reservedAppNames, routerSandbox } from '../../../apps/mod
 /** `listsVolumes`: the caller says how each volume of the host continues. */
 export function lastWorkLines(work: LastWork, listsVolumes: boolean): readonly string[] {
   const { containers, roles, folders, diverged = [] } = work;
-  const sandboxOf = (container: string): string => container.split('/', 1)[0] ?? '';
-  const apps = [...new Set(containers?.flatMap((each) => appOfSandbox(sandboxOf(each)) ?? []))];
+  const sandboxIn = (container: string): string => container.split('/', 1)[0] ?? '';
+  const apps = [...new Set(containers?.flatMap((each) => appOfSandbox(sandboxIn(each)) ?? []))];
   const others = (containers ?? []).filter(
-    (each) => appOfSandbox(sandboxOf(each)) === null && sandboxOf(each) !== routerSandbox,
+    (each) => appOfSandbox(sandboxIn(each)) === null && sandboxIn(each) !== routerSandbox,
   );
   const otherRoles = roles.filter((role) => !apps.includes(role) && !reservedAppNames.includes(role));
   const ran = [
     ...diverged.map((message) => `Keep its disk until you have decided about this data: ${message}.`),
     ...(containers === null ? ['It is not known which containers ran there last.'] : []),
     ...(apps.length === 0 ? [] : [`Apps that ran there last: ${apps.join(', ')}.`]),
-    ...(containers === null || (apps.length > 0 && others.length === 0)
-      ? []
-      : [`Containers that ran there last: ${others.join(', ') || 'none'}.`]),
+    ...(others.length > 0 || containers?.length === 0
+      ? [`Containers that ran there last: ${others.join(', ') || 'none'}.`]
+      : []),
     ...(otherRoles.length === 0 ? [] : [`Roles in its last schedule: ${otherRoles.join(', ')}.`]),
   ];
   if (folders.length === 0 || (listsVolumes && others.length === 0)) return ran;
