@@ -147,7 +147,7 @@ export function stepNode(state: NodeState, event: NodeEvent, env: Env): NodeStep
 /** Whether this node leads, and no follower can have given up on it since its last ping. */
 function isUnmissedLeader({ role, config }: ElectionState, nowMs: number): boolean {
   if (role.kind !== 'leader') return false;
-  return config.forceLeader || nowMs - (role.nextPingMs - config.heartbeatMs) < config.intervalMs[0];
+  return nowMs - (role.nextPingMs - config.heartbeatMs) < config.intervalMs[0];
 }
 
 interface Run {

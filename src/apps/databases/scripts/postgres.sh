@@ -302,8 +302,8 @@ do_space() {
   free_kibibytes "$(data_folder)"
 }
 
-# Prints the data folder in which a server started last, as dataFolderIn of src/apps/storage/pool/log/files.ts does.
-# A base backup has no postmaster.opts, so it comes last.
+# Prints the data folder in which a server started last. A base backup has no postmaster.opts, so it comes last.
+# Unlike dataFolderIn of src/apps/storage/pool/log/files.ts, it accepts a folder without pg_control, so that its test fails.
 find_data() {
   found=
   for name in postmaster.opts PG_VERSION; do
