@@ -37,7 +37,7 @@ export function outlookRows(outlook: Outlook): readonly Row[] {
   ];
 }
 
-function processLines({ host, event }: Outlook, process: ProcessForecast): readonly string[] {
+function processLines({ host, event, majority }: Outlook, process: ProcessForecast): readonly string[] {
   const { before, onHost, hosts, startsOn, missing, isInterrupted, obstacle, reasons } = process;
   const targets = [...new Set(startsOn)].join(', ');
   const staying = hosts.filter((each) => each === host).length;
@@ -57,7 +57,10 @@ function processLines({ host, event }: Outlook, process: ProcessForecast): reado
   const head = outcomes.join('; ') || `keeps running with ${counted(hosts.length, 'instance')}`;
   if (obstacle === null) return [head];
   if (obstacle === 'volume') return [`${head}, because its volume is on ${host}`];
-  if (obstacle === 'majority') return [`${head}, because the other hosts are no majority`];
+  if (obstacle === 'majority')
+    return [
+      `${head}, because ${majority.left === 0 ? 'no other host is available' : 'the other hosts are no majority'}`,
+    ];
   const cause = onHost === 0 ? 'other work needs its room, and no host takes it' : 'no other host takes it';
   return [`${head}, because ${cause}`, ...Object.entries(reasons).map(([name, reason]) => `  ${name}: ${reason}`)];
 }

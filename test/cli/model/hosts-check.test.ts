@@ -28,6 +28,11 @@ describe('stellwerk hosts check', () => {
     expect(shop.parents).toBe(before);
   });
 
+  it('does not blame other hosts in a cluster of one', async () => {
+    const { exits } = await modelCommands(await shopWith(web('a'), 1));
+    expect(await exits(1, 'hosts check h1')).toMatch(/shop\/web +stops, because no other host is available/);
+  });
+
   it('fails for work that fits nowhere, and for a host that is down or unknown', async () => {
     const shop = await full();
     const { exits } = await modelCommands(shop);
