@@ -5,8 +5,6 @@ import { hasLocalAgent } from '../../client/local-agent.ts';
 import { changeKnown } from '../remote/clusters/file.ts';
 import { afterSetup, type Formed } from '../remote/clusters/known.ts';
 
-const next = 'Next, in the folder of a project:';
-
 /** `target` is a host as the user has named it to ssh. */
 export function deployUrl(target: string, user: string): string {
   const host = target.replace(/^ssh:\/\//, '').replace(/^.*@/, '');
@@ -14,7 +12,8 @@ export function deployUrl(target: string, user: string): string {
 }
 
 /** Returns the last lines of the setup, which has succeeded even if this fails. */
-export async function rememberCluster(formed: Formed): Promise<readonly string[]> {
+export async function rememberCluster(formed: Formed, mayDeploy: boolean): Promise<readonly string[]> {
+  const next = `${mayDeploy ? 'Next' : 'When your key is allowed'}, in the folder of a project:`;
   try {
     let name = '';
     const { current } = changeKnown((before) => {

@@ -226,6 +226,6 @@ async function conclude(
     ...(allowed.steps ?? []),
     ...problems.map(({ host, message }) => `warning: ${host === null ? '' : `${host}: `}${message}`),
     ...remoteNextSteps({ hosts: hosts.sort(), leader }, domain),
-    ...(allowed.mayDeploy || allowed.steps ? await rememberCluster(formed) : []),
+    ...(allowed.mayDeploy || allowed.steps ? await rememberCluster(formed, allowed.mayDeploy) : []),
   );
 }
