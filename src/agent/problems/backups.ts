@@ -72,10 +72,10 @@ function findingsOf(name: string, { failure, isOverdue, last, obstacle }: TaskVi
   const age = last === null ? 'It has never succeeded' : `It last succeeded ${formatDuration(nowMs - last.atMs)} ago`;
   const app = name.includes('/') ? name.slice(0, name.indexOf('/')) : null;
   const common = { host: null, subject: name, ...(app !== null && { role: app, app }) };
-  if (failure !== null && !failure.isWaiting)
-    return [
-      { ...common, ...declared('backup-failed', { action, age }), message: `${title} has failed ${failure.text}` },
-    ];
+  if (failure !== null && !failure.isWaiting) {
+    const details = { action, age, awaitsRoom: failure.lackedRoom === true && !failure.hasStopped } as const;
+    return [{ ...common, ...declared('backup-failed', details), message: `${title} has failed ${failure.text}` }];
+  }
   if (!isOverdue) return [];
   const reason = obstacle ?? failure?.text;
   const message = `${title} is overdue${reason === undefined ? '' : `: ${reason}`}`;

@@ -485,6 +485,8 @@ describe('the tasks', () => {
     expect(problems(start, plan(start, failed()))).toEqual([
       'backup-failed: The backup of the volume wiki/data has failed on web2: no room',
     ]);
+    const [full] = backupFindings({ backups: { tasks: plan(start, failed({ lackedRoom: true })) }, nowMs: start });
+    expect(JSON.stringify(full)).toContain('as soon as there is room');
     expect(problems(start, plan(start, failed({ isWaiting: true })))).toEqual([]);
     expect(problems(start + 9 * hour, plan(start + 9 * hour, done(start)))).toEqual([]);
     const late = start + 10 * hour;

@@ -17,6 +17,8 @@ interface BackupTask {
   readonly action: 'run' | 'verify' | 'prune';
   /** A sentence about its last success, without the full stop. */
   readonly age: string;
+  /** It has failed on a host whose disk was nearly full, and is repeated when that has room. */
+  readonly awaitsRoom?: boolean;
 }
 
 /** Doors, nginx, instances and copies need a moment to follow a change of the schedule. */
@@ -146,8 +148,10 @@ export const appKinds = {
   }),
   'backup-failed': kind<BackupTask>({
     ...ofBackup,
-    advice: ({ age, action }) =>
-      advice`${age}. It is repeated every few minutes. Correct the cause, then try it at once with: ${stellwerk('backups', action)}`,
+    advice: ({ age, action, awaitsRoom }) =>
+      awaitsRoom
+        ? advice`${age}. The disk of that host was nearly full. It is repeated as soon as there is room; see docs/guides/full-disk.md.`
+        : advice`${age}. It is repeated every few minutes. Correct the cause, then try it at once with: ${stellwerk('backups', action)}`,
     manual: 'the last [backup](backups.md), test restore or pruning has failed',
   }),
   'backup-ahead': kind<{ readonly subject: string; readonly backup: string }>({
