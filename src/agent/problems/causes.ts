@@ -53,10 +53,16 @@ export function groupByCause<T extends Member>(all: readonly T[]): readonly Grou
   });
 }
 
-/** The blocked paths of one host have one cause. The oldest path to that host stands for it. */
+/** The blocked paths of one host have one cause. Unless a problem names it, the oldest path to that host stands for it. */
 function causesOfPaths<T extends Member>(all: readonly T[]): ReadonlyMap<T, T> {
   const causes = new Map<T, T>();
-  let left = all.filter(({ from }) => from !== undefined).sort(byExplanation);
+  const blocked = all.filter(({ from }) => from !== undefined).sort(byExplanation);
+  const named = all.filter(({ kind }) => causesOf(kind).blocksPaths).sort(byExplanation);
+  for (const path of blocked) {
+    const cause = named.find(({ host }) => host === path.host || host === path.from);
+    if (cause !== undefined) causes.set(path, cause);
+  }
+  let left = blocked.filter((each) => !causes.has(each));
   while (left.length > 0) {
     const open = left;
     const pathsOf = (end: string): readonly T[] => open.filter(({ host, from }) => host === end || from === end);

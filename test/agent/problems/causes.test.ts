@@ -35,6 +35,17 @@ describe('problems are grouped', () => {
     ]);
   });
 
+  it('under a tunnel key that two hosts have, if they are paths of these hosts', () => {
+    const path = (from: string, host: string) => member('path-blocked', { app: null, from, host });
+    const keys = ['n1', 'n5'].map((host) => member('tunnel-key-twice', { app: null, host }));
+    const groups = groupByCause([path('n3', 'n1'), path('n1', 'n2'), path('n3', 'n5'), path('n2', 'n3'), ...keys]);
+    expect(groups.map(({ cause, symptoms }) => `${cause.kind} ${cause.host}: ${symptoms.length}`)).toEqual([
+      'tunnel-key-twice n1: 2',
+      'tunnel-key-twice n5: 1',
+      'path-blocked n3: 0',
+    ]);
+  });
+
   it('under a planned absence only if they are no outage, and its alert keeps one id', () => {
     const planned = { ...gone, severity: 'warning' } as const;
     const [outage, lack] = [member('app-degraded'), member('app-degraded', { severity: 'warning' })];

@@ -47,6 +47,8 @@ export type PageName =
 export interface Causes {
   /** It reports a host that gossip has lost. */
   readonly isLoss?: true;
+  /** It explains the blocked paths to and from its host, which would otherwise blame a firewall. */
+  readonly blocksPaths?: true;
   /** It is a way in which an app fails to serve, and explains those of the same app that have a higher number. */
   readonly appFailureRank?: number;
   /** A lost host that has stopped the app explains it. */

@@ -39,6 +39,7 @@ export const networkKinds = {
   'tunnel-key-twice': kind({
     severity: 'error',
     page: 'host',
+    causes: { blocksPaths: true },
     advice: advice`Run on one of them: ${command('rm', '/etc/lithos/tunnel.key')} && ${stellwerk('setup')}`,
     manual: 'two hosts have the same key for the [tunnel](tunnel.md)',
   }),
