@@ -149,9 +149,7 @@ export const appKinds = {
   'backup-failed': kind<BackupTask>({
     ...ofBackup,
     advice: ({ age, action, awaitsRoom }) =>
-      awaitsRoom
-        ? advice`${age}. The disk of that host was nearly full. It is repeated as soon as there is room; see docs/guides/full-disk.md.`
-        : advice`${age}. It is repeated every few minutes. Correct the cause, then try it at once with: ${stellwerk('backups', action)}`,
+      advice`${age}. It is repeated every few minutes${awaitsRoom ? ', and as soon as there is room on the nearly full disk of that host' : ''}. Correct the cause, then try it at once with: ${stellwerk('backups', action)}`,
     manual: 'the last [backup](backups.md), test restore or pruning has failed',
   }),
   'backup-ahead': kind<{ readonly subject: string; readonly backup: string }>({
