@@ -7,7 +7,7 @@ import { type Alert, groupIdOf } from './alert.ts';
 export interface Patience {
   /** When it began to fire. */
   readonly first: ReadonlyMap<string, number>;
-  /** When a lost host last explained it. */
+  /** When a lost host, or a cause of blocked paths, last explained it. */
   readonly explained: ReadonlyMap<string, number>;
   /** For delivered alerts of apps: when its condition last held. */
   readonly active: ReadonlyMap<string, number>;
@@ -34,7 +34,10 @@ export interface Seen {
 }
 
 export function patienceAfter(before: Patience, { firing, active, delivered }: Seen, round: number): Patience {
-  const symptoms = groupByCause(firing).flatMap((group) => (causesOf(group.cause.kind).isLoss ? group.symptoms : []));
+  const symptoms = groupByCause(firing).flatMap((group) => {
+    const { isLoss, blocksPaths } = causesOf(group.cause.kind);
+    return isLoss || blocksPaths ? group.symptoms : [];
+  });
   // Only the leader sees most problems of apps, so their absence means nothing while there is none.
   const isLeaderless = firing.some(({ kind }) => kind === 'no-leader');
   return {

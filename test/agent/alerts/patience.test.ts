@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Alert } from '../../../src/agent/alerts/alert.ts';
-import { delaysEnd, noPatience, patienceAfter } from '../../../src/agent/alerts/patience.ts';
+import { type Alert, groupIdOf } from '../../../src/agent/alerts/alert.ts';
+import { delaysEnd, delaysStart, noPatience, patienceAfter } from '../../../src/agent/alerts/patience.ts';
 import { crash } from './examples.ts';
 
 const failedJob = crash({ kind: 'job-failing' }).alert;
@@ -15,4 +15,16 @@ function endsWithin(rounds: number, firing: readonly Alert[]): boolean {
 
 it('the alert of an app that nobody reports ends only while there is a leader', () => {
   expect([endsWithin(20, []), endsWithin(20, [noLeader])]).toEqual([true, false]);
+});
+
+it('a blocked path gets time to recover after the repair of a tunnel key', () => {
+  const key = crash({ id: 'key', kind: 'tunnel-key-twice', app: null, host: 'n1' }).alert;
+  const path = crash({ id: 'path', kind: 'path-blocked', app: null, host: 'n1', from: 'n2' }).alert;
+  let patience = noPatience;
+  const isDelayed = (firing: readonly Alert[], round: number): boolean => {
+    patience = patienceAfter(patience, { firing, active: new Set(), delivered: [] }, round);
+    return delaysStart(patience, { ...path, id: groupIdOf(path) }, round);
+  };
+  isDelayed([key, path], 0);
+  expect([isDelayed([path], 1), isDelayed([path], 12)]).toEqual([true, false]);
 });
