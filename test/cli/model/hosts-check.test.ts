@@ -29,7 +29,7 @@ describe('stellwerk hosts check', () => {
   });
 
   it('does not blame other hosts in a cluster of one', async () => {
-    const { exits } = await modelCommands(await shopWith(web('a'), 1));
+    const { exits } = await modelCommands(await shopWith(web('a', {}), 1));
     expect(await exits(1, 'hosts check h1')).toMatch(/shop\/web +stops, because no other host is available/);
   });
 
