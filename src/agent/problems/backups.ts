@@ -44,7 +44,7 @@ function logFindings(
   const message = [
     gap &&
       nowMs - (gap.toMs ?? nowMs) < gapShownMs &&
-      `The saved log of ${subject} has a gap ${gapText(gap)}, because its host lost that part or the volume before it was saved.`,
+      `The saved log of ${subject} has a gap ${gapText(gap)}. Before that part was saved, the server had reused its file, or the host had lost it.`,
     found && `The test restore found the saved log of ${subject} missing or damaged ${gapsText(found)}.`,
   ]
     .filter(Boolean)
