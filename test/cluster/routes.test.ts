@@ -226,9 +226,9 @@ test('a forced leader leads at once and shows this in its state and timeline', a
     is_stable: true,
     leader: idOf(3),
     num_votes_for_me: 1,
-    timeline: [{ role: 'none' }, { role: 'leader', leader: idOf(3), epoch: 1 }],
+    timeline: [{ role: 'leader', leader: idOf(3), epoch: 1 }],
   });
-  expect(Math.abs(Date.now() - (json.timeline[1]?.at_ms ?? 0))).toBeLessThan(60_000);
+  expect(Math.abs(Date.now() - (json.timeline[0]?.at_ms ?? 0))).toBeLessThan(60_000);
 });
 
 test('GET /v1/gossip shows joins, counts and packets', async () => {
