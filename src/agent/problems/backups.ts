@@ -44,7 +44,7 @@ function logFindings(
   const message = [
     gap &&
       nowMs - (gap.toMs ?? nowMs) < gapShownMs &&
-      `The saved log of ${subject} has a gap ${gapText(gap)}. Before that part was saved, the server had reused its file, or the host had lost it.`,
+      `The saved log of ${subject} has a gap ${gapText(gap)}. Before that part could be saved, the server reused the file, the host lost the file, or the volume was moved or restored.`,
     found && `The test restore found the saved log of ${subject} missing or damaged ${gapsText(found)}.`,
   ]
     .filter(Boolean)
@@ -73,7 +73,8 @@ function findingsOf(name: string, { failure, isOverdue, last, obstacle }: TaskVi
   const app = name.includes('/') ? name.slice(0, name.indexOf('/')) : null;
   const common = { host: null, subject: name, ...(app !== null && { role: app, app }) };
   if (failure !== null && !failure.isWaiting) {
-    const details = { action, age, awaitsRoom: failure.lackedRoom === true && !failure.hasStopped } as const;
+    const { lackedRoom = false, hasStopped = false } = failure;
+    const details = { action, age, lackedRoom, hasStopped } as const;
     return [{ ...common, ...declared('backup-failed', details), message: `${title} has failed ${failure.text}` }];
   }
   if (!isOverdue) return [];

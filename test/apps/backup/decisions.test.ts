@@ -481,12 +481,26 @@ describe('the tasks', () => {
     expect(dueWith({}, true)).toEqual([]);
   });
 
+  it.each([
+    [{}, 'The attempt is repeated every few minutes. Correct'],
+    [
+      { lackedRoom: true },
+      'was nearly full. The attempt is repeated every few minutes, and as soon as the disk has room.',
+    ],
+    [{ hasStopped: true }, 'The backup stops programs, so it is repeated only after a whole period.'],
+    [
+      { lackedRoom: true, hasStopped: true },
+      'was nearly full. The backup stops programs, so it is repeated only after',
+    ],
+  ] as const)('say when the failure %j is repeated', (failure, sentences) => {
+    const [finding] = backupFindings({ backups: { tasks: plan(start, failed(failure)) }, nowMs: start });
+    expect(JSON.stringify(finding)).toContain(sentences);
+  });
+
   it('are problems if they fail or are overdue', () => {
     expect(problems(start, plan(start, failed()))).toEqual([
       'backup-failed: The backup of the volume wiki/data has failed on web2: no room',
     ]);
-    const [full] = backupFindings({ backups: { tasks: plan(start, failed({ lackedRoom: true })) }, nowMs: start });
-    expect(JSON.stringify(full)).toContain('as soon as there is room');
     expect(problems(start, plan(start, failed({ isWaiting: true })))).toEqual([]);
     expect(problems(start + 9 * hour, plan(start + 9 * hour, done(start)))).toEqual([]);
     const late = start + 10 * hour;

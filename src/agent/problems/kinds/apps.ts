@@ -17,8 +17,16 @@ interface BackupTask {
   readonly action: 'run' | 'verify' | 'prune';
   /** A sentence about its last success, without the full stop. */
   readonly age: string;
-  /** It has failed on a host whose disk was nearly full, and is repeated when that has room. */
-  readonly awaitsRoom?: boolean;
+  /** It has failed on a host whose disk was nearly full. */
+  readonly lackedRoom?: boolean;
+  /** It has stopped programs before it failed. */
+  readonly hasStopped?: boolean;
+}
+
+function nextAttempt({ lackedRoom, hasStopped }: BackupTask): string {
+  const disk = lackedRoom ? 'The disk of that host was nearly full. ' : '';
+  if (hasStopped) return `${disk}The backup stops programs, so it is repeated only after a whole period`;
+  return `${disk}The attempt is repeated every few minutes${lackedRoom ? ', and as soon as the disk has room' : ''}`;
 }
 
 /** Doors, nginx, instances and copies need a moment to follow a change of the schedule. */
@@ -148,8 +156,8 @@ export const appKinds = {
   }),
   'backup-failed': kind<BackupTask>({
     ...ofBackup,
-    advice: ({ age, action, awaitsRoom }) =>
-      advice`${age}. It is repeated every few minutes${awaitsRoom ? ', and as soon as there is room on the nearly full disk of that host' : ''}. Correct the cause, then try it at once with: ${stellwerk('backups', action)}`,
+    advice: (task) =>
+      advice`${task.age}. ${nextAttempt(task)}. Correct the cause, then try it at once with: ${stellwerk('backups', task.action)}`,
     manual: 'the last [backup](backups.md), test restore or pruning has failed',
   }),
   'backup-ahead': kind<{ readonly subject: string; readonly backup: string }>({
