@@ -7,10 +7,15 @@ export interface ScannerHandle {
   readonly scanner: number;
 }
 
-/** The handle is valid as long as a thread holds the scanner or one opened from it. */
+/** The addon does not keep a shared scanner alive, and a thread may open the handle long after it was created. */
+const shared = new WeakMap<ScannerHandle, Scanner>();
+
+/** The handle and its copies are valid as long as a thread holds this handle, the scanner or one opened from it. */
 export function shareScanner(scanner: Scanner): ScannerHandle {
   if (!('share' in scanner)) throw new TypeError('scanner: only that of the addon can be shared');
-  return { scanner: (scanner as Scanner & { share(): number }).share() };
+  const handle = { scanner: (scanner as Scanner & { share(): number }).share() };
+  shared.set(handle, scanner);
+  return handle;
 }
 
 /**

@@ -1,7 +1,10 @@
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openScanner, shareScanner } from '../../src/native/export.ts';
@@ -59,6 +62,21 @@ describe('a scanner that several threads read', () => {
     expect(() => reader.scanOnce()).toThrow('another thread is scanning');
     expect(() => reader.restoreHistory(Buffer.alloc(0), 0)).toThrow('there were scans already');
     expect(() => openScanner({ scanner: 4_000_000_000 })).toThrow('the one to read is gone');
+  });
+
+  it('can be opened as long as its handle is held', async () => {
+    const share = () => {
+      const scanner = smallScanner();
+      scanner.scanOnce();
+      return shareScanner(scanner);
+    };
+    const handle = share();
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc')();
+    // The addon's finalizers run after the collection.
+    await setImmediate();
+    await setImmediate();
+    expect(openScanner(handle).snapshot().generation).toBe(1);
   });
 
   it('never changes earlier views, however many scans follow', () => {
