@@ -3,7 +3,14 @@
 import { appsStateOf, storageOf } from '../../../src/apps/model/state.ts';
 import { dueSnapshots } from '../../../src/apps/storage/claims.ts';
 import { isPremature } from '../../../src/apps/storage/order-plan.ts';
-import { approved, granted, leaseMs, leasesOf, votersOf } from '../../../src/apps/storage/replication/lease.ts';
+import {
+  approved,
+  granted,
+  leaseMs,
+  leasesOf,
+  proposed,
+  votersOf,
+} from '../../../src/apps/storage/replication/lease.ts';
 import type { Order } from '../../../src/apps/storage/replication/orders.ts';
 import { awaitedIdentity, cleanupOf, dueOrders, holds } from '../../../src/apps/storage/replication/plan.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
@@ -131,22 +138,30 @@ export class PoolCluster extends DataCluster {
 
   /** A host that is cut off behaves like a leader that has not noticed it. */
   #renew(machine: Machine): void {
-    const request = { hostId: machine.id, leases: leasesOf(stateOn(machine), machine.id) };
+    const leases = leasesOf(stateOn(machine), machine.id);
+    const renewals = Object.keys(leases).filter((volume) => (machine.leases.get(leases[volume]!) ?? 0) > this.bootMs);
+    const request = { hostId: machine.id, leases, renewals };
     const [leader, reached] = machine.link === 'up' ? [this.#leader, this.connected] : [machine, [machine]];
-    const vote = (voter: Machine): readonly string[] => {
+    const vote = (voter: Machine, settled: readonly string[] = []): readonly string[] => {
       const atMs = this.defects.has('votes by the wall clock') ? this.nowMs : this.bootMs;
       const volumes = approved(
         stateOn(voter),
         this.defects.has('forgets its votes') ? new Map() : voter.votes,
         request,
         atMs,
+        settled,
       );
       for (const volume of volumes) voter.votes.set(volume, { lease: request.leases[volume]!, atMs });
       return volumes;
     };
-    const own = vote(leader);
+    const volumes = proposed(stateOn(leader), request, { ballot: vote(leader), barred: [] });
     const voters = this.defects.has('needs no majority') ? 1 : votersOf(stateOn(leader)).length;
-    for (const volume of granted(own, reached.map(vote), voters))
-      machine.leases.set(request.leases[volume]!, this.bootMs + leaseMs);
+    const settled = granted(
+      volumes,
+      reached.map((each) => vote(each)),
+      voters,
+    );
+    vote(leader, settled);
+    for (const volume of settled) machine.leases.set(request.leases[volume]!, this.bootMs + leaseMs);
   }
 }

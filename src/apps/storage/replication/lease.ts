@@ -14,6 +14,13 @@ const marginMs = 5_000;
 /** The names of leases by `APP/VOLUME`. */
 export type Leases = Readonly<Record<string, string>>;
 
+export interface LeaseRequest {
+  readonly hostId: string;
+  readonly leases: Leases;
+  /** The volumes whose lease the holder still has. Version 0.4.0 neither sends nor reads it. */
+  readonly renewals?: readonly string[];
+}
+
 /** The last vote of a host for a volume. The time is that of its monotonic clock. */
 export interface Vote {
   readonly lease: string;
@@ -34,17 +41,37 @@ export function leasesOf(state: AppsState | null, hostId: string): Leases {
   return Object.fromEntries(entries);
 }
 
-/** The volumes for whose lease a host votes. It goes by its own schedule, so a lease needs a majority that knows it. */
+/**
+ * The volumes for whose lease a host votes. It goes by its own schedule, so a lease needs a majority that knows it.
+ * For the `settled` volumes, it does not wait for the end of its last vote.
+ */
 export function approved(
   state: AppsState | null,
   votes: ReadonlyMap<string, Vote>,
-  { hostId, leases }: { readonly hostId: string; readonly leases: Leases },
+  { hostId, leases }: LeaseRequest,
   nowMs: number,
+  settled: readonly string[] = [],
 ): readonly string[] {
   return Object.entries(leasesOf(state, hostId)).flatMap(([volume, lease]) => {
     const last = votes.get(volume) ?? votes.get(anyVolume);
     const isFree = last === undefined || last.lease === lease || nowMs - last.atMs >= leaseMs + leaseStopMs + marginMs;
-    return leases[volume] === lease && isFree ? volume : [];
+    return leases[volume] === lease && (isFree || settled.includes(volume)) ? volume : [];
+  });
+}
+
+/**
+ * The volumes for which the leader collects votes. The first grant of a lease needs its own vote, because hosts that have
+ * just joined could form a majority that knows nothing of the former lease. For a renewal, the leader may vote after the
+ * majority. Otherwise the lease would lapse under a restarted leader that has to wait for the end of a stored vote.
+ */
+export function proposed(
+  state: AppsState | null,
+  { hostId, leases, renewals = [] }: LeaseRequest,
+  leader: { readonly ballot: readonly string[]; readonly barred: readonly string[] },
+): readonly string[] {
+  return Object.entries(leasesOf(state, hostId)).flatMap(([volume, lease]) => {
+    const isRenewal = leases[volume] === lease && renewals.includes(volume) && !leader.barred.includes(volume);
+    return isRenewal || leader.ballot.includes(volume) ? volume : [];
   });
 }
 
@@ -62,11 +89,11 @@ export function votersOf(state: AppsState | null): readonly string[] {
   return Object.entries(state?.hosts ?? {}).map(([name, { id }]) => id ?? name);
 }
 
-/** Those of the leader's volumes that a majority has approved. `ballots` has the answer of each voter that has given one. */
+/** Those of the proposed volumes that a majority has approved. `ballots` has the answer of each voter that has given one. */
 export function granted(
-  own: readonly string[],
+  volumes: readonly string[],
   ballots: readonly (readonly string[])[],
   voters: number,
 ): readonly string[] {
-  return own.filter((volume) => 2 * ballots.filter((ballot) => ballot.includes(volume)).length > voters);
+  return volumes.filter((volume) => 2 * ballots.filter((ballot) => ballot.includes(volume)).length > voters);
 }

@@ -7,11 +7,10 @@ import type { TreeClient } from '../../../../lithos/tree/client.ts';
 import type { Peers } from '../../../../verwalter/ports.ts';
 import type { AppsState } from '../../../model/state.ts';
 import type { ReplicationClock } from '../clock.ts';
-import { baseless, granted, type Leases, leasesOf, votersOf } from '../lease.ts';
+import { baseless, granted, type LeaseRequest, type Leases, leasesOf, proposed, votersOf } from '../lease.ts';
 import {
   type HolderEffect,
   type HolderEvent,
-  type LeaseRequest,
   noLeases,
   type stepHolder,
   type stepVoter,
@@ -87,8 +86,10 @@ export class LeaseOffice {
   async #perform(effect: Exclude<HolderEffect, { readonly kind: 'rest' }>): Promise<HolderEvent> {
     const { peers, tree } = this.#options;
     try {
-      if (effect.kind === 'ask')
-        return { kind: 'granted', volumes: await this.#ask({ hostId: peers.self.id, leases: effect.leases }) };
+      if (effect.kind === 'ask') {
+        const { leases, renewals } = effect;
+        return { kind: 'granted', volumes: await this.#ask({ hostId: peers.self.id, leases, renewals }) };
+      }
       await tree().extendLeases(effect.ends);
       return { kind: 'extended', ends: effect.ends };
     } catch (error) {
@@ -112,24 +113,29 @@ export class LeaseOffice {
 
   /** It answers as soon as a majority has voted, so a lost host does not delay it. */
   async #grant(request: LeaseRequest): Promise<readonly string[]> {
-    const { peers, state } = this.#options;
-    const own = peers.leadership().role === 'leader' ? this.#vote(request) : [];
-    const voters = own.length === 0 ? [] : votersOf(state());
+    const { peers, state, released } = this.#options;
+    if (peers.leadership().role !== 'leader') return [];
+    const own = this.#vote(request);
+    const volumes = proposed(state(), request, { ballot: own, barred: baseless(state(), released) });
+    const voters = volumes.length === 0 ? [] : votersOf(state());
     const ballots: (readonly string[])[] = [];
-    const result = (): readonly string[] => granted(own, ballots, voters.length);
+    const result = (): readonly string[] => granted(volumes, ballots, voters.length);
     await new Promise<unknown>((resolve) => {
       const counted = voters.map(async (id) => {
         ballots.push(id === peers.self.id ? own : await this.#post(id, paths.vote, request, voteMs));
-        if (result().length === own.length) resolve(null);
+        if (result().length === volumes.length) resolve(null);
       });
       void Promise.allSettled(counted).then(resolve);
     });
-    return result();
+    const settled = result();
+    if (settled.every((volume) => own.includes(volume))) return settled;
+    // The stored vote of the leader holds back the next lease, also if other hosts have joined by then.
+    return this.#vote(request, settled).filter((volume) => settled.includes(volume));
   }
 
-  #vote(request: LeaseRequest): readonly string[] {
+  #vote(request: LeaseRequest, settled: readonly string[] = []): readonly string[] {
     const { steps, clock, state, votesFile, released } = this.#options;
-    const event = { schedule: state(), request, barred: baseless(state(), released) };
+    const event = { schedule: state(), request, barred: baseless(state(), released), settled };
     const { votes, store, ballot } = steps.voter(this.#votes, event, clock.nowMs());
     if (store !== null) votesFile.write(store);
     this.#votes = votes;
@@ -144,9 +150,11 @@ function route(path: string, summary: string, answer: (request: LeaseRequest) =>
     access: 'cluster',
     summary,
     async handle({ body }) {
-      const { hostId, leases } = isObject(body) ? body : {};
+      const { hostId, leases, renewals } = isObject(body) ? body : {};
       if (typeof hostId !== 'string' || !isObject(leases)) return problem(400, 'the body is {hostId, leases}');
-      return json(await answer({ hostId, leases: leases as Leases }));
+      return json(
+        await answer({ hostId, leases: leases as Leases, renewals: Array.isArray(renewals) ? renewals : [] }),
+      );
     },
   };
 }

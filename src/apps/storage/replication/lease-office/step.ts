@@ -1,11 +1,6 @@
 // Decides when a holder renews its leases, and what a voter answers and stores. ../lease.ts has the rules.
 import type { AppsState } from '../../../model/state.ts';
-import { anyVolume, approved, type Leases, leaseMs, renewMs, type Vote } from '../lease.ts';
-
-export interface LeaseRequest {
-  readonly hostId: string;
-  readonly leases: Leases;
-}
+import { anyVolume, approved, type LeaseRequest, type Leases, leaseMs, renewMs, type Vote } from '../lease.ts';
 
 /** Its times are of the boot clock. */
 export interface HolderState {
@@ -29,7 +24,7 @@ export type HolderEvent =
 
 /** The outcome of each is the next event. `rest` ends the pass; null: this host needs no lease. */
 export type HolderEffect =
-  | { readonly kind: 'ask'; readonly leases: Leases }
+  | { readonly kind: 'ask'; readonly leases: Leases; readonly renewals: readonly string[] }
   | { readonly kind: 'extend'; readonly ends: Ends }
   | { readonly kind: 'rest'; readonly ms: number | null };
 
@@ -46,7 +41,11 @@ export function stepHolder(state: HolderState, event: HolderEvent, bootMs: numbe
       const { leases } = event;
       const ends = new Map(Object.values(leases).map((name) => [name, state.ends.get(name) ?? 0]));
       const next = { ...state, leases, ends, askedAtMs: bootMs };
-      return untilRenewalMs(next, bootMs) <= 0 ? { state: next, effect: { kind: 'ask', leases } } : rest(next, bootMs);
+      if (untilRenewalMs(next, bootMs) > 0) return rest(next, bootMs);
+      const renewals = Object.entries(leases).flatMap(([volume, name]) =>
+        (ends.get(name) ?? 0) > bootMs ? volume : [],
+      );
+      return { state: next, effect: { kind: 'ask', leases, renewals } };
     }
     case 'granted': {
       // Every vote is later than the question, so the lease ends before any voter regards it as ended.
@@ -98,10 +97,13 @@ interface VoterEvent {
   readonly request: LeaseRequest;
   /** These volumes get no new lease. */
   readonly barred?: readonly string[];
+  /** A majority has just voted for the leases of these volumes, which shows that their former leases have ended. */
+  readonly settled?: readonly string[];
 }
 
-export function stepVoter(before: Votes, { schedule, request, barred = [] }: VoterEvent, nowMs: number): VoterStep {
-  const ballot = approved(schedule, before, request, nowMs).filter(
+export function stepVoter(before: Votes, event: VoterEvent, nowMs: number): VoterStep {
+  const { schedule, request, barred = [], settled = [] } = event;
+  const ballot = approved(schedule, before, request, nowMs, settled).filter(
     (volume) => !barred.includes(volume) || before.get(volume)?.lease === request.leases[volume],
   );
   const votes = new Map(before);

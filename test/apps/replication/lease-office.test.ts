@@ -1,0 +1,120 @@
+import { expect, it } from 'vitest';
+import type { AppsState } from '../../../src/apps/model/state.ts';
+import { leaseMs, renewMs } from '../../../src/apps/storage/replication/lease.ts';
+import { LeaseOffice, type LeaseOptions } from '../../../src/apps/storage/replication/lease-office/shell.ts';
+import { stepHolder, stepVoter } from '../../../src/apps/storage/replication/lease-office/step.ts';
+import type { HttpRequest } from '../../../src/http/route.ts';
+
+const ids = ['former', 'holder', 'third'];
+const machines = [...ids, 'joined'];
+
+function scheduleWith(host: string, identity: object): AppsState {
+  const data = { id: 'v1', host, host_id: host, ...identity };
+  const shop = { name: 'shop', volumes: { data: host }, identities: { data } };
+  return { hosts: Object.fromEntries(ids.map((id) => [id, { id }])), apps: { shop } } as unknown as AppsState;
+}
+
+/** The volume has failed over. Its former host has just booted, and its stored vote is for the old lease. */
+function afterFailover() {
+  const world = {
+    nowMs: 1_000,
+    leaderId: 'third',
+    down: new Set<string>(),
+    schedules: Object.fromEntries(ids.map((id) => [id, scheduleWith('holder', { lease: 'new' })])),
+    released: 0,
+    endMs: 0,
+  };
+  const offices = Object.fromEntries(machines.map((id) => [id, officeOf(id)]));
+  function officeOf(id: string): LeaseOffice {
+    return new LeaseOffice({
+      steps: { holder: stepHolder, voter: stepVoter },
+      clock: { nowMs: () => world.nowMs, bootMs: () => world.nowMs },
+      peers: {
+        self: { id },
+        members: () => machines.map((each) => ({ id: each, addr: each })),
+        leadership: () => (id === world.leaderId ? { role: 'leader' } : { role: 'follower', leaderId: world.leaderId }),
+      },
+      http: {
+        async postJson(addr: string, path: string, body: unknown) {
+          if (world.down.has(addr)) throw new Error('unreachable');
+          const route = offices[addr]!.routes.find((each) => each.path === path)!;
+          return ((await route.handle({ body } as HttpRequest)) as { json: unknown }).json;
+        },
+      },
+      state: () => world.schedules[id],
+      tree: () => ({
+        async extendLeases(ends: { new: number }) {
+          world.endMs = ends.new;
+        },
+      }),
+      votesFile: { read: () => (id === 'former' ? '{"shop/data":"old"}' : '{}'), write() {} },
+      released: () => (id === 'former' ? world.released : 0),
+      onChange() {},
+    } as unknown as LeaseOptions);
+  }
+  async function isGrantedBy(leaderId: string) {
+    world.leaderId = leaderId;
+    world.nowMs += renewMs;
+    await offices.holder!.pass();
+    return world.endMs === world.nowMs + leaseMs;
+  }
+  return { world, offices, isGrantedBy };
+}
+
+it('a leader that cannot vote yet renews a lease with the votes of a majority', async () => {
+  const { isGrantedBy } = afterFailover();
+  expect(await isGrantedBy('third')).toBe(true);
+  expect(await isGrantedBy('former')).toBe(true);
+});
+
+it('a leader that has renewed a lease grants the next one only after its end, although new hosts form a majority', async () => {
+  const { world, offices, isGrantedBy } = afterFailover();
+  for (let left = 7; left > 0; left--) await isGrantedBy('third');
+  expect(await isGrantedBy('former')).toBe(true);
+
+  const hosts = Object.fromEntries(['former', 'third', 'joined'].map((id) => [id, { id }]));
+  for (const id of Object.keys(hosts))
+    world.schedules[id] = { ...scheduleWith('third', { lease: 'next' }), hosts } as AppsState;
+  for (const [afterMs, facts] of [
+    [10_000, undefined],
+    [35_000, { next: true }],
+  ] as const) {
+    world.nowMs += afterMs;
+    await offices.third!.pass();
+    expect(offices.third!.facts()).toEqual(facts);
+  }
+});
+
+it('a lease that has lapsed waits for the vote of the leader', async () => {
+  const { world, isGrantedBy } = afterFailover();
+  expect(await isGrantedBy('third')).toBe(true);
+  world.nowMs += leaseMs;
+  expect(await isGrantedBy('former')).toBe(false);
+});
+
+it('the first grant of a lease waits for the vote of the leader', async () => {
+  const { world, isGrantedBy } = afterFailover();
+  expect(await isGrantedBy('former')).toBe(false);
+  world.nowMs += 45_000;
+  expect(await isGrantedBy('former')).toBe(true);
+});
+
+it.each<[string, (world: ReturnType<typeof afterFailover>['world']) => unknown]>([
+  ['only the holder votes', (world) => world.down.add('third')],
+  [
+    'its schedule names another holder',
+    (world) => Object.assign(world.schedules, { former: scheduleWith('third', { lease: 'next' }) }),
+  ],
+  [
+    'it has released the log on which the failover rests',
+    (world) => {
+      world.schedules.former = scheduleWith('holder', { lease: 'new', basis: { epoch: 7 } });
+      world.released = 7;
+    },
+  ],
+])('a leader that cannot vote yet renews no lease if %s', async (_, change) => {
+  const { world, isGrantedBy } = afterFailover();
+  expect(await isGrantedBy('third')).toBe(true);
+  change(world);
+  expect(await isGrantedBy('former')).toBe(false);
+});
