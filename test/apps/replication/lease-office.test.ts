@@ -15,7 +15,7 @@ function scheduleWith(host: string, identity: object): AppsState {
 }
 
 /** The volume has failed over. Its former host has just booted, and its stored vote is for the old lease. */
-function afterFailover() {
+function afterFailover(formerVotes = '{"shop/data":"old"}') {
   const world = {
     nowMs: 1_000,
     leaderId: 'third',
@@ -47,7 +47,7 @@ function afterFailover() {
           world.endMs = ends.new;
         },
       }),
-      votesFile: { read: () => (id === 'former' ? '{"shop/data":"old"}' : '{}'), write() {} },
+      votesFile: { read: () => (id === 'former' ? formerVotes : '{}'), write() {} },
       released: () => (id === 'former' ? world.released : 0),
       onChange() {},
     } as unknown as LeaseOptions);
@@ -89,6 +89,12 @@ it('a lease that has lapsed waits for the vote of the leader', async () => {
   const { world, isGrantedBy } = afterFailover();
   expect(await isGrantedBy('third')).toBe(true);
   world.nowMs += leaseMs;
+  expect(await isGrantedBy('former')).toBe(false);
+});
+
+it('a leader that cannot read its stored votes renews no lease until they have ended', async () => {
+  const { isGrantedBy } = afterFailover('{"shop/da');
+  expect(await isGrantedBy('third')).toBe(true);
   expect(await isGrantedBy('former')).toBe(false);
 });
 

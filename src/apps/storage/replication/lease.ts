@@ -55,7 +55,9 @@ export function approved(
   return Object.entries(leasesOf(state, hostId)).flatMap(([volume, lease]) => {
     const last = votes.get(volume) ?? votes.get(anyVolume);
     const isFree = last === undefined || last.lease === lease || nowMs - last.atMs >= leaseMs + leaseStopMs + marginMs;
-    return leases[volume] === lease && (isFree || settled.includes(volume)) ? volume : [];
+    // A host that has lost its votes must store none yet: after a restart, the file would pass for complete.
+    const isSettled = settled.includes(volume) && votes.has(volume);
+    return leases[volume] === lease && (isFree || isSettled) ? volume : [];
   });
 }
 

@@ -97,7 +97,7 @@ interface VoterEvent {
   readonly request: LeaseRequest;
   /** These volumes get no new lease. */
   readonly barred?: readonly string[];
-  /** A majority has just voted for the leases of these volumes, which shows that their former leases have ended. */
+  /** Their holder has a valid lease, so the former one has ended. A majority has just voted for its renewal. */
   readonly settled?: readonly string[];
 }
 
