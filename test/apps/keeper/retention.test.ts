@@ -68,6 +68,12 @@ describe('thinning', () => {
     },
   );
 
+  it('keeps a replaced copy for 30 s, because a recovery may have chosen it', () => {
+    const snapshots = [snapshot(1, 'copy', { receivedAtMs: 1 }), snapshot(2, 'copy', { receivedAtMs: hour })];
+    expect(expired({ snapshots, last: null, nowMs: hour + 29_000 })).toEqual([]);
+    expect(times(expired({ snapshots, last: null, nowMs: hour + 30_000 }))).toEqual([1]);
+  });
+
   it('keeps the end of a former generation for a week after the next has arrived', () => {
     const next = snapshot(3, 'copy', { volume: { id: 'db', generation: 2 } });
     const history = { snapshots: [snapshot(1), snapshot(2), next], last: null };

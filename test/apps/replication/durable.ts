@@ -64,8 +64,8 @@ class DurableScheduler extends Scheduler {
 
   protected override extend(name: string): Partial<VolumeState> {
     if (this.#logGeneration !== this.generation) {
-      [this.#logGeneration, this.#earlier] = [this.generation, []];
       this.#begin(undefined);
+      [this.#logGeneration, this.#earlier] = [this.generation, []];
     }
     const { replay, basis } = this.#failover ?? {};
     const log = { ...this.log, ...(this.#isStrict && { strict: true as const }) };

@@ -56,7 +56,9 @@ export class Scheduler {
   }
 
   failOver(): void {
-    const host = this.targets.find((each) => this.majority().includes(each) && completeCopyOn(each, this.generation));
+    const [host] = this.targets
+      .filter((each) => this.majority().includes(each) && completeCopyOn(each, this.generation))
+      .sort((a, b) => this.#copiedUpTo(b) - this.#copiedUpTo(a));
     if (host === undefined || !this.isSteady) return;
     this.handOver(host, completeCopyOn(host, this.generation) ?? [], 'diverged');
   }
@@ -73,6 +75,13 @@ export class Scheduler {
 
   protected majority(): readonly Host[] {
     return this.#hosts.map((host) => host.neighbours()).find((side) => 2 * side.length > this.#hosts.length) ?? [];
+  }
+
+  /** 0: it has no complete copy. */
+  #copiedUpTo(host: Host): number {
+    const [snapshot] = completeCopyOn(host, this.generation) ?? [];
+    const replicas = replicasOf(host.disk.snapshots(volumes[0])).filter((each) => each.snapshot === snapshot);
+    return Math.max(0, ...replicas.map(({ at }) => at));
   }
 
   #advance(): void {

@@ -82,6 +82,8 @@ export function expired(history: History): readonly Snapshot[] {
     // A snapshot shows the volume up to the next one, however long it was idle.
     const next = snapshots[index + 1];
     if (next === undefined) return snapshot.volume === null && isMarked(snapshot, ['import'], Number.NEGATIVE_INFINITY);
+    // The scheduler may have chosen this copy for a recovery before it heard of the next one.
+    if (next.receivedAtMs !== undefined && nowMs - next.receivedAtMs < graceMs) return false;
     return nowMs - next.atMs >= weekMs || periodOf(next.atMs, nowMs) === periodOf(atMs, nowMs);
   });
 }
