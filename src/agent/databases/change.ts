@@ -69,7 +69,8 @@ export function commandOf({ app, name }: Pick<Change, 'app' | 'name'>, isUndo = 
 }
 
 /** The output has the events of a deployment. */
-export function reportOf(context: Pick<OperationContext, 'print' | 'progress'>, { earlierMs }: Change): Report {
+export function reportOf(context: Pick<OperationContext, 'print' | 'progress' | 'formerMs'>, change: Change): Report {
+  const earlierMs = change.earlierMs + context.formerMs;
   const write = (event: object, lines: readonly string[]): void => {
     context.progress(null);
     context.print(event, ...lines);

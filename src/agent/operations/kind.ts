@@ -29,6 +29,8 @@ export interface OperationContext<Checkpoint = unknown> {
   readonly cluster: ClusterApi;
   /** The last checkpoint of a former leader, which may have done any part of that step. Null: no step has begun. */
   readonly saved: Checkpoint | null;
+  /** The time from the start of the operation until this leader has taken it over. 0: no step has begun. */
+  readonly formerMs: number;
   /** Somebody has cancelled the operation. Everything else keeps working, so that the kind can undo its work. */
   readonly signal: AbortSignal;
   /** Call it before the work of a step. It resolves when a majority has the checkpoint. The same name continues a step. */

@@ -162,7 +162,7 @@ export class Run {
 
   #context(): OperationContext {
     const { records, clock, hostname, apiFor } = this.#options;
-    const { id, by, input, checkpoint: saved } = this.operation;
+    const { id, by, input, checkpoint: saved, startedMs } = this.operation;
     const api = apiFor(this.operation);
     const claimed = async <T>(work: () => Promise<T>): Promise<T> => {
       this.#requireClaim();
@@ -178,6 +178,7 @@ export class Run {
     return {
       id,
       saved,
+      formerMs: saved === null ? 0 : Math.max(0, Math.round(clock.wallMs() - startedMs)),
       signal: this.#cancel.signal,
       cluster: {
         user: by,

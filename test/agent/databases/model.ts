@@ -88,6 +88,7 @@ export class Model extends OrderCluster {
   async operate<Input, Checkpoint>(kind: OperationKind<Input, Checkpoint>, given: Input, faults: Faults = []) {
     const [pending, abort, lines, id] = [[...faults], new AbortController(), [] as string[], `${++this.#operations}`];
     const input = kind.read(JSON.parse(JSON.stringify(given)));
+    const startedMs = this.nowMs;
     let saved: Checkpoint | null = null;
     this.effects = [];
     for (;;) {
@@ -130,7 +131,7 @@ export class Model extends OrderCluster {
         },
       };
       const context: OperationContext<Checkpoint> = {
-        ...{ id, cluster, saved, signal: abort.signal, progress() {} },
+        ...{ id, cluster, saved, formerMs: this.nowMs - startedMs, signal: abort.signal, progress() {} },
         step: (name, checkpoint) =>
           led(() => {
             saved = JSON.parse(JSON.stringify(checkpoint));

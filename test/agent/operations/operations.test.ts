@@ -73,6 +73,21 @@ describe('an operation', () => {
     expect(ada.lines).toEqual(['h1 after null', 'h2 after half']);
   });
 
+  it('tells a new leader for how long it has run', async () => {
+    const times: number[] = [];
+    const { start, states, elect } = withKind(async (context) => {
+      await context.step('copy', 'half');
+      await clockOf(context.cluster).sleep(50);
+      times.push(context.formerMs);
+      return waitFor(context, () => context.saved !== null);
+    });
+    await start();
+    await expect.poll(() => times, soon).toEqual([0]);
+    elect('h2');
+    await expect.poll(states, soon).toEqual(['done']);
+    expect(times[1]).toBeGreaterThan(0);
+  });
+
   it('changes nothing on a host that wrongly believes that it still leads', async () => {
     let [isThawed, failure] = [false, null as unknown];
     const { start, states, world, elect, changes, hosts } = withKind(async (context) => {

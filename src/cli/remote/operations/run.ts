@@ -169,7 +169,7 @@ function runHere<Input, Checkpoint>(
   const display = displayOf(session, options);
   const abort = new AbortController();
   const context: OperationContext<Checkpoint> = {
-    ...{ ...display, id, cluster, saved: null, signal: abort.signal },
+    ...{ ...display, id, cluster, saved: null, formerMs: 0, signal: abort.signal },
     step: async () => display.progress(null),
     exec: (place, argv) => startProgram(cluster, place, argv),
   };
