@@ -1,6 +1,7 @@
 // The words for an update, in the timeline and in notifications. Both must agree on what it was and who did it.
 
 import { uncommittedText } from '../../apps/model/process-text.ts';
+import { failedVerdict } from '../../apps/model/progress.ts';
 import type { AppState, UpdateState } from '../../apps/model/state.ts';
 import { rollsBack } from '../../apps/model/view.ts';
 import { formatDuration } from '../../base/durations.ts';
@@ -36,17 +37,18 @@ export function updateWords(app: AppState, update: UpdateState): UpdateWords {
     by,
     begin: isRollback ? `Rollback ${way}` : `Deployment of r${release}${added?.note ? ` (${added.note})` : ''}`,
     end: endText(update),
-    announcement: `${app.name} ${outcome === 'failed' ? notDeployed(release, failure?.text ?? 'unknown reason') : success}`,
+    announcement: `${app.name} ${outcome === 'failed' ? failureText(update, failure?.text ?? 'unknown reason') : success}`,
   };
 }
 
-function endText({ release, since, entered, outcome, failure, successor }: UpdateState): string | null {
-  if (failure !== undefined) return notDeployed(release, failure.text);
+function endText(update: UpdateState): string | null {
+  const { release, since, entered, outcome, failure, successor } = update;
+  if (failure !== undefined) return failureText(update, failure.text);
   if (outcome === 'running') return null;
   if (outcome === 'done') return `r${release} serves after ${formatDuration(entered - since)}`;
-  return notDeployed(release, `r${successor?.release} has replaced it`);
+  return failureText({ release }, `r${successor?.release} has replaced it`);
 }
 
-function notDeployed(release: number, reason: string): string {
-  return `r${release} was not deployed: ${reason}`;
+function failureText({ release, with_data }: Pick<UpdateState, 'release' | 'with_data'>, reason: string): string {
+  return `${failedVerdict({ release, ...(with_data && { isFinal: true }) })}: ${reason}`;
 }

@@ -553,6 +553,8 @@ export interface UpdateView {
   /** The release that served when the update began. Version 0.2.0 omits it. */
   readonly from?: number;
   readonly isRollback?: true;
+  /** The data has changed for this release, so it stays the current one even if it fails. */
+  readonly isFinal?: true;
   /** `failed` is set when the previous release serves alone again. */
   readonly outcome: 'running' | 'done' | 'failed' | 'superseded';
   readonly steps: readonly UpdateStep[];

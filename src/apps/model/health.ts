@@ -45,7 +45,10 @@ function scheduledState(app: AppView): State {
   const [update] = app.updates;
   if (app.removing) return { tone: 'idle', text: 'being removed' };
   if (update?.outcome === 'running')
-    return { tone: 'warn', text: `${update.failure === null ? 'deploying' : 'taking back'} r${update.release}` };
+    return {
+      tone: 'warn',
+      text: `${update.failure === null || update.isFinal ? 'deploying' : 'taking back'} r${update.release}`,
+    };
   if (app.standby?.runsNowhere) return { tone: 'bad', text: 'runs in no site' };
   if (app.standby?.role === 'standby' && !app.standby.isHeard)
     return { tone: 'warn', text: `standby, no report from ${app.standby.site}` };

@@ -28,6 +28,11 @@ export function updateIn(
   return { id: expected.update, release: expected.release, outcome: 'superseded', steps: [], failure: null, successor };
 }
 
+/** What has become of a release whose update has failed. */
+export function failedVerdict({ release, isFinal }: Pick<UpdateView, 'release' | 'isFinal'>): string {
+  return isFinal ? `r${release} has failed, but stays the current release` : `r${release} was not deployed`;
+}
+
 /** For a release that is based on the serving one. It would cancel an update, and the scheduler would refuse the other cases. */
 export function notIdleText({ name, updates, lock, stopped, standby }: AppView): string | null {
   if (updates[0]?.outcome === 'running')

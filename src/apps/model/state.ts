@@ -303,7 +303,7 @@ export interface KeptRelease {
   readonly left?: { readonly to: number; readonly at: number; readonly snapshots: Table<string> };
 }
 
-export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor' | 'isRollback'> {
+export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor' | 'isRollback' | 'isFinal'> {
   /** It runs `prepare` and watches one instance first. */
   readonly careful: boolean;
   readonly since: number;

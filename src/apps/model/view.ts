@@ -142,6 +142,7 @@ function updateView(app: AppState, update: UpdateState): UpdateView {
     release,
     ...(from !== undefined && { from }),
     ...(rollsBack(app, update) && { isRollback: true }),
+    ...(update.with_data && { isFinal: true }),
     outcome,
     steps,
     failure,

@@ -6,6 +6,7 @@ import { instancesText } from '../../apps/model/autoscale.ts';
 import { healthOf } from '../../apps/model/health.ts';
 import { checkAnswerLines, shortfallLines } from '../../apps/model/process-notes.ts';
 import { readyText, releaseStateText, shownTraffic, uncommittedText } from '../../apps/model/process-text.ts';
+import { failedVerdict } from '../../apps/model/progress.ts';
 import { scalingNotes } from '../../apps/model/scaling-view.ts';
 import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { isKeptStopped, isNotable, standbyText } from '../../apps/model/standby-view.ts';
@@ -95,7 +96,7 @@ export function notesOf(app: AppView, now: number): readonly string[] {
         .join('; ')}`,
     update?.outcome === 'running' &&
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
-    update?.failure && `r${update.release} was not deployed: ${update.failure.text}`,
+    update?.failure && `${failedVerdict(update)}: ${update.failure.text}`,
     ...app.certificates
       .filter(({ notAfter, problem, code }) => (notAfter === null ? !isAcmeOff({ problem, code }) : problem !== null))
       .map(certificateText),

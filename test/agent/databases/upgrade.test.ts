@@ -166,6 +166,22 @@ describe('an upgrade', () => {
     });
   });
 
+  it('does not claim that the release was not deployed if the app fails after the switch', async () => {
+    const { run } = await start('bad');
+    const { output } = await run();
+    expect(output).toContain('r2 has failed, but stays the current release');
+    expect(output).not.toMatch(/not deployed|serves alone again|restored/);
+  });
+
+  it('counts the time under a former leader', async () => {
+    const { model, run } = await start();
+    const { output } = await run([
+      ['step switch', () => model.pass(60)],
+      ['step switch', 'depose'],
+    ]);
+    expect(Number(/Serves after ([\d.]+) s/.exec(output)?.[1])).toBeGreaterThanOrEqual(60);
+  });
+
   it('keeps the old volume while only that has a copy', async () => {
     const { run } = await start();
     expect(await run([], { isProtected: true })).toMatchObject({ code: 0, outcome: 'pg18 web; db-17 db-18' });

@@ -14,6 +14,7 @@ import { hintsFor } from '../../model/hints.ts';
 import { type LogAnswer, type LogLine, maxLines } from '../../model/logs.ts';
 import { checkAnswerLines, unplacedLines } from '../../model/process-notes.ts';
 import { programIn } from '../../model/programs.ts';
+import { failedVerdict } from '../../model/progress.ts';
 import type { Release } from '../../model/release.ts';
 import { isRepeated } from '../../model/steps.ts';
 import { fetchedOrNull, patiently } from '../cluster/requests.ts';
@@ -121,7 +122,7 @@ export class UpdatePrinter {
   /** Returns the exit code. */
   async result(
     view: AppView,
-    { release, outcome, failure, successor, isRollback }: UpdateView,
+    { release, outcome, failure, successor, isRollback, isFinal }: UpdateView,
     warningsFor?: WarningsFor,
     isStrict = false,
   ): Promise<number> {
@@ -142,7 +143,7 @@ export class UpdatePrinter {
       end(`${serves} after ${formatSeconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }
-    const verdict = `r${release} was not deployed`;
+    const verdict = failedVerdict({ release, ...(isFinal && successor === null && { isFinal }) });
     if (failure?.container !== undefined && isMisfit(failure.cause)) {
       // The server has started well, so its log explains nothing.
       await this.#printHints(release, { ...failure, container: failure.container }, []);

@@ -205,6 +205,7 @@ function phases.back(round, app, update)
     if instance.since >= update.entered and not (instance.ready or instance.leaving or instance.kind) then is_done = false end
   end
   local state = is_done and 'r%d serves alone again' or 'r%d is not fully restored yet'
+  if update.with_data then state = 'r%d stays, because the data has changed for it' end
   show(update, 'back', app.release and state:format(app.release) or 'no earlier release exists')
   return (is_done or round:reached(update.entered + back_ms + verdict.longest_stop_ms(app))) and finish(round, app, update, 'failed')
 end

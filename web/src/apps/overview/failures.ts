@@ -3,6 +3,7 @@ import { processOf } from '../../../../src/apps/model/failed-run.ts';
 import { isFailure } from '../../../../src/apps/model/job-state.ts';
 import { hasFailed, runName } from '../../../../src/apps/model/job-view.ts';
 import { sandboxOf } from '../../../../src/apps/model/names.ts';
+import { failedVerdict } from '../../../../src/apps/model/progress.ts';
 import { type Cause, isProgramEnd } from '../../../../src/base/codes.ts';
 
 /** Something that has failed, and the container whose output may explain it. */
@@ -47,7 +48,7 @@ function ofUpdate({ updates: [update], release: serving }: AppView): readonly Fa
   const name = processOf({ container: failure.container ?? '' });
   // The text of this step does not name it.
   const text = name === 'prepare' ? `prepare ${failure.text}` : failure.text;
-  const title = `r${release} was not deployed`;
+  const title = failedVerdict(update);
   return [{ ...failure, text, name, release, title, isBroken: serving === null, hasEnded: outcome !== 'running' }];
 }
 

@@ -60,10 +60,10 @@ export function lastChangeOf(
   const [name, isBack] = [`r${update.release}`, update.isRollback];
   const [tone, text] = (
     {
-      running: ['warn', `${update.failure === null ? 'Deploying' : 'Taking back'} ${name}`],
+      running: ['warn', `${update.failure === null || update.isFinal ? 'Deploying' : 'Taking back'} ${name}`],
       done: ['good', `${isBack ? 'Rolled back to' : 'Deployed'} ${name}`],
-      // The former release still serves.
-      failed: [app.release === null ? 'bad' : 'warn', `${name} has failed`],
+      // Otherwise the former release still serves.
+      failed: [app.release === null || update.isFinal ? 'bad' : 'warn', `${name} has failed`],
       superseded: ['idle', `${name} was cancelled`],
     } as const
   )[update.outcome];
