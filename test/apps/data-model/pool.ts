@@ -9,7 +9,7 @@ import {
   type Snapshot,
   type SnapshotReason,
 } from '../../../src/apps/storage/pool/api.ts';
-import { expired } from '../../../src/apps/storage/pool/retention.ts';
+import { expired, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
 import { coveredSnapshots, coversFolder, removedSnapshots } from '../../../src/apps/storage/pool/scope.ts';
 import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
 import type { VolumeCopy } from '../../../src/lithos/volumes/record.ts';
@@ -83,7 +83,9 @@ export class Pool {
   }
 
   release(volume: string, isReleased: (owner: string) => boolean): void {
-    for (const each of this.of(volume)) each.holds = each.holds.filter((owner) => !isReleased(owner));
+    for (const each of this.of(volume))
+      for (const owner of each.holds.filter(isReleased))
+        Object.assign(each, withoutHold(each, owner, this.#world.nowMs));
   }
 
   discard(volume: string, ids: readonly string[]): void {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Snapshot, SnapshotReason } from '../../../src/apps/storage/pool/api.ts';
-import { expendable, expired, type History, weekMs } from '../../../src/apps/storage/pool/retention.ts';
+import { expendable, expired, type History, weekMs, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
 import { growthOf } from '../../../src/apps/storage/pool/space.ts';
 
 const [minute, hour, gibibyte] = [60_000, 3_600_000, 2 ** 30];
@@ -68,8 +68,12 @@ describe('thinning', () => {
     },
   );
 
-  it('keeps a replaced copy for 30 s, because a recovery may have chosen it', () => {
-    const snapshots = [snapshot(1, 'copy', { receivedAtMs: 1 }), snapshot(2, 'copy', { receivedAtMs: hour })];
+  it.each([
+    ['with the next one', hour],
+    ['by a set whose other volumes have arrived late', 2],
+  ])('keeps a copy for 30 s after it was replaced %s, because a recovery may have chosen it', (_, receivedAtMs) => {
+    const former = snapshot(1, 'copy', { receivedAtMs: 1, holds: ['copy 1'] });
+    const snapshots = [withoutHold(former, 'copy 1', hour), snapshot(2, 'copy', { receivedAtMs })];
     expect(expired({ snapshots, last: null, nowMs: hour + 29_000 })).toEqual([]);
     expect(times(expired({ snapshots, last: null, nowMs: hour + 30_000 }))).toEqual([1]);
   });

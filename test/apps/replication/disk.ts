@@ -10,7 +10,7 @@ import {
   type SnapshotReason,
 } from '../../../src/apps/storage/pool/api.ts';
 import { nextLineage } from '../../../src/apps/storage/pool/lineage.ts';
-import { expendable, expired } from '../../../src/apps/storage/pool/retention.ts';
+import { expendable, expired, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
 import { marked } from '../../../src/apps/storage/pool/take.ts';
 import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
 import type { VolumeIdentity } from '../../../src/lithos/volumes/record.ts';
@@ -144,8 +144,9 @@ export class Disk {
     const next = this.snapshots(volume).map((each) => {
       if (each.holds.includes(owner) === ids.includes(each.id)) return each;
       this.needRoom();
-      const holds = ids.includes(each.id) ? [...each.holds, owner] : each.holds.filter((other) => other !== owner);
-      return { ...each, holds };
+      return ids.includes(each.id)
+        ? { ...each, holds: [...each.holds, owner] }
+        : withoutHold(each, owner, this.#wallMs());
     });
     this.#snapshots.set(volume, next);
     for (const { snapshot, generation, at } of replicasOf(wanted)) {

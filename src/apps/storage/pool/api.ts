@@ -91,6 +91,8 @@ export interface Snapshot extends SnapshotMeta {
   readonly holds: readonly string[];
   /** Set if it came by `receive` or `import`. */
   readonly receivedAtMs?: number;
+  /** When a hold of such a snapshot last ended. */
+  readonly releasedAtMs?: number;
   /** Set if its volume was removed. It is deleted a week later. */
   readonly removedAtMs?: number;
   /** The first of the files that this host is known to be unable to read. Never empty. */

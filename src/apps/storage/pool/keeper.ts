@@ -18,6 +18,7 @@ import { sendLog } from './log/send.ts';
 import { promote, remove, rename, renameWithin, retire, unremove } from './promote.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
 import { metaFields } from './requests.ts';
+import { withoutHold } from './retention.ts';
 import { Scrubber } from './scrub.ts';
 import { shrinker } from './shrink.ts';
 import { surveyor } from './survey.ts';
@@ -85,7 +86,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
         if (!snapshot.holds.includes(owner)) store.write(volume, { ...snapshot, holds: [...snapshot.holds, owner] });
       for (const snapshot of store.snapshots(volume)) {
         if (snapshot.holds.includes(owner) && !ids.includes(snapshot.id))
-          store.write(volume, { ...snapshot, holds: snapshot.holds.filter((each) => each !== owner) });
+          store.write(volume, withoutHold(snapshot, owner, host.nowMs()));
       }
     });
 

@@ -71,19 +71,23 @@ function periodOf(atMs: number, nowMs: number): string {
   return `${periodMs} ${Math.floor(atMs / periodMs)}`;
 }
 
+/** The scheduler may have chosen a copy for a recovery before it heard of the next one, so the grace of a copy begins again. */
+export function withoutHold<T extends Snapshot>(snapshot: T, owner: string, nowMs: number): T {
+  const holds = snapshot.holds.filter((each) => each !== owner);
+  return { ...snapshot, holds, ...(snapshot.receivedAtMs !== undefined && { releasedAtMs: nowMs }) };
+}
+
 /** The snapshots that are due for deletion. */
 export function expired(history: History): readonly Snapshot[] {
   const { snapshots, last, nowMs } = history;
   return snapshots.filter((snapshot, index) => {
-    const { id, atMs, removedAtMs, receivedAtMs = atMs } = snapshot;
+    const { id, atMs, removedAtMs, receivedAtMs = atMs, releasedAtMs = receivedAtMs } = snapshot;
     if (isProtected(snapshot, history)) return false;
     if (removedAtMs !== undefined && nowMs - removedAtMs >= weekMs) return true;
-    if (id === last || nowMs - receivedAtMs < graceMs || isMarked(snapshot, landmarks, nowMs - weekMs)) return false;
+    if (id === last || nowMs - releasedAtMs < graceMs || isMarked(snapshot, landmarks, nowMs - weekMs)) return false;
     // A snapshot shows the volume up to the next one, however long it was idle.
     const next = snapshots[index + 1];
     if (next === undefined) return snapshot.volume === null && isMarked(snapshot, ['import'], Number.NEGATIVE_INFINITY);
-    // The scheduler may have chosen this copy for a recovery before it heard of the next one.
-    if (next.receivedAtMs !== undefined && nowMs - next.receivedAtMs < graceMs) return false;
     return nowMs - next.atMs >= weekMs || periodOf(next.atMs, nowMs) === periodOf(atMs, nowMs);
   });
 }
