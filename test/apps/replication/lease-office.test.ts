@@ -24,6 +24,7 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
     released: 0,
     endMs: 0,
   };
+  const votes: Record<string, string> = { former: formerVotes };
   const offices = Object.fromEntries(machines.map((id) => [id, officeOf(id)]));
   function officeOf(id: string): LeaseOffice {
     return new LeaseOffice({
@@ -47,7 +48,7 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
           world.endMs = ends.new;
         },
       }),
-      votesFile: { read: () => (id === 'former' ? formerVotes : '{}'), write() {} },
+      votesFile: { read: () => votes[id] ?? '{}', write: (text: string) => Object.assign(votes, { [id]: text }) },
       released: () => (id === 'former' ? world.released : 0),
       onChange() {},
     } as unknown as LeaseOptions);
@@ -58,13 +59,15 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
     await offices.holder!.pass();
     return world.endMs === world.nowMs + leaseMs;
   }
-  return { world, offices, isGrantedBy };
+  return { world, votes, offices, isGrantedBy };
 }
 
-it('a leader that cannot vote yet renews a lease with the votes of a majority', async () => {
-  const { isGrantedBy } = afterFailover();
+it('a leader that cannot vote yet renews a lease with the votes of a majority, and stores its own', async () => {
+  const { votes, isGrantedBy } = afterFailover();
   expect(await isGrantedBy('third')).toBe(true);
+  expect(JSON.parse(votes.former!)).toEqual({ 'shop/data': 'old' });
   expect(await isGrantedBy('former')).toBe(true);
+  expect(JSON.parse(votes.former!)).toEqual({ 'shop/data': 'new' });
 });
 
 it('a leader that has renewed a lease grants the next one only after its end, although new hosts form a majority', async () => {
@@ -96,6 +99,8 @@ it('a leader that cannot read its stored votes renews no lease until they have e
   const { isGrantedBy } = afterFailover('{"shop/da');
   expect(await isGrantedBy('third')).toBe(true);
   expect(await isGrantedBy('former')).toBe(false);
+  for (let left = 7; left > 0; left--) await isGrantedBy('third');
+  expect(await isGrantedBy('former')).toBe(true);
 });
 
 it('the first grant of a lease waits for the vote of the leader', async () => {

@@ -310,7 +310,7 @@ find_data() {
     for below in '' '/*' '/*/*' '/*/*/*' '/*/*/*/*' '/*/*/*/*/*' '/*/*/*/*/*/*'; do
       for folder in "$1"$below; do
         [ -e "$folder/$name" ] || continue
-        # The inside of a database may hold a clone of another.
+        # As in dataFolderIn, a data folder wins over one inside it, even if that has started later.
         case $folder in "${found:-.}"/*) continue ;; esac
         # shellcheck disable=SC3013
         if [ -z "$found" ] || [ "$folder/$name" -nt "$found/$name" ]; then found=$folder; fi
