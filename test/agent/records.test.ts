@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -208,6 +208,17 @@ describe('a change', () => {
     breakDisk(folders[0]);
     await expect(all[0]?.set({ 'people/bob': 1 })).rejects.toThrow('nothing was changed');
     expect(valuesOf(all)).toEqual([null, null, null]);
+  });
+
+  test('that reports a result takes effect although this node cannot store it, and is stored later', async () => {
+    const { all, folders } = nodes(3);
+    breakDisk(folders[0]);
+    await all[0]?.report({ 'people/bob': 1 });
+    expect(valuesOf(all)).toEqual([1, 1, 1]);
+    expect(all[0]?.facts().unstored?.reason).toContain('EISDIR');
+    rmSync(join(folders[0] ?? '', 'records.json.new'), { recursive: true });
+    await untilPasses(() => expect(all[0]?.facts().unstored).toBe(null));
+    expect(readFileSync(join(folders[0] ?? '', 'records.json'), 'utf8')).toContain('people/bob');
   });
 
   test('is not confirmed by a host that cannot store it, which reports that and stores it later', async () => {

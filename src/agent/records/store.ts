@@ -47,6 +47,8 @@ export interface RecordStore {
   hasCompared(): boolean;
   /** Like `set`, but this node's disk is enough. For changes that are needed to regain a majority, or cannot be repeated. */
   setWithoutMajority(changes: Changes): Promise<readonly string[]>;
+  /** Like `setWithoutMajority`, for the result of work that is done. It takes effect even on a full disk, and is stored later. */
+  report(changes: Changes): Promise<void>;
   /**
    * Gives the values another form with the same meaning. It never overwrites a concurrent change. Resolves once all nodes
    * have all records, and rejects with a RequestFailure otherwise.
@@ -185,15 +187,28 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     await send(addr, newerThan(theirs, [...records.values()]) ?? []);
   }
 
-  function storeChanges(changes: Changes): Promise<readonly SharedRecord[]> {
-    return store((present) => {
-      const next = new Map(present);
-      return Object.entries(changes).map(([key, value]) => {
-        const record = newRecord(keys, next, key, value, nowMs());
-        next.set(key, record);
-        return record;
-      });
+  function recordsOf(changes: Changes): readonly SharedRecord[] {
+    const next = new Map(records);
+    return Object.entries(changes).map(([key, value]) => {
+      const record = newRecord(keys, next, key, value, nowMs());
+      next.set(key, record);
+      return record;
     });
+  }
+
+  function storeChanges(changes: Changes): Promise<readonly SharedRecord[]> {
+    return store(() => recordsOf(changes));
+  }
+
+  async function report(changes: Changes): Promise<void> {
+    const made = await inTurn(() => {
+      const news = recordsOf(changes);
+      isAhead = true;
+      take(news);
+      return news;
+    });
+    await catchUp();
+    await spread(made, []);
   }
 
   /** `reached` get the records even if gossip still considers them dead. It waits for `enough` answers, or else for all. */
@@ -297,6 +312,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     advance,
     hasCompared: () => hasCompared,
     rewrite,
+    report,
     setWithoutMajority: async (changes) => (await spread(await storeChanges(changes), [])).missing,
     version: (kind, prefix) => newestOf(records, kind, prefix),
     exchange: compareWith,

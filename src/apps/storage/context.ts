@@ -8,11 +8,11 @@ import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { AuditLog } from '../../verwalter/log/audit-log.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
-import type { Records } from '../certificates/catalog.ts';
 import type { Lender } from '../host/borrowed-image.ts';
 import type { AppFacts } from '../host/facts.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { AppsState } from '../model/state.ts';
+import type { BackupContext } from './backup/context.ts';
 import type { DatabaseTrial } from './backup/database-trial.ts';
 import type { Keeper } from './pool/api.ts';
 
@@ -21,7 +21,7 @@ export interface StorageOptions {
   readonly verwalter: Verwalter;
   readonly cluster: Cluster;
   readonly sync: Sync;
-  readonly records: Records & { onChange(listener: () => void): () => void };
+  readonly records: BackupContext['records'];
   readonly http: PeerClient;
   readonly connector: PeerConnector | undefined;
   readonly tree: { readonly client: () => TreeClient };

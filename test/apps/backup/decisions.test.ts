@@ -549,7 +549,7 @@ it('a leader that has lost its schedule does not back up its state', async () =>
     const set = async (values: object) => void results.push(...Object.keys(values));
     const all = (kind: string) => new Map(kind === 'backups' ? [['target', target]] : []);
     const context = {
-      records: { all, get: () => null, set, setWithoutMajority: set },
+      records: { all, get: () => null, set, report: set },
       peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
       ...{
         state: () => null,
@@ -579,15 +579,48 @@ it('a backup whose folder cannot be read reports that failure', async () => {
   symlinkSync('backups', join(state, 'backups'));
   const target = { repository: '/repository', repositoryId: 'r', cluster: 'ours', sealed: 'sealed', sinceMs: 0 };
   const all = (kind: string) => new Map(kind === 'backups' ? [['target', target]] : []);
-  const setWithoutMajority = vi.fn();
+  const report = vi.fn();
   const context = {
-    records: { all, get: () => null, setWithoutMajority },
+    records: { all, get: () => null, report },
     peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
     ...{ state: () => null, settings: () => ({ state }), lacksSchedule: () => false, isConfirmed: () => true },
     ...{ signal: new AbortController().signal, log: () => {} },
   } as never;
   await runNext(context, new Comparisons());
-  expect(setWithoutMajority.mock.calls[0]?.[0]['backup-result/state'].failure.text).toMatch(/^on a: /);
+  expect(report.mock.calls[0]?.[0]['backup-result/state'].failure.text).toMatch(/^on a: /);
+});
+
+it('a backup that fills the disk by itself is repeated early only once', async () => {
+  const roomy = mkdtempSync(join(tmpdir(), 'backup-state-'));
+  onTestFinished(() => rmSync(roomy, { recursive: true }));
+  vi.useFakeTimers({ toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const target = { repository: '/repository', repositoryId: 'r', cluster: 'ours', sealed: 'sealed', sinceMs: 0 };
+  const stored: Record<string, Map<string, unknown>> = { backups: new Map([['target', target]]) };
+  let [state, attempts] = [roomy, 0];
+  const context = {
+    records: {
+      all: (kind: string) => stored[kind] ?? new Map(),
+      get: () => null,
+      report(changes: Record<string, unknown>) {
+        stored['backup-result'] = new Map([['state', changes['backup-result/state']]]);
+        state = roomy;
+      },
+    },
+    peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
+    ...{ state: () => null, settings: () => ({ state }), lacksSchedule: () => false, isConfirmed: () => true },
+    ...{ signal: new AbortController().signal, log: () => {} },
+    // Each attempt opens this file. /proc has no free space.
+    get secretsKeyFile() {
+      [state, attempts] = ['/proc', attempts + 1];
+      return join(roomy, 'missing');
+    },
+  } as never;
+  for (let ms = 0; ms < 4 * minute; ms += 30_000) {
+    await runNext(context, { run: async () => [] } as never);
+    vi.advanceTimersByTime(30_000);
+  }
+  expect(attempts).toBe(2);
 });
 
 it('backups wait for a failing scheduler only for 3 minutes with a leader', () => {

@@ -1,7 +1,16 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { chmodSync, createWriteStream, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  createWriteStream,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -207,10 +216,14 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
   if (kind === 'a folder')
     step('are repeated as soon as a full disk has room again', async () => {
       const folder = host.path('data/state/backups');
+      // On a full disk, the host cannot store the result either.
+      const obstacle = host.path('storage/records.json.new');
+      mkdirSync(obstacle);
       await succeed(host.exec(['mount', '-t', 'tmpfs', '-o', 'size=4k,nr_inodes=1,mode=777', 'tmpfs', folder]));
       const { code, output } = await backups('run');
       expect([code, output]).toEqual([1, expect.stringMatching(/notes\/data.*failed on web1: ENOSPC/)]);
       await expect.poll(problems, patiently).toHaveLength(2);
+      rmSync(obstacle, { recursive: true });
       await succeed(host.exec(['mount', '-o', 'remount,size=1g,nr_inodes=10k', folder]));
       await expect.poll(problems, patiently).toEqual([]);
       await succeed(host.exec(['umount', '--lazy', folder]));

@@ -3,6 +3,7 @@
 import { dirname, join } from 'node:path';
 import { diskOf, reserveBytes } from '../../../base/disk-budget.ts';
 import { isPresent } from '../../../base/is-present.ts';
+import type { Json } from '../../../base/json.ts';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { Records } from '../../certificates/catalog.ts';
@@ -23,7 +24,8 @@ export interface BackupContext extends Omit<StateSources, 'agents'> {
   readonly lacksSchedule: () => boolean;
   /** It has had the schedule of a leader since the agent started, or has waited long enough for one. */
   readonly isConfirmed: () => boolean;
-  readonly records: Records;
+  /** A result that a full disk keeps from being stored must still count, or its task would be due again at once. */
+  readonly records: Records & { report(changes: Readonly<Record<string, Json>>): Promise<void> };
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
   readonly http: Pick<PeerClient, 'postOnce'>;
   readonly keeper: Keeper;

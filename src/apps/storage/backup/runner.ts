@@ -47,15 +47,16 @@ export async function runNext(context: BackupContext, comparisons: Comparisons):
   const [task] = due.sort((a, b) => triedMs(a) - triedMs(b));
   if (task === undefined) return lookMs;
 
+  const share = sharer(context);
   if (task.name === stateSubject) {
     const agents = () => Object.fromEntries([peers.self, ...peers.members()].map((each) => [each.hostname, each.addr]));
     const save = async (writer: Writer) => successOf(await saveState(writer, { ...context, agents }));
-    await share(context, task, await attempt(context, task, save));
+    await share(task, await attempt(context, task, save));
   } else if (task.kind === 'backup') {
     const app = dirname(task.name);
     // The volumes that are not due are saved too, because only those of one moment can be restored together.
     const set = tasks.filter((each) => dirname(each.name) === app && each.obstacle === null && isTaskOf(each, self));
-    await saveVolumes(context, set);
+    await saveVolumes(context, set, share);
   } else {
     const subjects = tasks.flatMap(({ name, kind, last }) => (kind === 'backup' && last !== null ? name : []));
     const result = await attempt(context, task, async ({ restic, cluster }) => {
@@ -75,13 +76,13 @@ export async function runNext(context: BackupContext, comparisons: Comparisons):
       await pruneBackups(restic, cluster, () => catchUp(context).then(() => readShared(records)), state);
       return { atMs: Date.now(), bytes: 0 };
     });
-    await share(context, task, result);
+    await share(task, result);
   }
   return 0;
 }
 
-async function saveVolumes(context: BackupContext, tasks: readonly Task[]): Promise<void> {
-  const sources = new Sources(context, tasks, () => endWaits(context, tasks));
+async function saveVolumes(context: BackupContext, tasks: readonly Task[], share: Share): Promise<void> {
+  const sources = new Sources(context, tasks, () => endWaits(context, tasks, share));
   const results = new Map<Task, Result | null>();
   try {
     for (const task of tasks) {
@@ -92,14 +93,14 @@ async function saveVolumes(context: BackupContext, tasks: readonly Task[]): Prom
   } finally {
     await sources.end();
   }
-  for (const [task, result] of results) await share(context, task, result);
+  for (const [task, result] of results) await share(task, result);
 }
 
 /** A long stop must not be shown with the reason for which the last attempt has waited. */
-async function endWaits(context: BackupContext, tasks: readonly Task[]): Promise<void> {
+async function endWaits(context: BackupContext, tasks: readonly Task[], share: Share): Promise<void> {
   for (const task of tasks) {
     const { failure, ...rest } = readShared(context.records).results.get(task.name) ?? { series: task.stamp.series };
-    if (failure?.isWaiting) await share(context, task, rest);
+    if (failure?.isWaiting) await share(task, rest);
   }
 }
 
@@ -110,11 +111,21 @@ function successOf(backup: Backup): Success {
 }
 
 /** Call it when the temporary files of the attempt are gone, so that they do not count as a full disk. */
-async function share(context: BackupContext, task: Task, result: Result | null): Promise<void> {
-  if (result === null) return;
-  // The disk decides instead of the error, because restic and the keeper report a lack of space without a code.
-  const marked = result.failure && lacksRoom(context) && { failure: { ...result.failure, lackedRoom: true } };
-  await context.records.setWithoutMajority({ [resultKey(task.name)]: { ...result, ...marked } });
+type Share = (task: Task, result: Result | null) => Promise<void>;
+
+/** Call it before the attempt. */
+function sharer(context: BackupContext): Share {
+  const hadRoom = !lacksRoom(context);
+  return async (task, result) => {
+    if (result === null) return;
+    // An attempt that fills the disk by itself would otherwise be repeated without a pause.
+    const wasEarly = hadRoom && task.failure?.lackedRoom;
+    // The disk decides instead of the error, because restic and the keeper report a lack of space without a code.
+    const marked = result.failure &&
+      !wasEarly &&
+      lacksRoom(context) && { failure: { ...result.failure, lackedRoom: true } };
+    await context.records.report({ [resultKey(task.name)]: { ...result, ...marked } });
+  };
 }
 
 /** Null: the agent is stopping. */

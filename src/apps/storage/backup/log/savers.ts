@@ -56,7 +56,7 @@ export class LogSavers {
       }
       this.#unseenSinceMs.delete(name);
       if (!log.identity) {
-        if (before && mayShare) await records.setWithoutMajority({ [logKey(name)]: null });
+        if (before && mayShare) await records.report({ [logKey(name)]: null });
         continue;
       }
       const { system, timeline, segmentBytes } = log.identity;
@@ -72,7 +72,7 @@ export class LogSavers {
       if (saver.look(log.writtenAtMs, last, Date.now())) void this.#catchUp(name, saver, log.writtenAtMs);
       const record: LogRecord = { series: stamp.series, ...saver.record(Date.now()) };
       if (mayShare && canonicalJson(record) !== canonicalJson(before ?? null))
-        await records.setWithoutMajority({ [logKey(name)]: record });
+        await records.report({ [logKey(name)]: record });
     }
     return lookMs;
   }
@@ -90,6 +90,6 @@ export class LogSavers {
     const sinceMs = this.#unseenSinceMs.get(name) ?? Date.now();
     this.#unseenSinceMs.set(name, sinceMs);
     const record = unseenRecord(before, failureText(this.#context, error), sinceMs, Date.now());
-    if (canonicalJson(record) !== canonicalJson(before)) await records.setWithoutMajority({ [logKey(name)]: record });
+    if (canonicalJson(record) !== canonicalJson(before)) await records.report({ [logKey(name)]: record });
   }
 }
