@@ -216,16 +216,18 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
   if (kind === 'a folder')
     step('are repeated as soon as a full disk has room again', async () => {
       const folder = host.path('data/state/backups');
-      // On a full disk, the host cannot store the result either.
-      const obstacle = host.path('storage/records.json.new');
-      mkdirSync(obstacle);
       await succeed(host.exec(['mount', '-t', 'tmpfs', '-o', 'size=4k,nr_inodes=1,mode=777', 'tmpfs', folder]));
       const { code, output } = await backups('run');
       expect([code, output]).toEqual([1, expect.stringMatching(/notes\/data.*failed on web1: ENOSPC/)]);
       await expect.poll(problems, patiently).toHaveLength(2);
-      rmSync(obstacle, { recursive: true });
+      // The result must count although the host cannot store it.
+      const obstacle = host.path('storage/records.json.new');
+      mkdirSync(obstacle);
       await succeed(host.exec(['mount', '-o', 'remount,size=1g,nr_inodes=10k', folder]));
       await expect.poll(problems, patiently).toEqual([]);
+      rmSync(obstacle, { recursive: true });
+      const stored = () => readFileSync(host.path('storage/records.json'), 'utf8');
+      await expect.poll(stored, patiently).not.toContain('ENOSPC');
       await succeed(host.exec(['umount', '--lazy', folder]));
     });
 
