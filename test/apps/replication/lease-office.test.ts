@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
+import { Releases, stepRelease } from '../../../src/apps/storage/durability/releases.ts';
 import { leaseMs, renewMs } from '../../../src/apps/storage/replication/lease.ts';
 import { LeaseOffice, type LeaseOptions } from '../../../src/apps/storage/replication/lease-office/shell.ts';
 import { stepHolder, stepVoter } from '../../../src/apps/storage/replication/lease-office/step.ts';
@@ -59,12 +60,18 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
     await offices.holder!.pass();
     return world.endMs === world.nowMs + leaseMs;
   }
-  return { world, votes, offices, isGrantedBy };
+  const boot = (id: string) => Object.assign(offices, { [id]: officeOf(id) });
+  return { world, votes, offices, boot, isGrantedBy };
 }
 
 it('a leader that cannot vote yet renews a lease with the votes of a majority, and stores its own', async () => {
-  const { votes, isGrantedBy } = afterFailover();
+  const { world, votes, boot, isGrantedBy } = afterFailover();
+  world.down.add('former');
   expect(await isGrantedBy('third')).toBe(true);
+  // The lease is too old to outlast the stored vote.
+  world.nowMs += 15_000;
+  world.down.clear();
+  boot('former');
   expect(JSON.parse(votes.former!)).toEqual({ 'shop/data': 'old' });
   expect(await isGrantedBy('former')).toBe(true);
   expect(JSON.parse(votes.former!)).toEqual({ 'shop/data': 'new' });
@@ -111,7 +118,6 @@ it('the first grant of a lease waits for the vote of the leader', async () => {
 });
 
 it.each<[string, (world: ReturnType<typeof afterFailover>['world']) => unknown]>([
-  ['only the holder votes', (world) => world.down.add('third')],
   [
     'its schedule names another holder',
     (world) => Object.assign(world.schedules, { former: scheduleWith('third', { lease: 'next' }) }),
@@ -128,4 +134,49 @@ it.each<[string, (world: ReturnType<typeof afterFailover>['world']) => unknown]>
   expect(await isGrantedBy('third')).toBe(true);
   change(world);
   expect(await isGrantedBy('former')).toBe(false);
+});
+
+it.each(['holder', 'former'])(
+  'a host that has just booted renews a lease under %s, without a third host',
+  async (leader) => {
+    const { world, boot, isGrantedBy } = afterFailover();
+    expect(await isGrantedBy('third')).toBe(true);
+    boot('former');
+    world.down.add('third');
+    expect(await isGrantedBy(leader)).toBe(true);
+  },
+);
+
+it.each([
+  [10_000, 'holder', true],
+  [10_001, 'holder', false],
+  [10_001, 'former', false],
+])('a lease that is %i ms old at the boot of a host gets its vote under %s: %s', async (ageMs, leader, isGranted) => {
+  const { world, boot, isGrantedBy } = afterFailover();
+  expect(await isGrantedBy('third')).toBe(true);
+  world.nowMs += ageMs;
+  boot('former');
+  world.down.add('third');
+  expect(await isGrantedBy(leader)).toBe(isGranted);
+});
+
+it('a host that has just booted does not believe a request that calls itself a renewal', async () => {
+  const { offices, world, boot, isGrantedBy } = afterFailover();
+  await isGrantedBy('third');
+  world.nowMs += leaseMs;
+  boot('former');
+  await offices.former!.catchUp({ hostId: 'holder', leases: { 'shop/data': 'new' } });
+  expect(offices.former!.votedLease('shop/data')).toBe('old');
+});
+
+it('a host that has just booted releases the log of a database without a third host', async () => {
+  const { offices, world, boot, isGrantedBy } = afterFailover();
+  await isGrantedBy('third');
+  boot('former');
+  const releases = new Releases({
+    ...{ step: stepRelease, clock: { wallMs: () => world.nowMs }, state: () => world.schedules.former },
+    ...{ office: () => offices.former, releasesFile: { read: () => '{}', write() {} }, onChange() {} },
+  } as never);
+  const body = { hostId: 'holder', volume: 'shop/data', id: 'v1', lease: 'new', epoch: 1 };
+  expect(await releases.route.handle({ body } as HttpRequest)).toMatchObject({ json: true });
 });

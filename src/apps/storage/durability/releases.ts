@@ -9,6 +9,7 @@ import type { Peers } from '../../../verwalter/ports.ts';
 import type { AppsState } from '../../model/state.ts';
 import type { ReplicationClock } from '../replication/clock.ts';
 import { anyVolume, votersOf } from '../replication/lease.ts';
+import type { LeaseOffice } from '../replication/lease-office/shell.ts';
 import { identityAt } from '../replication/plan.ts';
 
 export interface ReleaseRequest {
@@ -59,7 +60,7 @@ export interface ReleaseOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
   readonly http: Pick<PeerClient, 'postJson'>;
   readonly state: () => AppsState | null;
-  readonly votedLease: (volume: string) => string | undefined;
+  readonly office: () => Pick<LeaseOffice, 'votedLease' | 'catchUp'>;
   /** Both calls throw if they fail, and a write is durable. */
   readonly releasesFile: { read(): string; write(text: string): void };
   readonly onChange: () => void;
@@ -81,7 +82,7 @@ export class Releases {
       const { hostId, volume, id, epoch } = isObject(body) ? body : {};
       if ([hostId, volume, id].some((each) => typeof each !== 'string') || !Number.isSafeInteger(epoch))
         return problem(400, 'the body is {hostId, volume, id, lease, epoch}');
-      return json(this.#vote(body as unknown as ReleaseRequest));
+      return json(await this.#vote(body as unknown as ReleaseRequest));
     },
   };
 
@@ -114,9 +115,12 @@ export class Releases {
     return 2 * count > voters.length;
   }
 
-  #vote(request: ReleaseRequest): boolean {
-    const { step, state, votedLease, releasesFile, onChange } = this.#options;
-    const next = step(this.#released, state(), votedLease(request.volume), request);
+  async #vote(request: ReleaseRequest): Promise<boolean> {
+    const { step, state, office, releasesFile, onChange } = this.#options;
+    const { hostId, volume, lease } = request;
+    // Without a leader, no renewal tells a host that has just booted of the present lease.
+    if (lease !== undefined) await office().catchUp({ hostId, leases: { [volume]: lease } });
+    const next = step(this.#released, state(), office().votedLease(volume), request);
     if (next !== null && next !== this.#released) {
       releasesFile.write(JSON.stringify(next));
       this.#released = next;

@@ -61,6 +61,24 @@ export function approved(
   });
 }
 
+/** The volumes of a request for which a host may have to wait for the end of its last vote. */
+export function contested(votes: ReadonlyMap<string, Vote>, leases: Leases): Leases {
+  return Object.fromEntries(
+    Object.entries(leases).filter(([volume, name]) => (votes.get(volume)?.lease ?? name) !== name),
+  );
+}
+
+/**
+ * The volumes whose last vote can no longer lead to a valid lease. `ends` has times until which another lease of the volume
+ * lasts at least. Its majority grants nothing else until `leaseStopMs + marginMs` after that, and a lease ends at most
+ * `leaseMs` after its votes. A second margin covers the clocks of these hosts.
+ */
+export function outlasted(votes: ReadonlyMap<string, Vote>, ends: ReadonlyMap<string, number>): readonly string[] {
+  return [...votes].flatMap(([volume, { atMs }]) =>
+    (ends.get(volume) ?? Number.NEGATIVE_INFINITY) + leaseStopMs >= atMs + leaseMs ? volume : [],
+  );
+}
+
 /**
  * The volumes for which the leader collects votes. The first grant of a lease needs its own vote, because hosts that have
  * just joined could form a majority that knows nothing of the former lease. For a renewal, the leader may vote after the

@@ -65,7 +65,7 @@ export function replicationParts(ports: ReplicationPorts, steps = replicationSte
     },
     onChange: wake,
   });
-  const durability = new Durability({ ...ports, steps, hostId, votedLease: (volume) => office.votedLease(volume) });
+  const durability = new Durability({ ...ports, steps, hostId, office: () => office });
   const storage = new HostStorage({
     keeper,
     receiver: durability.receiver,

@@ -7,11 +7,22 @@ import type { TreeClient } from '../../../../lithos/tree/client.ts';
 import type { Peers } from '../../../../verwalter/ports.ts';
 import type { AppsState } from '../../../model/state.ts';
 import type { ReplicationClock } from '../clock.ts';
-import { baseless, granted, type LeaseRequest, type Leases, leasesOf, proposed, votersOf } from '../lease.ts';
+import {
+  baseless,
+  contested,
+  granted,
+  type LeaseRequest,
+  type Leases,
+  leasesOf,
+  outlasted,
+  proposed,
+  votersOf,
+} from '../lease.ts';
 import {
   type HolderEffect,
   type HolderEvent,
   noLeases,
+  remainingMs,
   type stepHolder,
   type stepVoter,
   storedVotes,
@@ -33,8 +44,10 @@ export interface LeaseOptions {
   readonly onChange: () => void;
 }
 
-const paths = { lease: '/v1/peer/lease', vote: '/v1/peer/lease-vote' } as const;
+const paths = { lease: '/v1/peer/lease', vote: '/v1/peer/lease-vote', time: '/v1/peer/lease-time' } as const;
 const voteMs = 2_000;
+/** It is a part of a vote. */
+const questionMs = 1_000;
 const maxBytes = 2 ** 20;
 
 export class LeaseOffice {
@@ -44,7 +57,8 @@ export class LeaseOffice {
 
   readonly routes: readonly Route[] = [
     route(paths.lease, 'extends the leases of volumes with failover: auto', (request) => this.#grant(request)),
-    route(paths.vote, 'the vote of this host on leases of volumes', async (request) => this.#vote(request)),
+    route(paths.vote, 'the vote of this host on leases of volumes', (request) => this.#answer(request)),
+    route(paths.time, 'for how long the leases of this host last', async ({ leases }) => this.#remainingMs(leases)),
   ];
 
   constructor(options: LeaseOptions) {
@@ -59,6 +73,35 @@ export class LeaseOffice {
   /** The last lease of the volume for which this host has voted. */
   votedLease(volume: string): string | undefined {
     return this.#votes.get(volume)?.lease;
+  }
+
+  /**
+   * Votes for those of these leases that outlast a vote for another one. After a boot, this host would otherwise wait for
+   * 45 s, and the loss of a further host in that time would stop the programs. It never rejects.
+   */
+  async catchUp({ hostId, leases: given }: LeaseRequest): Promise<void> {
+    const { peers, clock } = this.#options;
+    const request = { hostId, leases: contested(this.#votes, given) };
+    if (Object.keys(request.leases).length === 0) return;
+    try {
+      // A request may have been under way for any time, so this host asks the holder itself.
+      const askedAtMs = clock.nowMs();
+      const answer =
+        hostId === peers.self.id
+          ? this.#remainingMs(request.leases)
+          : await this.#send(hostId, paths.time, request, questionMs);
+      const ends = Object.entries(isObject(answer) ? answer : {}).map(
+        ([volume, ms]) => [volume, askedAtMs + Number(ms)] as const,
+      );
+      const settled = outlasted(this.#votes, new Map(ends));
+      if (settled.length > 0) this.#vote(request, settled);
+    } catch {
+      // The host then waits for the end of its last vote.
+    }
+  }
+
+  #remainingMs(leases: Leases): Readonly<Record<string, number>> {
+    return remainingMs(this.#holder, leases, this.#options.clock.bootMs());
   }
 
   /** The leases with which a container can start. */
@@ -105,17 +148,21 @@ export class LeaseOffice {
   }
 
   async #post(hostId: string, path: string, request: LeaseRequest, timeoutMs: number): Promise<readonly string[]> {
+    const answer = await this.#send(hostId, path, request, timeoutMs);
+    return Array.isArray(answer) ? answer : [];
+  }
+
+  async #send(hostId: string, path: string, request: LeaseRequest, timeoutMs: number): Promise<unknown> {
     const { peers, http } = this.#options;
     const addr = peers.members().find(({ id }) => id === hostId)?.addr;
-    const answer = addr === undefined ? null : await http.postJson(addr, path, request, timeoutMs, maxBytes);
-    return Array.isArray(answer) ? answer : [];
+    return addr === undefined ? null : http.postJson(addr, path, request, timeoutMs, maxBytes);
   }
 
   /** It answers as soon as a majority has voted, so a lost host does not delay it. */
   async #grant(request: LeaseRequest): Promise<readonly string[]> {
     const { peers, state, released } = this.#options;
     if (peers.leadership().role !== 'leader') return [];
-    const own = this.#vote(request);
+    const own = await this.#answer(request);
     const volumes = proposed(state(), request, { ballot: own, barred: baseless(state(), released) });
     const voters = volumes.length === 0 ? [] : votersOf(state());
     const ballots: (readonly string[])[] = [];
@@ -133,6 +180,12 @@ export class LeaseOffice {
     return this.#vote(request, settled).filter((volume) => settled.includes(volume));
   }
 
+  async #answer(request: LeaseRequest): Promise<readonly string[]> {
+    const renewed = Object.entries(request.leases).filter(([volume]) => request.renewals?.includes(volume));
+    await this.catchUp({ hostId: request.hostId, leases: Object.fromEntries(renewed) });
+    return this.#vote(request);
+  }
+
   #vote(request: LeaseRequest, settled: readonly string[] = []): readonly string[] {
     const { steps, clock, state, votesFile, released } = this.#options;
     const event = { schedule: state(), request, barred: baseless(state(), released), settled };
@@ -143,7 +196,7 @@ export class LeaseOffice {
   }
 }
 
-function route(path: string, summary: string, answer: (request: LeaseRequest) => Promise<readonly string[]>): Route {
+function route(path: string, summary: string, answer: (request: LeaseRequest) => Promise<unknown>): Route {
   return {
     method: 'POST',
     path,

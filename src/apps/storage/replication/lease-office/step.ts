@@ -82,6 +82,12 @@ export function usableLeases({ ends }: HolderState, bootMs: number): Readonly<Re
   return names.length === 0 ? undefined : Object.fromEntries(names.map(([name]) => [name, true]));
 }
 
+/** By volume: for how long those of these leases last that are valid. */
+export function remainingMs({ ends }: HolderState, leases: Leases, bootMs: number): Readonly<Record<string, number>> {
+  const all = Object.entries(leases).map(([volume, name]) => [volume, (ends.get(name) ?? 0) - bootMs] as const);
+  return Object.fromEntries(all.filter(([, ms]) => ms > 0));
+}
+
 /** By volume. */
 export type Votes = ReadonlyMap<string, Vote>;
 
@@ -97,7 +103,7 @@ interface VoterEvent {
   readonly request: LeaseRequest;
   /** These volumes get no new lease. */
   readonly barred?: readonly string[];
-  /** Their holder has a valid lease, so the former one has ended. A majority has just voted for its renewal. */
+  /** Their holder has a valid lease, so the former one has ended. A majority has just renewed it, or it outlasts the last vote. */
   readonly settled?: readonly string[];
 }
 
