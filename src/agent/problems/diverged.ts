@@ -51,6 +51,8 @@ function markedFindings({ apps }: Facts): readonly Finding[] {
     const snapshot = fork.snapshot === 'none' ? 'without them' : 'from a restored snapshot';
     const source = fork.upToMs === undefined ? snapshot : `from a copy of ${utcText(fork.upToMs)}`;
     const [names, time] = [volumes.join(' and '), utcText(fork.atMs)];
+    // Further divergences of the app are listed below the first one, without their advice.
+    const ids = parts.map(({ snapshot }) => snapshot).join();
     const isStandby = apps.held?.apps[app]?.standby?.role === 'standby';
     return {
       ...declared('volume-diverged', { parts, isStandby, isReset: fork.isReset === true }),
@@ -60,7 +62,7 @@ function markedFindings({ apps }: Facts): readonly Finding[] {
       sinceMs: keptAtMs,
       message: fork.isReset
         ? `${names} went back to an earlier state, as after a reset of the host to a snapshot of its disk. ${host} has the lost writes up to ${time}`
-        : `${host} has writes, set aside at ${utcText(keptAtMs)}, that ${names} ${lack} continued ${source} at ${time}`,
+        : `${host} has writes, set aside at ${utcText(keptAtMs)} as ${ids}, that ${names} ${lack} continued ${source} at ${time}`,
     };
   });
 }
