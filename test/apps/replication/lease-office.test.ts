@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 import { Releases, stepRelease } from '../../../src/apps/storage/durability/releases.ts';
 import { leaseMs, renewMs } from '../../../src/apps/storage/replication/lease.ts';
@@ -24,6 +24,7 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
     schedules: Object.fromEntries(ids.map((id) => [id, scheduleWith('holder', { lease: 'new' })])),
     released: 0,
     endMs: 0,
+    answerMs: 0,
   };
   const votes: Record<string, string> = { former: formerVotes };
   const offices = Object.fromEntries(machines.map((id) => [id, officeOf(id)]));
@@ -40,7 +41,9 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
         async postJson(addr: string, path: string, body: unknown) {
           if (world.down.has(addr)) throw new Error('unreachable');
           const route = offices[addr]!.routes.find((each) => each.path === path)!;
-          return ((await route.handle({ body } as HttpRequest)) as { json: unknown }).json;
+          const { json } = (await route.handle({ body } as HttpRequest)) as { json: unknown };
+          world.nowMs += world.answerMs;
+          return json;
         },
       },
       state: () => world.schedules[id],
@@ -160,23 +163,60 @@ it.each([
   expect(await isGrantedBy(leader)).toBe(isGranted);
 });
 
-it('a host that has just booted does not believe a request that calls itself a renewal', async () => {
-  const { offices, world, boot, isGrantedBy } = afterFailover();
-  await isGrantedBy('third');
-  world.nowMs += leaseMs;
-  boot('former');
-  await offices.former!.catchUp({ hostId: 'holder', leases: { 'shop/data': 'new' } });
-  expect(offices.former!.votedLease('shop/data')).toBe('old');
-});
+describe('a host that has just booted', () => {
+  /** The lease was renewed `ageMs` before that boot. */
+  async function booted(ageMs: number) {
+    const cluster = afterFailover();
+    const { world, offices, boot, isGrantedBy } = cluster;
+    world.down.add('former');
+    await isGrantedBy('third');
+    world.nowMs += ageMs;
+    boot('former');
+    const vote = async (lease = 'new') => {
+      const body = { hostId: 'holder', leases: { 'shop/data': lease }, renewals: ['shop/data'] };
+      const route = offices.former!.routes.find(({ path }) => path === '/v1/peer/lease-vote')!;
+      return ((await route.handle({ body } as HttpRequest)) as { json: unknown }).json;
+    };
+    return { ...cluster, vote };
+  }
 
-it('a host that has just booted releases the log of a database without a third host', async () => {
-  const { offices, world, boot, isGrantedBy } = afterFailover();
-  await isGrantedBy('third');
-  boot('former');
-  const releases = new Releases({
-    ...{ step: stepRelease, clock: { wallMs: () => world.nowMs }, state: () => world.schedules.former },
-    ...{ office: () => offices.former, releasesFile: { read: () => '{}', write() {} }, onChange() {} },
-  } as never);
-  const body = { hostId: 'holder', volume: 'shop/data', id: 'v1', lease: 'new', epoch: 1 };
-  expect(await releases.route.handle({ body } as HttpRequest)).toMatchObject({ json: true });
+  it.each([
+    [0, ['shop/data']],
+    [leaseMs, []],
+  ])('asks the holder before it believes a renewal of a lease that is %i ms old', async (ageMs, ballot) => {
+    expect(await (await booted(ageMs)).vote()).toEqual(ballot);
+  });
+
+  it('counts the time of a delayed answer from its question', async () => {
+    const { world, vote } = await booted(15_000);
+    world.answerMs = 10_000;
+    expect(await vote()).toEqual([]);
+  });
+
+  it('does not take another lease of the holder for the one in its schedule', async () => {
+    const { world, vote } = await booted(0);
+    world.schedules.former = scheduleWith('holder', { lease: 'next' });
+    expect(await vote('next')).toEqual([]);
+  });
+
+  it('waits for the end of a vote that it has given since, whatever a holder says', async () => {
+    const { world, offices, vote } = await booted(0);
+    world.schedules.former = scheduleWith('holder', { lease: 'old' });
+    expect(await vote('old')).toEqual(['shop/data']);
+    world.schedules.former = scheduleWith('holder', { lease: 'new' });
+    expect([await vote(), offices.former!.votedLease('shop/data')]).toEqual([[], 'old']);
+  });
+
+  it.each([
+    [0, true],
+    [15_000, false],
+  ])('releases the log of a database whose lease is %i ms old: %s', async (ageMs, json) => {
+    const { offices, world } = await booted(ageMs);
+    const releases = new Releases({
+      ...{ step: stepRelease, clock: { wallMs: () => world.nowMs }, state: () => world.schedules.former },
+      ...{ office: () => offices.former, releasesFile: { read: () => '{}', write() {} }, onChange() {} },
+    } as never);
+    const body = { hostId: 'holder', volume: 'shop/data', id: 'v1', lease: 'new', epoch: 1 };
+    expect(await releases.route.handle({ body } as HttpRequest)).toMatchObject({ json });
+  });
 });

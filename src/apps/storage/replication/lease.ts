@@ -25,6 +25,8 @@ export interface LeaseRequest {
 export interface Vote {
   readonly lease: string;
   readonly atMs: number;
+  /** It is from before the start of the agent, and may be much older than `atMs`. */
+  readonly isStored?: true;
 }
 
 /** Stands for all volumes without a known vote, after the stored votes were lost. */
@@ -61,11 +63,13 @@ export function approved(
   });
 }
 
-/** The volumes of a request for which a host may have to wait for the end of its last vote. */
+/** Those of these leases for which a host may have to wait only because its stored votes have no times. */
 export function contested(votes: ReadonlyMap<string, Vote>, leases: Leases): Leases {
-  return Object.fromEntries(
-    Object.entries(leases).filter(([volume, name]) => (votes.get(volume)?.lease ?? name) !== name),
-  );
+  const isContested = ([volume, name]: readonly [string, string]): boolean => {
+    const last = votes.get(volume);
+    return last?.isStored === true && last.lease !== name;
+  };
+  return Object.fromEntries(Object.entries(leases).filter(isContested));
 }
 
 /**

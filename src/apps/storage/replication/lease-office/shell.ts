@@ -46,7 +46,7 @@ export interface LeaseOptions {
 
 const paths = { lease: '/v1/peer/lease', vote: '/v1/peer/lease-vote', time: '/v1/peer/lease-time' } as const;
 const voteMs = 2_000;
-/** It is a part of a vote. */
+/** A voter asks within `voteMs`, and the leader before that time begins. */
 const questionMs = 1_000;
 const maxBytes = 2 ** 20;
 
@@ -76,7 +76,7 @@ export class LeaseOffice {
   }
 
   /**
-   * Votes for those of these leases that outlast a vote for another one. After a boot, this host would otherwise wait for
+   * Votes for those of these leases that outlast a stored vote for another one. After a boot, this host would otherwise wait for
    * 45 s, and the loss of a further host in that time would stop the programs. It never rejects.
    */
   async catchUp({ hostId, leases: given }: LeaseRequest): Promise<void> {
@@ -144,7 +144,7 @@ export class LeaseOffice {
     const leadership = this.#options.peers.leadership();
     if (leadership.role === 'none') throw new Error('the cluster has no leader');
     if (leadership.role === 'leader') return this.#grant(request);
-    return this.#post(leadership.leaderId, paths.lease, request, voteMs + 1_000);
+    return this.#post(leadership.leaderId, paths.lease, request, questionMs + voteMs + 1_000);
   }
 
   async #post(hostId: string, path: string, request: LeaseRequest, timeoutMs: number): Promise<readonly string[]> {

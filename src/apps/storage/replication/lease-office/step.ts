@@ -129,7 +129,10 @@ export function stepVoter(before: Votes, event: VoterEvent, nowMs: number): Vote
 export function storedVotes(read: () => string, nowMs: number): Votes {
   try {
     return new Map(
-      Object.entries(JSON.parse(read()) as Leases).map(([volume, lease]) => [volume, { lease, atMs: nowMs }]),
+      Object.entries(JSON.parse(read()) as Leases).map(([volume, lease]) => [
+        volume,
+        { lease, atMs: nowMs, isStored: true },
+      ]),
     );
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
