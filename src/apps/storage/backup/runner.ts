@@ -47,7 +47,7 @@ export async function runNext(context: BackupContext, comparisons: Comparisons):
   const [task] = due.sort((a, b) => triedMs(a) - triedMs(b));
   if (task === undefined) return lookMs;
 
-  const share = sharer(context);
+  const share = sharer(context, due);
   if (task.name === stateSubject) {
     const agents = () => Object.fromEntries([peers.self, ...peers.members()].map((each) => [each.hostname, each.addr]));
     const save = async (writer: Writer) => successOf(await saveState(writer, { ...context, agents }));
@@ -114,12 +114,11 @@ function successOf(backup: Backup): Success {
 type Share = (task: Task, result: Result | null) => Promise<void>;
 
 /** Call it before the attempt. */
-function sharer(context: BackupContext): Share {
-  const hadRoom = !lacksRoom(context);
+function sharer(context: BackupContext, due: readonly Task[]): Share {
+  // An attempt that fills the disk by itself would otherwise be repeated without a pause, also for another of its volumes.
+  const wasEarly = due.some(({ failure }) => failure?.lackedRoom) && !lacksRoom(context);
   return async (task, result) => {
     if (result === null) return;
-    // An attempt that fills the disk by itself would otherwise be repeated without a pause.
-    const wasEarly = hadRoom && task.failure?.lackedRoom;
     // The disk decides instead of the error, because restic and the keeper report a lack of space without a code.
     const marked = result.failure &&
       !wasEarly &&
