@@ -134,7 +134,7 @@ describe('the problem of diverged data', () => {
         app: 'shop',
         sinceMs: at('12:31:00'),
         message:
-          'web3 has writes, set aside at 2026-05-04 12:31:00 UTC as new,idle, that shop/data lacks. The volume continued from a copy of 2026-05-04 12:00:00 UTC at 2026-05-04 12:05:00 UTC',
+          'web3 has writes, set aside at 2026-05-04 12:31:00 UTC as new, that shop/data lacks. The volume continued from a copy of 2026-05-04 12:00:00 UTC at 2026-05-04 12:05:00 UTC',
         advice: expect.stringMatching(
           /export shop\/data new.tar --at new.*restore shop\/data shop\/log --at new,idle.*remove shop\/data --snapshot new$/s,
         ),

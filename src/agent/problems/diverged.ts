@@ -52,7 +52,7 @@ function markedFindings({ apps }: Facts): readonly Finding[] {
     const source = fork.upToMs === undefined ? snapshot : `from a copy of ${utcText(fork.upToMs)}`;
     const [names, time] = [volumes.join(' and '), utcText(fork.atMs)];
     // Further divergences of the app are listed below the first one, without their advice.
-    const ids = parts.map(({ snapshot }) => snapshot).join();
+    const ids = parts.flatMap(({ snapshot, hasWrites }) => (hasWrites ? snapshot : [])).join(' and ');
     const isStandby = apps.held?.apps[app]?.standby?.role === 'standby';
     return {
       ...declared('volume-diverged', { parts, isStandby, isReset: fork.isReset === true }),
