@@ -37,6 +37,27 @@ it('waits for a host that is too busy to send the log, and gives hints without t
 });
 
 it.each([
+  [{ failure: { text: 'no host has room' } }, 'r2 has failed, but stays the current release: no host has room'],
+  [
+    { successor: { release: 3, by: 'ada' } },
+    'r2 was interrupted, but its data stays in place: r3 by ada has replaced it.',
+  ],
+])('does not say that a release whose data is in place was not deployed: %j', async (end, text) => {
+  const { printed, printer } = printing();
+  await printer.result(view, {
+    id: 2,
+    release: 2,
+    isFinal: true,
+    outcome: 'failed',
+    steps: [],
+    failure: null,
+    successor: null,
+    ...end,
+  });
+  expect(printed).toEqual([text]);
+});
+
+it.each([
   [
     ['start 1 of 1', 'watch fine', 'start 1 of 1', 'serve it'],
     ['start 1 of 1', 'watch fine', 'serve it'],

@@ -3,7 +3,7 @@
 import { uncommittedText } from '../../apps/model/process-text.ts';
 import { failedVerdict } from '../../apps/model/progress.ts';
 import type { AppState, UpdateState } from '../../apps/model/state.ts';
-import { rollsBack } from '../../apps/model/view.ts';
+import { isFinal, rollsBack } from '../../apps/model/view.ts';
 import { formatDuration } from '../../base/durations.ts';
 
 export interface UpdateWords {
@@ -32,23 +32,22 @@ export function updateWords(app: AppState, update: UpdateState): UpdateWords {
   const success = isRollback
     ? `was rolled back ${way}${by ? `, by ${by}` : ''}`
     : `r${release} was deployed${by ? ` by ${by}` : ''}${what && `: ${what}`}`;
+  const verdict = failedVerdict({ ...update, isFinal: isFinal(app, update) });
   return {
     isRollback,
     by,
     begin: isRollback ? `Rollback ${way}` : `Deployment of r${release}${added?.note ? ` (${added.note})` : ''}`,
-    end: endText(update),
-    announcement: `${app.name} ${outcome === 'failed' ? failureText(update, failure?.text ?? 'unknown reason') : success}`,
+    end: endText(update, verdict),
+    announcement: `${app.name} ${outcome === 'failed' ? `${verdict}: ${failure?.text ?? 'unknown reason'}` : success}`,
   };
 }
 
-function endText(update: UpdateState): string | null {
-  const { release, since, entered, outcome, failure, successor } = update;
-  if (failure !== undefined) return failureText(update, failure.text);
+function endText(
+  { release, since, entered, outcome, failure, successor }: UpdateState,
+  verdict: string,
+): string | null {
+  if (failure !== undefined) return `${verdict}: ${failure.text}`;
   if (outcome === 'running') return null;
   if (outcome === 'done') return `r${release} serves after ${formatDuration(entered - since)}`;
-  return failureText({ release }, `r${successor?.release} has replaced it`);
-}
-
-function failureText({ release, with_data }: Pick<UpdateState, 'release' | 'with_data'>, reason: string): string {
-  return `${failedVerdict({ release, ...(with_data && { isFinal: true }) })}: ${reason}`;
+  return `${verdict}: r${successor?.release} has replaced it`;
 }

@@ -555,7 +555,7 @@ export interface UpdateView {
   readonly isRollback?: true;
   /** The data has changed for this release, so it stays the current one even if it fails. */
   readonly isFinal?: true;
-  /** `failed` is set when the previous release serves alone again. */
+  /** `failed` is set when the previous release serves alone again, unless `isFinal`. */
   readonly outcome: 'running' | 'done' | 'failed' | 'superseded';
   readonly steps: readonly UpdateStep[];
   /** `container` and `host` name the log that explains it. */

@@ -28,9 +28,15 @@ export function updateIn(
   return { id: expected.update, release: expected.release, outcome: 'superseded', steps: [], failure: null, successor };
 }
 
-/** What has become of a release whose update has failed. */
-export function failedVerdict({ release, isFinal }: Pick<UpdateView, 'release' | 'isFinal'>): string {
-  return isFinal ? `r${release} has failed, but stays the current release` : `r${release} was not deployed`;
+/** What has become of a release whose update has failed or was replaced. */
+export function failedVerdict(update: {
+  readonly release: number;
+  readonly isFinal?: boolean | undefined;
+  readonly failure?: object | null;
+}): string {
+  const { release, isFinal, failure } = update;
+  if (!isFinal) return `r${release} was not deployed`;
+  return `r${release} ${failure ? 'has failed, but stays the current release' : 'was interrupted, but its data stays in place'}`;
 }
 
 /** For a release that is based on the serving one. It would cancel an update, and the scheduler would refuse the other cases. */

@@ -135,6 +135,10 @@ export function rollsBack(app: AppState, { id, release, from, careful, switched 
   return action === undefined ? !careful && !switched && release !== from : action.action === 'rollback';
 }
 
+export function isFinal(app: AppState, { with_data, release }: UpdateState): boolean {
+  return with_data === true && app.release === release;
+}
+
 function updateView(app: AppState, update: UpdateState): UpdateView {
   const { id, release, from, outcome, steps, failure = null, successor = null } = update;
   return {
@@ -142,7 +146,7 @@ function updateView(app: AppState, update: UpdateState): UpdateView {
     release,
     ...(from !== undefined && { from }),
     ...(rollsBack(app, update) && { isRollback: true }),
-    ...(update.with_data && { isFinal: true }),
+    ...(isFinal(app, update) && { isFinal: true }),
     outcome,
     steps,
     failure,

@@ -143,7 +143,7 @@ export class UpdatePrinter {
       end(`${serves} after ${formatSeconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }
-    const verdict = failedVerdict({ release, ...(isFinal && successor === null && { isFinal }) });
+    const verdict = failedVerdict({ release, isFinal, failure });
     if (failure?.container !== undefined && isMisfit(failure.cause)) {
       // The server has started well, so its log explains nothing.
       await this.#printHints(release, { ...failure, container: failure.container }, []);

@@ -1714,7 +1714,7 @@
 ---@field release number
 --- The release that served when the update began. Version 0.2.0 omits it.
 ---@field from? number
---- `failed` is set when the previous release serves alone again.
+--- `failed` is set when the previous release serves alone again, unless `isFinal`.
 ---@field outcome 'done'|'failed'|'running'|'superseded'
 ---@field steps UpdateStep[]
 

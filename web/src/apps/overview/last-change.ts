@@ -62,8 +62,8 @@ export function lastChangeOf(
     {
       running: ['warn', `${update.failure === null || update.isFinal ? 'Deploying' : 'Taking back'} ${name}`],
       done: ['good', `${isBack ? 'Rolled back to' : 'Deployed'} ${name}`],
-      // Otherwise the former release still serves.
-      failed: [app.release === null || update.isFinal ? 'bad' : 'warn', `${name} has failed`],
+      // The former release still serves, unless the data has changed for this one.
+      failed: [app.release === null ? 'bad' : 'warn', `${name} has failed`],
       superseded: ['idle', `${name} was cancelled`],
     } as const
   )[update.outcome];
