@@ -166,6 +166,14 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     expect(divergencesOn(await b.keeper.list())).toMatchObject([{ parts: [{ snapshot: id, hasWrites: true }] }]);
   });
 
+  it('notes when it has released a copy, from which its grace counts', async () => {
+    await a.create('grace/data', 'echo 1 > file');
+    const { id } = await copy(a, b, 'grace/data', await a.snapshot('grace/data'));
+    await b.keeper.hold('grace/data', 'copy 1', [id]);
+    await b.keeper.release('grace/data', 'copy 1');
+    expect(await b.snapshots('grace/data')).toMatchObject([{ holds: [], releasedAtMs: expect.any(Number) }]);
+  });
+
   it('continues an interrupted transfer, also after a restart', async () => {
     const volume = 'shop/resumed';
     await a.create(volume, 'head -c 3M /dev/urandom > big');
