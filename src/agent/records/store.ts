@@ -149,13 +149,17 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     });
   }
 
+  /** Takes records that the file lacks. `catchUp` stores them. */
+  function takeAhead(news: readonly SharedRecord[]): readonly SharedRecord[] {
+    isAhead = true;
+    take(news);
+    return news;
+  }
+
   /** The records of other nodes take effect even on a full disk, because they may revoke a token. */
   function merge(given: unknown): Promise<void> {
     const news = newerThan(records, readRecords(keys, given));
-    if (news !== null) {
-      isAhead = true;
-      take(news);
-    }
+    if (news !== null) takeAhead(news);
     return catchUp();
   }
 
@@ -201,12 +205,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   }
 
   async function report(changes: Changes): Promise<void> {
-    const made = await inTurn(() => {
-      const news = recordsOf(changes);
-      isAhead = true;
-      take(news);
-      return news;
-    });
+    const made = await inTurn(() => takeAhead(recordsOf(changes)));
     await catchUp();
     await spread(made, []);
   }
