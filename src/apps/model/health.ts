@@ -1,5 +1,6 @@
 // The health of an app, for `stellwerk status` and the web UI.
 import type { AppView, ProcessView } from './api.ts';
+import { isTakenBack } from './progress.ts';
 import { isAppAsleep } from './sleep-view.ts';
 import { isNotable } from './standby-view.ts';
 
@@ -45,10 +46,7 @@ function scheduledState(app: AppView): State {
   const [update] = app.updates;
   if (app.removing) return { tone: 'idle', text: 'being removed' };
   if (update?.outcome === 'running')
-    return {
-      tone: 'warn',
-      text: `${update.failure === null || update.isFinal ? 'deploying' : 'taking back'} r${update.release}`,
-    };
+    return { tone: 'warn', text: `${isTakenBack(update) ? 'taking back' : 'deploying'} r${update.release}` };
   if (app.standby?.runsNowhere) return { tone: 'bad', text: 'runs in no site' };
   if (app.standby?.role === 'standby' && !app.standby.isHeard)
     return { tone: 'warn', text: `standby, no report from ${app.standby.site}` };

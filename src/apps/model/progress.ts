@@ -28,6 +28,11 @@ export function updateIn(
   return { id: expected.update, release: expected.release, outcome: 'superseded', steps: [], failure: null, successor };
 }
 
+/** Whether a running update has failed and returns to the former release. */
+export function isTakenBack({ failure, isFinal }: UpdateView): boolean {
+  return failure !== null && !isFinal;
+}
+
 /** What has become of a release whose update has failed or was replaced. */
 export function failedVerdict(update: {
   readonly release: number;

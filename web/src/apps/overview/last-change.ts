@@ -1,5 +1,6 @@
 import type { ClusterEvent, EventKind } from '../../../../src/agent/events/api.ts';
 import type { AppView } from '../../../../src/apps/model/api.ts';
+import { isTakenBack } from '../../../../src/apps/model/progress.ts';
 import type { SnapshotView } from '../../../../src/apps/storage/model/view.ts';
 import { timeText } from '../../../../src/base/time-text.ts';
 import { formatAge } from '../../common/format.ts';
@@ -60,7 +61,7 @@ export function lastChangeOf(
   const [name, isBack] = [`r${update.release}`, update.isRollback];
   const [tone, text] = (
     {
-      running: ['warn', `${update.failure === null || update.isFinal ? 'Deploying' : 'Taking back'} ${name}`],
+      running: ['warn', `${isTakenBack(update) ? 'Taking back' : 'Deploying'} ${name}`],
       done: ['good', `${isBack ? 'Rolled back to' : 'Deployed'} ${name}`],
       // The former release still serves, unless the data has changed for this one.
       failed: [app.release === null ? 'bad' : 'warn', `${name} has failed`],
