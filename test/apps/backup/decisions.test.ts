@@ -542,23 +542,26 @@ describe('the settings', () => {
   });
 });
 
-it('a leader that has lost its schedule does not back up its state', async () => {
+// The context of a leader without apps. `report` receives the results, and `stored` holds the records by their kind.
+function leaderWith(report: (changes: Record<string, unknown>) => unknown, others: object, stored = new Map()) {
   const target = { repository: '/repository', repositoryId: 'r', cluster: 'ours', sealed: 'sealed', sinceMs: 0 };
+  stored.set('backups', new Map([['target', target]]));
+  const usual = {
+    records: { all: (kind: string) => stored.get(kind) ?? new Map(), get: () => null, report },
+    peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
+    ...{ state: () => null, settings: () => null, lacksSchedule: () => false, isConfirmed: () => true },
+    ...{ signal: new AbortController().signal, log: () => {} },
+  };
+  return Object.defineProperties(usual, Object.getOwnPropertyDescriptors(others)) as never;
+}
+
+it('a leader that has lost its schedule does not back up its state', async () => {
   async function attempts(lacksSchedule: boolean, isConfirmed = true): Promise<readonly string[]> {
     const results: string[] = [];
-    const set = async (values: object) => void results.push(...Object.keys(values));
-    const all = (kind: string) => new Map(kind === 'backups' ? [['target', target]] : []);
-    const context = {
-      records: { all, get: () => null, set, report: set },
-      peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
-      ...{
-        state: () => null,
-        settings: () => null,
-        lacksSchedule: () => lacksSchedule,
-        isConfirmed: () => isConfirmed,
-      },
-      ...{ signal: new AbortController().signal, log: () => {} },
-    } as never;
+    const context = leaderWith((changes) => results.push(...Object.keys(changes)), {
+      lacksSchedule: () => lacksSchedule,
+      isConfirmed: () => isConfirmed,
+    });
     expect(backupsView(context, 0).tasks.state?.obstacle).toEqual(
       lacksSchedule
         ? expect.stringContaining('no schedule')
@@ -577,16 +580,8 @@ it('a backup whose folder cannot be read reports that failure', async () => {
   const state = mkdtempSync(join(tmpdir(), 'backup-state-'));
   onTestFinished(() => rmSync(state, { recursive: true }));
   symlinkSync('backups', join(state, 'backups'));
-  const target = { repository: '/repository', repositoryId: 'r', cluster: 'ours', sealed: 'sealed', sinceMs: 0 };
-  const all = (kind: string) => new Map(kind === 'backups' ? [['target', target]] : []);
   const report = vi.fn();
-  const context = {
-    records: { all, get: () => null, report },
-    peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
-    ...{ state: () => null, settings: () => ({ state }), lacksSchedule: () => false, isConfirmed: () => true },
-    ...{ signal: new AbortController().signal, log: () => {} },
-  } as never;
-  await runNext(context, new Comparisons());
+  await runNext(leaderWith(report, { settings: () => ({ state }) }), new Comparisons());
   expect(report.mock.calls[0]?.[0]['backup-result/state'].failure.text).toMatch(/^on a: /);
 });
 
@@ -595,27 +590,21 @@ it('a backup that fills the disk by itself is repeated early only once', async (
   onTestFinished(() => rmSync(roomy, { recursive: true }));
   vi.useFakeTimers({ toFake: ['Date'] });
   onTestFinished(() => void vi.useRealTimers());
-  const target = { repository: '/repository', repositoryId: 'r', cluster: 'ours', sealed: 'sealed', sinceMs: 0 };
-  const stored: Record<string, Map<string, unknown>> = { backups: new Map([['target', target]]) };
+  const stored = new Map();
   let [state, attempts] = [roomy, 0];
-  const context = {
-    records: {
-      all: (kind: string) => stored[kind] ?? new Map(),
-      get: () => null,
-      report(changes: Record<string, unknown>) {
-        stored['backup-result'] = new Map([['state', changes['backup-result/state']]]);
-        state = roomy;
-      },
-    },
-    peers: { self: { id: 'a', hostname: 'a' }, members: () => [], leadership: () => ({ role: 'leader' }) },
-    ...{ state: () => null, settings: () => ({ state }), lacksSchedule: () => false, isConfirmed: () => true },
-    ...{ signal: new AbortController().signal, log: () => {} },
+  function report(changes: Record<string, unknown>) {
+    stored.set('backup-result', new Map([['state', changes['backup-result/state']]]));
+    state = roomy;
+  }
+  const host = {
+    settings: () => ({ state }),
     // Each attempt opens this file. /proc has no free space.
     get secretsKeyFile() {
       [state, attempts] = ['/proc', attempts + 1];
       return join(roomy, 'missing');
     },
-  } as never;
+  };
+  const context = leaderWith(report, host, stored);
   for (let ms = 0; ms < 4 * minute; ms += 30_000) {
     await runNext(context, { run: async () => [] } as never);
     vi.advanceTimersByTime(30_000);
