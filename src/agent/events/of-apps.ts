@@ -5,6 +5,7 @@ import type { Adjustment } from '../../apps/model/autoscale.ts';
 import { detachedJob } from '../../apps/model/job-state.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { AppState, AppsState, KeptAction, UpdateState } from '../../apps/model/state.ts';
+import { isFinal } from '../../apps/model/view.ts';
 import { eventKinds } from './api.ts';
 import { jobEvents } from './of-jobs.ts';
 import { type EventRecord, eventId, recordOf } from './record.ts';
@@ -61,7 +62,9 @@ function outcomeEvents(app: AppState, update: UpdateState): readonly EventRecord
   const text = updateWords(app, update).end;
   if (text === null) return [];
   const identity = ['outcome', app.name, since, id];
-  const common = { app: app.name, release, text, at: Math.max(entered, since + 1) };
+  // A host that derives the event after the next release no longer sees that this one had stayed.
+  const version = Number(isFinal(app, update));
+  const common = { app: app.name, release, text, version, at: Math.max(entered, since + 1) };
   if (failure !== undefined) {
     // The way back may take minutes, and the output that explains the failure is from before it.
     const at = Math.max(steps.find(({ name }) => name === 'back')?.from ?? entered, since + 1);

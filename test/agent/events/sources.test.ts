@@ -64,6 +64,19 @@ describe('the events of an app', () => {
     ]);
   });
 
+  it('keep that a failed release has stayed, although a host derives them after the next release', async () => {
+    const app = (await shopWith(releaseOf('a'))).state.apps.shop as AppState;
+    const failed = {
+      ...app.updates[0]!,
+      outcome: 'failed',
+      with_data: true,
+      failure: { step: 'start', text: 'no room' },
+    };
+    const timeline = new Timeline();
+    for (const release of [1, 2, null]) timeline.merge(appEvents({ ...app, release, updates: [failed] } as AppState));
+    expect(eventsIn(timeline).at(-1)?.text).toBe('r1 has failed, but stays the current release: no room');
+  });
+
   it('are inferred only if the leader keeps no actions', async () => {
     const shop = await shopWith(releaseOf('a'));
     const before = shop.state.apps.shop as AppState;
