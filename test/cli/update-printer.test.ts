@@ -42,6 +42,10 @@ it.each([
     { successor: { release: 3, by: 'ada' } },
     'r2 was interrupted, but its data stays in place: r3 by ada has replaced it.',
   ],
+  [
+    { failure: { text: 'no host has room' }, successor: { release: 3, by: 'ada' } },
+    'r2 was interrupted, but its data stays in place: r3 by ada has replaced it.',
+  ],
 ])('does not say that a release whose data is in place was not deployed: %j', async (end, text) => {
   const { printed, printer } = printing();
   await printer.result(view, {

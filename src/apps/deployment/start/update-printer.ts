@@ -158,8 +158,10 @@ export class UpdatePrinter {
       await this.#printHints(release, failed, lines);
       if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
       else end(`All of it:  stellwerk logs ${app} --release r${release}`);
-    } else if (successor !== null) end(`${verdict}: r${successor.release} by ${successor.by} has replaced it.`);
-    else end(`${verdict}: ${failure?.text ?? outcome}`);
+    } else if (successor !== null) {
+      // The release does not stay, even if it had failed before.
+      end(`${failedVerdict({ release, isFinal })}: r${successor.release} by ${successor.by} has replaced it.`);
+    } else end(`${verdict}: ${failure?.text ?? outcome}`);
     return exits.notFine;
   }
 
