@@ -585,31 +585,63 @@ it('a backup whose folder cannot be read reports that failure', async () => {
   expect(report.mock.calls[0]?.[0]['backup-result/state'].failure.text).toMatch(/^on a: /);
 });
 
-it('a backup that fills the disk by itself is repeated early only once', async () => {
-  const roomy = mkdtempSync(join(tmpdir(), 'backup-state-'));
-  onTestFinished(() => rmSync(roomy, { recursive: true }));
-  vi.useFakeTimers({ toFake: ['Date'] });
-  onTestFinished(() => void vi.useRealTimers());
-  const stored = new Map();
-  let [state, attempts] = [roomy, 0];
-  function report(changes: Record<string, unknown>) {
-    stored.set('backup-result', new Map([['state', changes['backup-result/state']]]));
-    state = roomy;
+describe('a backup that fills the disk by itself', () => {
+  // Returns the subjects whose attempts have failed in 4 minutes. The usual pause after a failure is longer.
+  async function failuresWith(apps: AppsState['apps'] | null, before: Record<string, object> = {}) {
+    const roomy = mkdtempSync(join(tmpdir(), 'backup-state-'));
+    onTestFinished(() => rmSync(roomy, { recursive: true }));
+    vi.useFakeTimers({ toFake: ['Date'], now: start + minute });
+    onTestFinished(() => void vi.useRealTimers());
+    const results = new Map(Object.entries(before));
+    const failures: string[] = [];
+    let state = roomy;
+    function report(changes: Record<string, unknown>) {
+      for (const [key, result] of Object.entries(changes)) {
+        failures.push(key.replace('backup-result/', ''));
+        results.set(failures.at(-1)!, result as object);
+      }
+    }
+    const host = {
+      settings: () => ({ state }),
+      ...(apps && {
+        state: () => ({ apps, hosts: {}, serial: 0 }),
+        peers: { self: { id: 'two', hostname: 'web2' }, leadership: () => ({ role: 'follower' }) },
+      }),
+      // Each attempt opens this file. /proc has no free space.
+      get secretsKeyFile() {
+        state = '/proc';
+        return join(roomy, 'missing');
+      },
+    };
+    const context = leaderWith(report, host, new Map([['backup-result', results]]));
+    for (let ms = 0; ms < 4 * minute - 30_000; ms += 30_000) {
+      state = roomy;
+      await runNext(context, { run: async () => [] } as never);
+      vi.advanceTimersByTime(30_000);
+    }
+    return failures;
   }
-  const host = {
-    settings: () => ({ state }),
-    // Each attempt opens this file. /proc has no free space.
-    get secretsKeyFile() {
-      [state, attempts] = ['/proc', attempts + 1];
-      return join(roomy, 'missing');
-    },
-  };
-  const context = leaderWith(report, host, stored);
-  for (let ms = 0; ms < 4 * minute; ms += 30_000) {
-    await runNext(context, { run: async () => [] } as never);
-    vi.advanceTimersByTime(30_000);
-  }
-  expect(attempts).toBe(2);
+  const failed = (more = {}) => ({ series: 'ours v', failure: { atMs: start, text: 'on web2: no room', ...more } });
+
+  it('is repeated early only once', async () => {
+    expect(await failuresWith(null)).toEqual(['state', 'state']);
+  });
+
+  it('is not repeated early again for another volume of its app', async () => {
+    const { specs, identities } = wiki();
+    const app = wiki(
+      {},
+      { specs: { r1: { ...specs.r1, storage: {} } }, identities: { ...identities, cache: identities!.data } },
+    );
+    const before = { 'wiki:data': failed({ lackedRoom: true }), 'wiki:cache': failed() };
+    expect((await failuresWith({ wiki: app }, before)).sort()).toEqual(['wiki:cache', 'wiki:data']);
+  });
+
+  it('is repeated early although another app has its early attempt', async () => {
+    const apps = { wiki: wiki(), shop: wiki({}, { name: 'shop' }) };
+    const before = { 'wiki:data': failed({ lackedRoom: true }) };
+    expect(await failuresWith(apps, before)).toEqual(['shop:data', 'wiki:data', 'shop:data']);
+  });
 });
 
 it('backups wait for a failing scheduler only for 3 minutes with a leader', () => {

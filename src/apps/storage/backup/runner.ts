@@ -47,18 +47,19 @@ export async function runNext(context: BackupContext, comparisons: Comparisons):
   const [task] = due.sort((a, b) => triedMs(a) - triedMs(b));
   if (task === undefined) return lookMs;
 
-  const share = sharer(context, due);
   if (task.name === stateSubject) {
     const agents = () => Object.fromEntries([peers.self, ...peers.members()].map((each) => [each.hostname, each.addr]));
     const save = async (writer: Writer) => successOf(await saveState(writer, { ...context, agents }));
+    const share = sharer(context, [task]);
     await share(task, await attempt(context, task, save));
   } else if (task.kind === 'backup') {
     const app = dirname(task.name);
     // The volumes that are not due are saved too, because only those of one moment can be restored together.
     const set = tasks.filter((each) => dirname(each.name) === app && each.obstacle === null && isTaskOf(each, self));
-    await saveVolumes(context, set, share);
+    await saveVolumes(context, set);
   } else {
     const subjects = tasks.flatMap(({ name, kind, last }) => (kind === 'backup' && last !== null ? name : []));
+    const share = sharer(context, [task]);
     const result = await attempt(context, task, async ({ restic, cluster }) => {
       const { trial, signal, state, keeper } = context;
       if (task.kind === 'verify')
@@ -81,7 +82,8 @@ export async function runNext(context: BackupContext, comparisons: Comparisons):
   return 0;
 }
 
-async function saveVolumes(context: BackupContext, tasks: readonly Task[], share: Share): Promise<void> {
+async function saveVolumes(context: BackupContext, tasks: readonly Task[]): Promise<void> {
+  const share = sharer(context, tasks);
   const sources = new Sources(context, tasks, () => endWaits(context, tasks, share));
   const results = new Map<Task, Result | null>();
   try {
@@ -113,10 +115,10 @@ function successOf(backup: Backup): Success {
 /** Call it when the temporary files of the attempt are gone, so that they do not count as a full disk. */
 type Share = (task: Task, result: Result | null) => Promise<void>;
 
-/** Call it before the attempt. */
-function sharer(context: BackupContext, due: readonly Task[]): Share {
+/** Call it before the attempt, with all tasks that the attempt performs. */
+function sharer(context: BackupContext, tasks: readonly Task[]): Share {
   // An attempt that fills the disk by itself would otherwise be repeated without a pause, also for another of its volumes.
-  const wasEarly = due.some(({ failure }) => failure?.lackedRoom) && !lacksRoom(context);
+  const wasEarly = tasks.some(({ failure }) => failure?.lackedRoom) && !lacksRoom(context);
   return async (task, result) => {
     if (result === null) return;
     // The disk decides instead of the error, because restic and the keeper report a lack of space without a code.
