@@ -25,6 +25,7 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
     released: 0,
     endMs: 0,
     answerMs: 0,
+    beforeAnswer: async () => {},
   };
   const votes: Record<string, string> = { former: formerVotes };
   const offices = Object.fromEntries(machines.map((id) => [id, officeOf(id)]));
@@ -43,6 +44,7 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
           const route = offices[addr]!.routes.find((each) => each.path === path)!;
           const { json } = (await route.handle({ body } as HttpRequest)) as { json: unknown };
           world.nowMs += world.answerMs;
+          await world.beforeAnswer();
           return json;
         },
       },
@@ -205,6 +207,18 @@ describe('a host that has just booted', () => {
     expect(await vote('old')).toEqual(['shop/data']);
     world.schedules.former = scheduleWith('holder', { lease: 'new' });
     expect([await vote(), offices.former!.votedLease('shop/data')]).toEqual([[], 'old']);
+  });
+
+  it('waits for the end of a vote that it gives while it asks the holder', async () => {
+    const { world, vote } = await booted(0);
+    const ballots: unknown[] = [];
+    world.beforeAnswer = async () => {
+      world.schedules.former = scheduleWith('holder', { lease: 'old' });
+      ballots.push(await vote('old'));
+      world.schedules.former = scheduleWith('holder', { lease: 'new' });
+    };
+    ballots.push(await vote());
+    expect(ballots).toEqual([['shop/data'], []]);
   });
 
   it.each([

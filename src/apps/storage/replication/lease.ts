@@ -73,13 +73,13 @@ export function contested(votes: ReadonlyMap<string, Vote>, leases: Leases): Lea
 }
 
 /**
- * The volumes whose last vote can no longer lead to a valid lease. `ends` has times until which another lease of the volume
+ * The volumes whose stored vote can no longer lead to a valid lease. `ends` has times until which another lease of the volume
  * lasts at least. Its majority grants nothing else until `leaseStopMs + marginMs` after that, and a lease ends at most
  * `leaseMs` after its votes. A second margin covers the clocks of these hosts.
  */
 export function outlasted(votes: ReadonlyMap<string, Vote>, ends: ReadonlyMap<string, number>): readonly string[] {
-  return [...votes].flatMap(([volume, { atMs }]) =>
-    (ends.get(volume) ?? Number.NEGATIVE_INFINITY) + leaseStopMs >= atMs + leaseMs ? volume : [],
+  return [...votes].flatMap(([volume, { atMs, isStored }]) =>
+    isStored && (ends.get(volume) ?? Number.NEGATIVE_INFINITY) + leaseStopMs >= atMs + leaseMs ? volume : [],
   );
 }
 
