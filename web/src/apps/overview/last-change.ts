@@ -63,7 +63,7 @@ export function lastChangeOf(
     {
       running: ['warn', `${isTakenBack(update) ? 'Taking back' : 'Deploying'} ${name}`],
       done: ['good', `${isBack ? 'Rolled back to' : 'Deployed'} ${name}`],
-      // The former release still serves, unless the data has changed for this one.
+      // The former release still serves, or this one stays with its data and may recover.
       failed: [app.release === null ? 'bad' : 'warn', `${name} has failed`],
       superseded: ['idle', `${name} was cancelled`],
     } as const
