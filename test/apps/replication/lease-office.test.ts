@@ -152,6 +152,21 @@ it.each(['holder', 'former'])(
   },
 );
 
+it('a booted leader whose outdated schedule gives it the volume does not delay the lease of the holder', async () => {
+  const { world, offices, boot, isGrantedBy } = afterFailover();
+  world.down.add('former');
+  expect(await isGrantedBy('third')).toBe(true);
+  world.down = new Set(['third']);
+  world.leaderId = 'former';
+  world.schedules.former = scheduleWith('former', { lease: 'old' });
+  boot('former');
+  await offices.former!.pass();
+  expect(offices.former!.facts()).toBeUndefined();
+
+  world.schedules.former = world.schedules.holder!;
+  expect(await isGrantedBy('former')).toBe(true);
+});
+
 it.each([
   [10_000, 'holder', true],
   [10_001, 'holder', false],

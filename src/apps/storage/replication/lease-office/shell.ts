@@ -27,6 +27,7 @@ import {
   type stepVoter,
   storedVotes,
   usableLeases,
+  type VoterStep,
   type Votes,
 } from './step.ts';
 
@@ -162,7 +163,8 @@ export class LeaseOffice {
   async #grant(request: LeaseRequest): Promise<readonly string[]> {
     const { peers, state, released } = this.#options;
     if (peers.leadership().role !== 'leader') return [];
-    const own = await this.#answer(request);
+    await this.#catchUpOnRenewals(request);
+    const own = this.#consider(request).ballot;
     const volumes = proposed(state(), request, { ballot: own, barred: baseless(state(), released) });
     const voters = volumes.length === 0 ? [] : votersOf(state());
     const ballots: (readonly string[])[] = [];
@@ -174,26 +176,39 @@ export class LeaseOffice {
       });
       void Promise.allSettled(counted).then(resolve);
     });
-    const settled = result();
-    if (settled.every((volume) => own.includes(volume))) return settled;
-    // The stored vote of the leader holds back the next lease, also if other hosts have joined by then.
-    return this.#vote(request, settled).filter((volume) => settled.includes(volume));
+    // The leader votes last, and only for what it grants. Its schedule may be outdated, and a vote for a former lease would
+    // hold back the present one. Its stored vote holds back the next lease, also if other hosts have joined by then.
+    const won = result();
+    const wonByOthers = won.filter((volume) => !own.includes(volume));
+    return this.#vote(limitedTo(request, won), wonByOthers);
   }
 
   async #answer(request: LeaseRequest): Promise<readonly string[]> {
-    const renewed = Object.entries(request.leases).filter(([volume]) => request.renewals?.includes(volume));
-    await this.catchUp({ hostId: request.hostId, leases: Object.fromEntries(renewed) });
+    await this.#catchUpOnRenewals(request);
     return this.#vote(request);
   }
 
-  #vote(request: LeaseRequest, settled: readonly string[] = []): readonly string[] {
-    const { steps, clock, state, votesFile, released } = this.#options;
+  #catchUpOnRenewals(request: LeaseRequest): Promise<void> {
+    return this.catchUp(limitedTo(request, request.renewals ?? []));
+  }
+
+  /** How this host would vote now. */
+  #consider(request: LeaseRequest, settled: readonly string[] = []): VoterStep {
+    const { steps, clock, state, released } = this.#options;
     const event = { schedule: state(), request, barred: baseless(state(), released), settled };
-    const { votes, store, ballot } = steps.voter(this.#votes, event, clock.nowMs());
-    if (store !== null) votesFile.write(store);
+    return steps.voter(this.#votes, event, clock.nowMs());
+  }
+
+  #vote(request: LeaseRequest, settled: readonly string[] = []): readonly string[] {
+    const { votes, store, ballot } = this.#consider(request, settled);
+    if (store !== null) this.#options.votesFile.write(store);
     this.#votes = votes;
     return ballot;
   }
+}
+
+function limitedTo({ hostId, leases }: LeaseRequest, volumes: readonly string[]): LeaseRequest {
+  return { hostId, leases: Object.fromEntries(Object.entries(leases).filter(([volume]) => volumes.includes(volume))) };
 }
 
 function route(path: string, summary: string, answer: (request: LeaseRequest) => Promise<unknown>): Route {

@@ -91,7 +91,7 @@ export function remainingMs({ ends }: HolderState, leases: Leases, bootMs: numbe
 /** By volume. */
 export type Votes = ReadonlyMap<string, Vote>;
 
-interface VoterStep {
+export interface VoterStep {
   readonly votes: Votes;
   /** The new text of the file. The step counts only if it is on the disk. Null: the file stays. */
   readonly store: string | null;
