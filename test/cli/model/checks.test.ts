@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { unfitSourceVolumes } from '../../../src/apps/deployment/check/data-source.ts';
 import { openData, removedLogin } from '../../../src/apps/deployment/check/login.ts';
+import { unknownKeys } from '../../../src/apps/deployment/check/unknown-keys.ts';
 import { deploy } from '../../../src/apps/deployment/deploy.ts';
 import { Report, type ReportEvent } from '../../../src/apps/deployment/report.ts';
 import { deployRequest } from '../../../src/apps/project/deploy-request.ts';
@@ -162,6 +163,20 @@ it('a release that drops the login gets a warning', () => {
   const codesOf = (old: unknown, release: unknown) =>
     removedLogin({ session: { app: 'shop' }, old, release } as never).map(({ code }) => code);
   expect([codesOf(closed, open), codesOf(open, closed), codesOf(null, open)]).toEqual([['login-removed'], [], []]);
+});
+
+it.each([
+  ['login', { router: { login: 'team' } }],
+  ['durability', { storage: { files: {}, 'db-17': { durability: 'synchronous' } } }],
+])('refuses the key %s while a host has version 0.4.0', async (key, more) => {
+  async function textsWith(value: object, release = releaseOf('a', more as never)) {
+    const cluster = { get: async () => ({ status: 200, value }) };
+    return (await unknownKeys({ session: { cluster }, release } as never)).map(({ text }) => text);
+  }
+  // An agent of version 0.4.0 states no level.
+  for (const view of [{}, { level: 3 }])
+    expect(await textsWith(view)).toEqual([`the key ${key} needs Stellwerk 0.5.0; upgrade all hosts first`]);
+  expect([await textsWith({ level: 4 }), await textsWith({}, releaseOf('a'))]).toEqual([[], []]);
 });
 
 describe('a change of secrets', () => {

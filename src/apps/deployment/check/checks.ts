@@ -14,13 +14,14 @@ import {
 import { changedTags, droppedStandby, lostAddresses, otherComposeInput } from './differences.ts';
 import type { Finding, Findings } from './finding.ts';
 import { undoneCommits } from './history.ts';
-import { openData, removedLogin, unknownLogin } from './login.ts';
+import { openData, removedLogin } from './login.ts';
 import { publishedPrivateFiles, unbuiltSite } from './public-files.ts';
 import { busyApp, distrustedRelease, mistakenName, unfitDataSource, unfitStage } from './request.ts';
 import { endedConnections, heldApp, schedulerObjections } from './scheduler.ts';
 import { ineffectiveVariables, missingSecrets, outdatedSecrets } from './secrets.ts';
 import { unequalImages, unequalSecrets, unequalVariables } from './site-comparison.ts';
 import { changedSites } from './site-doubts.ts';
+import { unknownKeys } from './unknown-keys.ts';
 
 type Entry<Facts> = readonly [check: (facts: Facts) => Findings | Promise<Findings>, kinds: readonly ChangeKind[]];
 
@@ -39,7 +40,7 @@ const ofIntent: readonly Entry<Intent>[] = [
 
 const ofCandidate: readonly Entry<Candidate>[] = [
   [distrustedRelease, ['kept']],
-  [unknownLogin, deployments],
+  [unknownKeys, deployments],
   [removedLogin, [...deployments, 'rollback']],
   [unfitSourceVolumes, ['project']],
   [openData, ['project']],

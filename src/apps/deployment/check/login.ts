@@ -1,13 +1,5 @@
-import { can } from '../../../base/host-capabilities.ts';
 import type { Candidate } from '../candidate.ts';
-import { appsView } from '../cluster/requests.ts';
 import { type Findings, findings } from './finding.ts';
-
-/** A leader of version 0.4.0 accepts the key, and its routers then omit the app. */
-export async function unknownLogin({ session: { cluster }, release }: Candidate): Promise<Findings> {
-  if (release.router?.login === undefined || can((await appsView(cluster, '')).level ?? 0, 'login')) return [];
-  return findings('error', 'hosts-outdated', 'the key login needs Stellwerk 0.5.0; upgrade all hosts first');
-}
 
 /** An outdated checkout or a rollback removes the key without anybody having written that. */
 export function removedLogin({ session: { app }, release, old }: Candidate): Findings {
