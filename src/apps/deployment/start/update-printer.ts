@@ -143,7 +143,8 @@ export class UpdatePrinter {
       end(`${serves} after ${formatSeconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }
-    const verdict = failedVerdict({ release, isFinal, failure });
+    // A release that was replaced does not stay, even if it had failed before.
+    const verdict = failedVerdict({ release, isFinal, failure: successor === null ? failure : null });
     if (failure?.container !== undefined && isMisfit(failure.cause)) {
       // The server has started well, so its log explains nothing.
       await this.#printHints(release, { ...failure, container: failure.container }, []);
@@ -158,10 +159,8 @@ export class UpdatePrinter {
       await this.#printHints(release, failed, lines);
       if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
       else end(`All of it:  stellwerk logs ${app} --release r${release}`);
-    } else if (successor !== null) {
-      // The release does not stay, even if it had failed before.
-      end(`${failedVerdict({ release, isFinal })}: r${successor.release} by ${successor.by} has replaced it.`);
-    } else end(`${verdict}: ${failure?.text ?? outcome}`);
+    } else if (successor !== null) end(`${verdict}: r${successor.release} by ${successor.by} has replaced it.`);
+    else end(`${verdict}: ${failure?.text ?? outcome}`);
     return exits.notFine;
   }
 
