@@ -142,23 +142,19 @@ export class PoolCluster extends DataCluster {
     const renewals = Object.keys(leases).filter((volume) => (machine.leases.get(leases[volume]!) ?? 0) > this.bootMs);
     const request = { hostId: machine.id, leases, renewals };
     const [leader, reached] = machine.link === 'up' ? [this.#leader, this.connected] : [machine, [machine]];
-    const vote = (voter: Machine, settled: readonly string[] = []): readonly string[] => {
-      const atMs = this.defects.has('votes by the wall clock') ? this.nowMs : this.bootMs;
-      const volumes = approved(
-        stateOn(voter),
-        this.defects.has('forgets its votes') ? new Map() : voter.votes,
-        request,
-        atMs,
-        settled,
-      );
+    const atMs = this.defects.has('votes by the wall clock') ? this.nowMs : this.bootMs;
+    const ballotOf = (voter: Machine): readonly string[] =>
+      approved(stateOn(voter), this.defects.has('forgets its votes') ? new Map() : voter.votes, request, atMs);
+    const vote = (voter: Machine, volumes: readonly string[]): readonly string[] => {
       for (const volume of volumes) voter.votes.set(volume, { lease: request.leases[volume]!, atMs });
       return volumes;
     };
-    const volumes = proposed(stateOn(leader), request, { ballot: vote(leader), barred: [] });
+    const own = ballotOf(leader);
+    const volumes = proposed(stateOn(leader), request, { ballot: own, barred: [] });
     const voters = this.defects.has('needs no majority') ? 1 : votersOf(stateOn(leader)).length;
     const settled = granted(
       volumes,
-      reached.map((each) => vote(each)),
+      reached.map((each) => (each === leader ? own : vote(each, ballotOf(each)))),
       voters,
     );
     vote(leader, settled);

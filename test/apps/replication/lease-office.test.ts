@@ -152,6 +152,26 @@ it.each(['holder', 'former'])(
   },
 );
 
+it('a leader that releases the log during the vote refuses the first lease', async () => {
+  const { world, isGrantedBy } = afterFailover('{}');
+  world.schedules.former = scheduleWith('holder', { lease: 'new', basis: { epoch: 7 } });
+  world.beforeAnswer = async () => void Object.assign(world, { released: 7 });
+  expect(await isGrantedBy('former')).toBe(false);
+});
+
+it('a leader that votes for another lease during the vote refuses the first lease', async () => {
+  const { world, offices, isGrantedBy } = afterFailover('{}');
+  const route = offices.former!.routes.find(({ path }) => path === '/v1/peer/lease-vote')!;
+  world.beforeAnswer = async () => {
+    world.beforeAnswer = async () => {};
+    world.schedules.former = scheduleWith('third', { lease: 'next' });
+    await route.handle({ body: { hostId: 'third', leases: { 'shop/data': 'next' } } } as HttpRequest);
+    world.schedules.former = world.schedules.holder!;
+  };
+  world.down.add('third');
+  expect([await isGrantedBy('former'), offices.former!.votedLease('shop/data')]).toEqual([false, 'next']);
+});
+
 it('a booted leader whose outdated schedule gives it the volume does not delay the lease of the holder', async () => {
   const { world, offices, boot, isGrantedBy } = afterFailover();
   world.down.add('former');
