@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { cachesFolder } from '../../src/apps/builder/service/places.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { story } from '../support/story.ts';
-import { until } from '../support/until.ts';
 import { cannotBoot } from './booted.ts';
 import { type Hub, hubLogin, hubName, hubPrograms, serveHub } from './docker-hub.ts';
 import { commandTimeoutMs, type SshHosts, sshHosts } from './ssh-hosts.ts';
@@ -139,12 +138,13 @@ describe.skipIf(skipped(reason === null, "the cluster's builder", reason ?? ''))
         'thief\n',
         expect.stringMatching(/r2 .* ben/),
       ]);
-      const hasSource = async () => (await builder().must(`find ${cachesFolder} -name vagga.yaml`)) !== '';
-      expect(await hasSource()).toBe(true);
+      const findSources = `find ${cachesFolder} -name vagga.yaml`;
+      expect(await builder().must(findSources)).not.toBe('');
       const output = await ends(0, 'stellwerk users remove ben --stolen --yes');
       expect(output).toMatch(/blog.*r2/s);
       expect(output).not.toContain('shop');
-      await until(async () => !(await hasSource()), { limitMs: commandTimeoutMs });
+      // `find` fails if a folder is deleted while it reads.
+      await builder().until(`sources=$(${findSources}) && test -z "$sources"`, commandTimeoutMs);
       await ends(0, 'stellwerk rollback blog r1');
       expect(await page('blog')).toBe('hello\n');
     });
