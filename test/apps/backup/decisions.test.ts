@@ -614,7 +614,7 @@ describe('a backup that fills the disk by itself', () => {
       },
     };
     const context = leaderWith(report, host, new Map([['backup-result', results]]));
-    for (let ms = 0; ms < 4 * minute - 30_000; ms += 30_000) {
+    for (let ms = 0; ms < 4 * minute; ms += 30_000) {
       state = roomy;
       await runNext(context, { run: async () => [] } as never);
       vi.advanceTimersByTime(30_000);
