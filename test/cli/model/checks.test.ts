@@ -169,16 +169,16 @@ it.each([
   ['login', { router: { login: 'team' } }],
   ['durability', { storage: { files: {}, 'db-17': { durability: 'synchronous' } } }],
 ])('refuses the key %s while a host has version 0.4.0', async (key, more) => {
-  async function textsWith(value: object, release = releaseOf('a', more as never), plan = {}) {
+  async function textsWith(value: object, release = releaseOf('a', more as never)) {
     const cluster = { get: async () => ({ status: 200, value }) };
+    // A leader of version 0.4.0 accepts the plan.
+    const plan = { refusal: null };
     return (await unknownKeys({ session: { cluster }, release, plan } as never)).map(({ text }) => text);
   }
   // An agent of version 0.4.0 states no level.
   for (const view of [{}, { level: 3 }])
     expect(await textsWith(view)).toEqual([`the key ${key} needs Stellwerk 0.5.0; upgrade all hosts first`]);
   expect([await textsWith({ level: 4 }), await textsWith({}, releaseOf('a'))]).toEqual([[], []]);
-  expect(await textsWith({}, undefined, { refusal: 'Upgrade web2 first.' })).toEqual([]);
-  expect(await textsWith({}, undefined, { refusal: 'A host is joining.', retry: true })).toHaveLength(1);
 });
 
 describe('a change of secrets', () => {

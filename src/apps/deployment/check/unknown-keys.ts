@@ -22,10 +22,9 @@ const newKeys: readonly NewKey[] = [
   },
 ];
 
-export async function unknownKeys({ session: { cluster }, release, plan }: Candidate): Promise<Findings> {
+export async function unknownKeys({ session: { cluster }, release }: Candidate): Promise<Findings> {
   const used = newKeys.filter(({ isIn }) => isIn(release));
-  // The refusal of a newer leader names the older host.
-  if (used.length === 0 || (plan?.refusal !== undefined && !plan.retry)) return [];
+  if (used.length === 0) return [];
   const { level = 0 } = await appsView(cluster, '');
   const texts = used.flatMap(({ key, capability }) =>
     can(level, capability) ? [] : `the key ${key} needs Stellwerk 0.5.0; upgrade all hosts first`,
