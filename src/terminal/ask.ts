@@ -36,7 +36,11 @@ export function canAsk(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true;
 }
 
-/** Rejects unless the answer is yes. */
+/** Rejects unless the answer is yes. A script cannot answer, so it is refused. */
 export async function confirm(question: string): Promise<void> {
+  if (!canAsk())
+    throw new Error(
+      `nothing was changed: there is no terminal for the question "${question}". To answer yes, add --yes.`,
+    );
   if (!/^y(?:es)?$/i.test(await askLine(`${question} [y/N] `, true))) throw new Error('nothing was changed');
 }

@@ -93,7 +93,7 @@ type Wish = Omit<Extract<AppAction, { readonly action: 'rollback' }>, 'action'>;
 
 async function startRollback(session: Session, wish: Wish): Promise<number> {
   const { app, cluster, report, options } = session;
-  const action = { action: 'rollback', careful: !options.yes && report.prompter !== undefined, ...wish } as const;
+  const action = { action: 'rollback', careful: !options.yes, ...wish } as const;
   const codeOf = wish.release === undefined ? undefined : wish.to;
   const code = await rollOut({ client: cluster, app, report, wait: true, action, codeOf });
   // Afterwards, because the advice concerns the release that serves.

@@ -25,7 +25,7 @@ export interface SessionOptions extends Pick<ClusterOptions, 'to' | 'identity'> 
   readonly plan?: boolean;
   /** All questions are answered, so `strict` has no effect. */
   readonly yes?: boolean;
-  /** A question is a failure. */
+  /** A question is a failure, also on a terminal and in a plan. */
   readonly strict?: boolean;
   /** These two concern only stages. */
   readonly expires?: number | 'never';

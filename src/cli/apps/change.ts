@@ -15,7 +15,6 @@ import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
 import { suggestion } from '../../config/suggest.ts';
-import { canAsk } from '../../terminal/ask.ts';
 import { tell, warn } from '../../terminal/tell.ts';
 import { inSteps, partlyDoneText } from '../remote/interrupt.ts';
 import type { WaitOptions } from '../remote/options.ts';
@@ -115,7 +114,7 @@ export async function remove(
   { volumes, deadline, yes }: RemoveOptions,
 ): Promise<number> {
   const before = await appView(cluster, app);
-  if (volumes && !yes && canAsk())
+  if (volumes && !yes)
     await confirmLoss(removalLoss(app, await listedVolumes(cluster, app), before), 'Delete the data?');
   const state = await knownState(cluster);
   await sendAction(cluster, app, { action: 'remove', volumes });

@@ -9,7 +9,6 @@ import { mayStillRunText } from '../../apps/storage/model/restore-effects.ts';
 import { groupOf } from '../../apps/storage/model/ways-out.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
-import { canAsk } from '../../terminal/ask.ts';
 import { warn } from '../../terminal/tell.ts';
 import { sayOnInterrupt } from '../remote/interrupt.ts';
 import type { WaitOptions } from '../remote/options.ts';
@@ -48,7 +47,7 @@ export async function move(
   const lost = lostAmong(known, named).filter(({ app, volume }) => !mayRun(state?.hosts[app.volumes[volume] ?? '']));
   const ways = async (): Promise<readonly string[]> =>
     state === null || lost.length === 0 ? [] : waysLines(await holdingsOf(cluster, state), lost);
-  if (!yes && canAsk()) {
+  if (!yes) {
     const volumes =
       process === undefined
         ? (view?.idleVolumes ?? []).filter((each) => each.name === name && each.kind === 'unused')

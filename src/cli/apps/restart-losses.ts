@@ -1,7 +1,7 @@
 import { lossWarnings, writtenOf } from '../../apps/deployment/cluster/written.ts';
 import type { WrittenData } from '../../apps/storage/model/written.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { canAsk, confirm } from '../../terminal/ask.ts';
+import { confirm } from '../../terminal/ask.ts';
 import { warn } from '../../terminal/tell.ts';
 
 /** Warns of the data that a restart discards. Rejects if the user then declines. */
@@ -13,5 +13,5 @@ export async function confirmRestart(
 ): Promise<void> {
   const lost = (await writtenOf(cluster, app)).instances.filter(isLost);
   warn(...lossWarnings(app, lost, 'The restart'));
-  if (lost.length > 0 && !yes && canAsk()) await confirm('Restart anyway?');
+  if (lost.length > 0 && !yes) await confirm('Restart anyway?');
 }

@@ -8,7 +8,7 @@ import { withNotes } from '../../base/command-notes.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
-import { canAsk, confirm } from '../../terminal/ask.ts';
+import { confirm } from '../../terminal/ask.ts';
 import { warn } from '../../terminal/tell.ts';
 import { type WaitOptions, withWaiting } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
@@ -55,7 +55,7 @@ async function stop({ cluster, print }: Session, app: string, { deadline, yes }:
   if (!before.stopped) requireOfHosts(cluster, all, 'app-stops');
   const lost = (await writtenOf(cluster, app)).instances.filter(({ isKept }) => !isKept);
   warn(...lossWarnings(app, lost, 'The stop'));
-  if (lost.length > 0 && !yes && canAsk()) await confirm('Stop anyway?');
+  if (lost.length > 0 && !yes) await confirm('Stop anyway?');
   const kills = new KillWatch();
   kills.see(before);
   const { answer, late } = await spreadAction(cluster, app, { action: 'stop' });

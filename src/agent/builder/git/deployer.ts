@@ -102,10 +102,7 @@ export function branchDeployer(ports: GitPorts): Deployer {
       // Also for a preview that exists, because it may expire before the build ends.
       const expiry = isPreview && { expires: state()?.apps[target]?.expiry?.afterMs ?? previewLifetimeMs };
       const source = { kind: 'commit', commit, branch: branch.name, ...(folder !== undefined && { folder }) } as const;
-      const queued = builder.queue(
-        { app: target, source, options: { ...options, ...expiry, strict: true } },
-        branch.starter,
-      );
+      const queued = builder.queue({ app: target, source, options: { ...options, ...expiry } }, branch.starter);
       if (branch.isProduction) return queued;
       const ended = queued.ended.then(async (summary) => {
         if (isPreview) await recording.inTurn(branch.app, () => notePreview(branch, target, summary));

@@ -12,17 +12,8 @@ import { findings } from './finding.ts';
 
 /** Finds the processes that may start without the data in their volumes. */
 export async function displacedData(candidate: Candidate): Promise<Findings> {
-  const { report, options } = candidate.session;
   const { replaced, doubts } = await changesOf(candidate);
-  // Nobody can stop the deployment in time for the rename.
-  const isLate = replaced.length > 0 && !report.prompter && !options.strict;
-  const late =
-    'The old volume keeps its data. After the deployment, a rename needs a rollback and the removal of the new volume first.';
-  return [
-    ...findings('doubt', 'volume-replaced', replaced),
-    ...findings('doubt', 'data-moved', doubts),
-    ...findings('warning', 'volume-replaced', isLate ? late : null),
-  ];
+  return [...findings('doubt', 'volume-replaced', replaced), ...findings('doubt', 'data-moved', doubts)];
 }
 
 /** Finds the data outside of volumes in the instances that the plan replaces. */

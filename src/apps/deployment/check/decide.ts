@@ -3,7 +3,7 @@
 import type { Session } from '../session.ts';
 import type { Findings } from './finding.ts';
 
-type Audience = Pick<Session, 'report' | 'options'>;
+type Audience = Pick<Session, 'report'> & { readonly options: Partial<Session['options']> };
 
 export interface CheckVerdict {
   /** Only a plan continues despite one. */
@@ -34,16 +34,15 @@ export function decide(
   return { refusal, question: doubt === undefined || refusal !== null ? null : (doubt.question ?? question) };
 }
 
-/** Call it before anything changes. Scripts cannot answer, so they continue unless they are strict. */
+/** Call it before anything changes. A plan changes nothing, so it fails only if it is strict. */
 export async function requireConsent({ report, options }: Audience, question: string | null): Promise<void> {
-  if (question === null || options.yes) return;
-  if (options.strict)
-    throw new Error(
-      unsent(
-        `--strict stops at the question "${question}". Remove the cause of the warnings, or deploy once with --yes.`,
-      ),
-    );
-  if (!options.plan) await report.prompter?.confirm(question);
+  if (question === null || options.yes || (options.plan && !options.strict)) return;
+  const prompter = options.strict ? undefined : report.prompter;
+  if (prompter !== undefined) return prompter.confirm(question);
+  const obstacle = options.strict ? '--strict stops at' : 'there is no terminal for';
+  throw new Error(
+    unsent(`${obstacle} the question "${question}". Remove the cause of the warnings, or run it once with --yes.`),
+  );
 }
 
 export function unsent(text: string): string {

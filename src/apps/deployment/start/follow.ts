@@ -4,6 +4,7 @@ import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
 import type { AppAction, AppView, UpdateView } from '../../model/api.ts';
 import { type Expected, updateIn } from '../../model/progress.ts';
+import { requireConsent } from '../check/decide.ts';
 import { keptComparison } from '../cluster/kept-release.ts';
 import type { Actor } from '../cluster/requests.ts';
 import {
@@ -28,8 +29,6 @@ export interface RollOut {
   /** The longest time that the release's own settings allow for a step. */
   readonly stepMs?: number;
   readonly warningsFor?: WarningsFor | undefined;
-  /** An incomplete first start of a database is a partial result. */
-  readonly isStrict?: boolean;
   /** The target of a rollback that makes a new release in order to keep the databases. */
   readonly codeOf?: number | undefined;
 }
@@ -90,7 +89,7 @@ async function sendConfirmed({ client, app, action, report }: RollOut): Promise<
   } catch (error) {
     if (!(error instanceof ActionRefused) || error.unused === undefined || action.action !== 'rollback') throw error;
     for (const text of error.unused) report.warn(text);
-    await report.prompter?.confirm('Roll back anyway?');
+    await requireConsent({ report, options: {} }, 'Roll back anyway?');
     return sendAction(client, app, { ...action, careful: false });
   }
 }
@@ -137,7 +136,7 @@ export async function follow(wish: Following, expected: Expected): Promise<numbe
       if (update.outcome !== 'running') {
         for (const text of await kills.warnings(client)) report.warn(text);
         if (update.outcome === 'done' && formerFiles !== null) report.note(formerFiles);
-        return printer.result(view, update, wish.warningsFor, wish.isStrict);
+        return printer.result(view, update, wish.warningsFor);
       }
     } else if (last.isConfirmed) return null;
     if (nowMs - last.changedMs > stalledMs + stepMs) {

@@ -36,7 +36,6 @@ export async function start(
     report,
     wait: options.wait,
     warningsFor,
-    isStrict: options.strict === true && !options.yes,
     stepMs: Math.max(prepareWithinMs, ...limits),
   });
   if (code === exits.notFine && prepare !== undefined) await hintAtData(cluster, app, report);

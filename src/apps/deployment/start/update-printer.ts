@@ -35,7 +35,7 @@ interface Log extends Pick<LogAnswer, 'notes'> {
 const logEveryMs = 1_000;
 /** For the final read of a log. A failed start often overloads its host, but a dead host must not hold up the result. */
 const logPatienceMs = 20_000;
-const strictText = '--strict fails, because the first start of a database has ended early. The release stays.';
+const unfinishedText = 'The first start of a database has ended early, so it may lack its initial data. The release stays.';
 
 /** Prints what is new in the successive views of one update. */
 export class UpdatePrinter {
@@ -124,14 +124,13 @@ export class UpdatePrinter {
     view: AppView,
     { release, outcome, failure, successor, isRollback, isFinal }: UpdateView,
     warningsFor?: WarningsFor,
-    isStrict = false,
   ): Promise<number> {
     const app = this.#app;
     const end = (...lines: readonly string[]): void =>
       this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
     if (outcome === 'done') {
       const isUnfinished = await this.#checkFirstStarts(readyWithData(view, release), release);
-      const missing = [...missingInstances(view), ...(isUnfinished && isStrict ? [strictText] : [])];
+      const missing = [...missingInstances(view), ...(isUnfinished ? [unfinishedText] : [])];
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
       for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
       for (const text of view.unprotected ?? []) this.#report.note(text);

@@ -18,7 +18,7 @@ import { type AgentClient, accepted, type ClientReply } from '../../../client/ag
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { tell } from '../../../terminal/tell.ts';
 import type { Session } from '../../remote/session.ts';
@@ -184,7 +184,6 @@ export async function forgetBackup(
   id: string,
   { yes }: { readonly yes: boolean },
 ): Promise<number> {
-  if (!yes && !canAsk()) throw new UsageError('this cannot be undone; add --yes');
   if (!yes) await confirm(`Delete ${id} for good?`);
   const forgotten = accepted(await post(cluster, 'forget', { id }, withListingMs)) as readonly BackupView[];
   print({ forgotten }, ...backupLines(forgotten, true), 'These are deleted. The next pruning frees their space.');

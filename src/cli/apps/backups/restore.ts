@@ -16,7 +16,7 @@ import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
@@ -129,7 +129,7 @@ export async function restoreVolumes(
     ...(logUntilMs !== undefined && !isExact && { logUntilMs: Math.min(logUntilMs, untilMs ?? logUntilMs) }),
   }));
   print({ backups, warnings }, ...backupLines(backups, false), ...warnings.map((text) => `warning: ${text}`));
-  if (!options.yes && canAsk()) await confirm(`Stop the users of ${volumes.join(', ')}, and continue with this data?`);
+  if (!options.yes) await confirm(`Stop the users of ${volumes.join(', ')}, and continue with this data?`);
 
   const progress = progressLine(process.stderr);
   const snapshots: Record<string, string> = {};

@@ -45,10 +45,10 @@ function scripts({ app, target, host, hostKeys }: Pipeline, sudo: string) {
       `printf '%s\\n' ${quoted(`Host ${host}`)} "  IdentityFile $HOME/.ssh/stellwerk" >> ~/.ssh/config`,
       ...hostKeys.map((line) => `echo ${quoted(line)} >> ~/.ssh/known_hosts`),
     ],
-    deploy: [`stellwerk deploy ${app} --strict --to ${to}`],
+    deploy: [`stellwerk deploy ${app} --to ${to}`],
     preview: [
       `[ -z "$PREVIEW_SECRETS" ] || printf '%s\\n' "$PREVIEW_SECRETS" | stellwerk secrets import ${app} --stage "$STAGE" --to ${to}`,
-      `stellwerk deploy ${app} --stage "$STAGE" --expires ${previewLifetime} --strict --to ${to}`,
+      `stellwerk deploy ${app} --stage "$STAGE" --expires ${previewLifetime} --to ${to}`,
     ],
     // The stage may have expired.
     remove: [
@@ -173,6 +173,6 @@ export function forgeSteps(forge: Forge, { app, branch, packageUrl }: Pipeline, 
     ...(packageUrl ? [] : ['Set the variable STELLWERK_DEB_URL of the repository to the URL of the Debian package.']),
     'The runner has no .env or other ignored files. A Compose project keeps the values that serve, so deploy once from a checkout with .env, and again after you change that file.',
     `Previews get no secrets or sealed values of production, only its variables in keys such as image or ports. If they need more, store their NAME=VALUE lines as ${names.values}.`,
-    'The workflow deploys with --strict, so it fails where a terminal would be asked.',
+    'The workflow fails where a terminal would be asked. To agree, deploy that commit once with --yes.',
   ];
 }

@@ -18,7 +18,7 @@ import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
 import { poll } from '../../../client/poll.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { settle } from '../change.ts';
 import { onRelease, type ReleaseOptions } from '../deploy/session.ts';
 import type { StageOptions } from '../stage-option.ts';
@@ -51,7 +51,7 @@ export function convert(word: string | undefined, given: ConvertOptions): Promis
     const live = volume.log?.live;
     if (isMarked && live && live.place !== 'movable') return result(session, database, live);
     requireIdle(view);
-    if (!given.yes && canAsk()) await confirm(`Convert ${title}? It restarts once.`);
+    if (!given.yes) await confirm(`Convert ${title}? It restarts once.`);
     return observerOf(cluster).inSteps(`${title} may not be converted yet. Repeat the command.`, async () => {
       const code = isMarked ? exits.fine : await deployMark(session, database, volume.name);
       return code === exits.fine ? moveLog(session, database) : code;

@@ -20,7 +20,7 @@ import { fetchedOrNull } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import type { ContentsView } from '../../../apps/model/api.ts';
 import { UsageError } from '../../../client/exits.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { tell, warn } from '../../../terminal/tell.ts';
 import { quoted } from '../../install/shell.ts';
 import { sayOnInterrupt } from '../../remote/interrupt.ts';
@@ -62,7 +62,7 @@ export async function load(
   const source = origin ?? (await opened(file));
   const { obstacle, limitBytes } = await storageOf(session, selected);
   if (obstacle !== null) warn(`the load cannot be undone, because ${obstacle}`);
-  if (!yes && file !== '-' && canAsk()) await confirm(`Replace all data of ${title} with ${file}?`);
+  if (!yes) await confirm(`Replace all data of ${title} with ${file === '-' ? 'standard input' : file}?`);
 
   const token = randomBytes(8).toString('hex');
   const wish: Load = { app, name, database, token, file, takesSnapshot: obstacle === null };

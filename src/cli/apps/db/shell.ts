@@ -5,7 +5,7 @@ import { overviewOf } from '../../../agent/overview/client.ts';
 import { repairedRelease } from '../../../apps/databases/select.ts';
 import { requireActive } from '../../../apps/deployment/cluster/requests.ts';
 import { lackOf } from '../../../base/host-capabilities.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { tell } from '../../../terminal/tell.ts';
 import { startProgram } from '../../cluster/containers/cp/program.ts';
 import { exec } from '../../cluster/containers/exec.ts';
@@ -48,7 +48,7 @@ export async function openShell(
     if (lack !== null) throw new Error(`${hostname} ${lack}`);
   }
   const stops = `${title} is not ready. ${app} is stopped until the shell ends.`;
-  if (needsStop) await (!yes && canAsk() ? confirm(`${stops} Continue?`) : tell(stops));
+  if (needsStop) await (yes ? tell(stops) : confirm(`${stops} Continue?`));
 
   const owner = { app, name, host, cluster, from: own, to: own, id: randomBytes(6).toString('hex') };
   const { signal } = new AbortController();

@@ -26,7 +26,7 @@ import { Settings } from '../../../apps/project/settings.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { can } from '../../../base/host-capabilities.ts';
 import { exits } from '../../../client/exits.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { type FollowOptions, followOperation, runningOperation, runOperation } from '../../remote/operations/run.ts';
 import type { Session as RemoteSession } from '../../remote/session.ts';
 import { currentProject } from '../../remote/targets.ts';
@@ -98,7 +98,7 @@ async function inPlace(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
     ]);
     return exits.fine;
   }
-  if (!yes && canAsk())
+  if (!yes)
     await confirm(
       `Restart ${from.title} with ${to.process.pulled ? `the image ${to.process.pulled}` : 'its new image'}?`,
     );
@@ -130,7 +130,7 @@ async function byCopy(plan: Plan, { yes, dump }: UpgradeOptions): Promise<number
   const { app, cluster, report } = session;
   const checked = await checkUpgrade(plan, serverIn(cluster, from));
   const what = `${from.title} from ${titleOf(from.facts)} to ${titleOf(to.facts)}`;
-  if (!yes && canAsk()) await confirm(`Upgrade ${what}? ${app} is stopped during the copy.`);
+  if (!yes) await confirm(`Upgrade ${what}? ${app} is stopped during the copy.`);
   report.print({ kind: 'upgrade', app, name: from.name, from: from.facts, to: to.facts }, [what]);
   const input = { ...checked, ...(await plan.send()), ...(dump && { byDump: true as const }) };
   return runOperation(followerOf(session), upgradeOperation, input, shownIn(session));
@@ -143,7 +143,7 @@ async function undo(
   { yes }: UpgradeOptions,
 ): Promise<number> {
   const [plan, checked] = await planUndo(session, from, async () => (await currentProject()) && build());
-  if (!yes && canAsk()) await confirm(`Return ${from.title} to ${titleOf(plan.to.facts)}?`);
+  if (!yes) await confirm(`Return ${from.title} to ${titleOf(plan.to.facts)}?`);
   return runOperation(followerOf(session), undoOperation, { ...checked, ...(await plan.send()) }, shownIn(session));
 }
 

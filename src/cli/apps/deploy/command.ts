@@ -101,7 +101,7 @@ export function promoteCommand(): Command {
 }
 
 function strictOption(): Option {
-  return new Option('--strict', 'fail wherever a terminal would be asked, before anything changes; --yes overrides it');
+  return new Option('--strict', 'fail instead of asking, as without a terminal; also with --plan');
 }
 
 function versionChangeOption(): Option {

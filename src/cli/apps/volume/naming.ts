@@ -11,7 +11,7 @@ import { timeText } from '../../../base/time-text.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { warn } from '../../../terminal/tell.ts';
 import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
@@ -54,7 +54,7 @@ export async function rename(session: Session, word: string, next: string, optio
   const to = next.startsWith(`${app}/`) ? next.slice(app.length + 1) : next;
   const before = await appView(cluster, app);
   const stops = usersOf(before, [name]);
-  if (stops.length > 0 && !options.yes && canAsk())
+  if (stops.length > 0 && !options.yes)
     await confirm(`This stops ${stops.join(', ')} until you deploy a release with the name "${to}". Rename it?`);
   const answer = await sendAction(cluster, app, { action: 'rename-volume', volume: name, to });
   const { host: home, revision } = answer;
@@ -97,7 +97,7 @@ export async function remove(session: Session, word: string, { yes, deadline }: 
   const { host: home = null, hosts = [], state }: Partial<VolumeView> = isUnseen ? {} : volumeNamed(view, volume);
   if (state !== 'lost' && home !== null && !hosts.includes(home) && view.silent[home] !== undefined)
     throw new Error(`${home}: ${view.silent[home]}`);
-  if (!yes && canAsk()) await confirm(`Remove ${titleOf(volume)} with its snapshots and copies?`);
+  if (!yes) await confirm(`Remove ${titleOf(volume)} with its snapshots and copies?`);
   const answer = await sendAction(cluster, app, { action: 'remove-volume', volume: name }).catch(ignoreUnknown);
   const refusals = await followOrder(cluster, app, answer, deadline, warn);
   failIfAny(refusals ?? (await walk(cluster, hosts, [app, name, 'remove'], {}, deadline)));
@@ -144,7 +144,7 @@ export async function unremove(session: Session, word: string, { yes, deadline }
   const starts = usersOf(await appView(cluster, app), [name]);
   if (starts.length > 0 && volume.generation === null) {
     warn(`the serving release uses the name "${name}", so this starts ${starts.join(', ')} with the data that returns`);
-    if (!yes && canAsk()) await confirm(`Bring back ${titleOf(volume)}?`);
+    if (!yes) await confirm(`Bring back ${titleOf(volume)}?`);
   }
   const action = { action: 'unremove-volume', volume: name } as const;
   const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnanswered) : null;
@@ -191,7 +191,7 @@ export async function discard(
       `${titleOf(volume)} has no snapshot ${id}${unlistedText(view.silent)}; see: stellwerk volumes snapshots ${titleOf(volume)}`,
     );
   if (volume.state === 'lost') throw new Error(`${titleOf(volume)} is lost, so its snapshots may be all that is left`);
-  if (!yes && canAsk())
+  if (!yes)
     await confirm(
       `Delete the snapshot of ${timeText(snapshot.atMs)} (${reasonText(snapshot)})? This cannot be undone.`,
     );

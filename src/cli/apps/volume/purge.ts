@@ -1,6 +1,6 @@
 import { titleOf } from '../../../apps/deployment/cluster/volumes.ts';
 import { exits } from '../../../client/exits.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import type { Session } from '../../remote/session.ts';
 import { discard } from './naming.ts';
 import { oneVolume } from './requests.ts';
@@ -12,7 +12,7 @@ export async function purge(session: Session, word: string, options: ReplaceOpti
   const title = titleOf(volume);
   const removed = volume.snapshots.filter(({ removedAtMs }) => removedAtMs !== null);
   if (removed.length === 0) throw new Error(`${title} is not removed; --purge deletes only what a removal has left`);
-  if (!options.yes && canAsk())
+  if (!options.yes)
     await confirm(`Delete all ${removed.length} snapshots of the removed volume ${title}? This cannot be undone.`);
   // The oldest first, so that the removal can still be undone after an interruption.
   for (const { id } of removed) {

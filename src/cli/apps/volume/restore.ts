@@ -13,7 +13,7 @@ import { timeText } from '../../../base/time-text.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { warn } from '../../../terminal/tell.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
@@ -48,7 +48,7 @@ export async function announce(session: Session, app: string, names: readonly st
     );
     warn(mayStillRunText(away));
   }
-  if (!yes && canAsk()) await confirm('Replace the files?');
+  if (!yes) await confirm('Replace the files?');
 }
 
 /** The former host of a volume keeps its folder when it gets the schedule. */

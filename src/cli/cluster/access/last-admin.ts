@@ -2,7 +2,7 @@
 import { isLastAdmin, type Lockout, lockoutText } from '../../../agent/access/lockout.ts';
 import type { PersonView } from '../../../agent/access/people-api.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 
 export interface OwnChange {
   readonly name: string;
@@ -26,15 +26,13 @@ export async function confirmOwnChange(
 ): Promise<void> {
   if (yes || !isLastAdmin(people, name, Date.now())) return;
   if (loss === null) {
-    // Scripts rotate keys in this way, so only a terminal is asked.
-    if (replacesKeys && canAsk())
+    if (replacesKeys)
       await confirm(
         'You are the only administrator, and only the new key will log you in. Do you have its private key?',
       );
     return;
   }
   const first = 'Add another administrator first:  stellwerk users add NAME KEY.pub --role admin';
-  if (!canAsk()) throw new Error(`${lockoutText(loss)}.\n${first}\nTo continue anyway, add --yes.`);
   process.stderr.write(`warning: ${lockoutText(loss)}.\n${first}\n`);
   await confirm('Continue anyway?');
 }

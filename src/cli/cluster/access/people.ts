@@ -23,7 +23,7 @@ import { exits } from '../../../client/exits.ts';
 import { agentUrl, isSshTarget, localAgent } from '../../../client/target.ts';
 import { digestOf } from '../../../http/access/token.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
@@ -141,7 +141,7 @@ export async function change(
         ].join('\n'),
       );
     tell(...distrustLines(found));
-    if (stoppingApps(found).length > 0 && !options.yes && canAsk()) await confirm('Continue?');
+    if (stoppingApps(found).length > 0 && !options.yes) await confirm('Continue?');
   }
 
   const isGone = stolen && former === undefined && keyFile === undefined;

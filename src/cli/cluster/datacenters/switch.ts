@@ -12,7 +12,7 @@ import { utcText } from '../../../base/time-text.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import { canAsk, confirm } from '../../../terminal/ask.ts';
+import { confirm } from '../../../terminal/ask.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import type { Session } from '../../remote/session.ts';
 
@@ -140,7 +140,7 @@ export async function takeOver(
 ): Promise<number> {
   const { cluster, print } = session;
   const { standby } = await pairedApp(session, name);
-  if (standby?.role === 'standby' && !standby.isHeard && !yes && canAsk()) {
+  if (standby?.role === 'standby' && !standby.isHeard && !yes) {
     const unknown =
       standby.volumes.length > 0 ? ' This site lacks a current copy, so its data may be old or missing.' : '';
     const age = standby.upTo === null ? unknown : ` Writes since ${utcText(standby.upTo)} will be missing.`;

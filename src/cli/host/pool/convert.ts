@@ -89,7 +89,6 @@ export async function convert(options: ConvertOptions): Promise<number> {
     return exits.fine;
   }
   const effect = 'All containers of this host stop while the volumes are copied.';
-  if (!options.yes && !process.stdin.isTTY) throw new Error(`${effect} Add --yes to continue`);
   if (!options.yes) await confirm(`${effect} Continue?`);
   let lock: number | null = null;
   try {
