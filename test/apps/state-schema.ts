@@ -224,6 +224,7 @@ const release = record<LoadedRelease>({
   routes: list(record<ReleaseRoute>({ domain: optional(text), path: text, process: optional(text) })),
   redirects: list(text),
   static: table(text),
+  confirmedFolders: optional(list(text)),
   publicFolders: optional(list(text)),
   limits: record({ bodyBytes: number, timeMs: number }),
   tls: oneOf('auto', 'own', 'off'),

@@ -57,7 +57,9 @@ export interface Release {
   readonly redirects: readonly string[];
   /** URL path → absolute folder in `image`. Applies to all domains of the app. */
   readonly static: Readonly<Record<string, string>>;
-  /** The keys of `static` whose folders have source or private files, and that the manifest names. */
+  /** The keys of `static` whose source or private files the user has agreed to publish. Routers withhold those of others. */
+  readonly confirmedFolders?: readonly string[];
+  /** Version 0.5.0 has stored this after a mere warning. It has no effect. */
   readonly publicFolders?: readonly string[];
   readonly limits: { readonly bodyBytes: number; readonly timeMs: number };
   readonly tls: 'auto' | 'own' | 'off';
@@ -66,11 +68,15 @@ export interface Release {
   readonly storage?: Readonly<Record<string, VolumeStorage>>;
   /** Only in the release of a stage. */
   readonly promotion?: Promotion;
+  /** The entry of the stage has `login: off`, so copied data alone does not restrict it. */
+  readonly isPublic?: true;
   /** What its images were made from. Only commands read it. Absent: unknown, as in a release of version 0.3.0. */
   readonly origins?: readonly ImageOrigin[];
 }
 
 export interface SourceEnv {
+  /** Of a stage: none of its sealed values comes from a file of production. Up to version 0.5.0, they could. */
+  readonly isOwn?: true;
   readonly files?: readonly EnvFileRecord[];
   /** Those of `files` that had the values for the Compose files. A later one wins. */
   readonly from?: readonly string[];

@@ -8,6 +8,7 @@ import type { BackupStop, VolumeState } from '../storage/model/state.ts';
 import type { AppView, JobAction, UpdateView } from './api.ts';
 import type { AppSites } from './app-sites.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
+import type { CopiedData } from './copied-data.ts';
 import type { FeedbackState, RegressionState } from './feedback.ts';
 import type { ActiveRun, EndedRun, JobState } from './job-state.ts';
 import type { Mark } from './mark.ts';
@@ -39,6 +40,8 @@ export interface AppsState {
   /** By `APP TARGET`. */
   readonly connections?: Table<ConnectionState>;
   readonly ui?: UiState;
+  /** A host has reported that the cluster is a drill. That never ends. */
+  readonly drill?: true;
 }
 
 /** The last decision of `stellwerk ui publish`. After a partition, the later one wins. */
@@ -170,6 +173,10 @@ export interface AppState {
   readonly history?: string;
   /** Only a stage can have one. */
   readonly expiry?: Expiry;
+  /** Of a stage that has got data from elsewhere. */
+  readonly copied?: CopiedData;
+  /** Of a stage whose project has `login: off` for it. No rollback brings this back. */
+  readonly opened?: true;
   readonly removing?: true;
   readonly wipe?: true;
   /** Volumes of the app have been deleted, so a new release does not adopt the copies that hosts still have. */
@@ -320,8 +327,8 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor' | 
   readonly mark?: Mark;
   /** Since when each watched instance has not been ready. */
   readonly unready?: Table<number>;
-  /** The phase begins when these volumes have a snapshot with this label. */
-  readonly saving?: { readonly label: string; readonly volumes: readonly string[] };
+  /** The phase begins when these volumes have a snapshot with this label. If they are `required`, a failure ends the update. */
+  readonly saving?: { readonly label: string; readonly volumes: readonly string[]; readonly required?: true };
   /** Which of these snapshots have failed, and why. */
   readonly unsaved?: string;
   /** A rollback that has restored the volumes. It has no way back. */

@@ -83,7 +83,7 @@ function router.role(round)
     -- Pages of each of these releases may be open in a browser.
     specs[#specs + 1] = app.old_files
     for _, spec in ipairs(specs) do
-      if next(spec.static) then files[#files + 1] = { image = spec.image, static = spec.static } end
+      if next(spec.static) then files[#files + 1] = { image = spec.image, static = spec.static, confirmedFolders = spec.confirmedFolders } end
     end
     if files[1] and app.purged and app.purged == app.release then files[1].purged = true end
     role.files[name], role.paused[name] = files[1] and files, app.paused and app.paused.message or is_stopped and '' or nil

@@ -139,6 +139,7 @@ local release = record {
   routes = list(record { domain = optional(domain), path = path, process = optional(name) }),
   redirects = list(domain),
   static = map(path, path),
+  confirmedFolders = optional(list(path)),
   publicFolders = optional(list(path)),
   limits = record { bodyBytes = number(0, 1 << 50), timeMs = duration },
   tls = name,
