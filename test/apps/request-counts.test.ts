@@ -37,6 +37,15 @@ it('counts a refusal only if that kind of request has succeeded before', () => {
   const others = ['- 401 a.test GET /', 'web 429 a.test GET /', 'web 499 a.test GET /', 'web 504 a.test GET /'];
   expect(count(2, ...scanner, ...others)).toEqual({ requests: 6, errors: 1, timeouts: 1, accepted: 0, refused: 0 });
   expect(count(3, 'web 400 a.test GET /?page=2', 'web 404 b.test GET /item/4')).toMatchObject({ refused: 2 });
+  // Each release lacks some files of the other one.
+  count(4, 'web 200 a.test GET /page-1.html', 'web 200 a.test GET /app-1.js');
+  const ofOthers = [
+    'web 200 a.test GET /page-2.html',
+    'web 404 a.test GET /page-2.html',
+    'web 404 a.test GET /app-1.js',
+  ];
+  count(6, ...ofOthers, 'web 404 a.test GET /page-1.html');
+  expect(web.between(6000, 7000, 5500)).toMatchObject({ refused: 1 });
 });
 
 it('reads each new line once while the log is renamed and truncated', () => {

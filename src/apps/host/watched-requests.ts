@@ -59,7 +59,14 @@ export class WatchedRequests {
       const atMs = known?.since === since ? known.atMs : Math.max(since, nowMs);
       routed.set(name, { since, atMs });
       for (const process of Object.keys(processes)) {
-        const during = router.requests(name, process, atMs, nowMs);
+        // The old instances refuse a page that only the new ones have, so only the pages of the former release count.
+        const during = router.requests(
+          name,
+          process,
+          atMs,
+          nowMs,
+          update.steps.find(({ name }) => name === 'start')?.from ?? since,
+        );
         const before = baseline.byProcess.get(process);
         if (during === null) continue;
         found[`${name}/${process}`] = {

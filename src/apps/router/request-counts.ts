@@ -9,11 +9,16 @@ export interface Requests {
   readonly timeouts: number;
   /** Answers with a status below 400. */
   readonly accepted: number;
-  /** Answers with a status of 4xx to a kind of request that has been accepted before. A scanner causes none. */
+  /** Answers with a status of 4xx to a known kind of request. A scanner causes none. */
   readonly refused: number;
 }
 
 type Counts = { -readonly [Name in keyof Requests]: number };
+
+interface Bucket extends Counts {
+  /** `refused`, by the second in which their kind was first accepted. */
+  refusals?: Map<number, number>;
+}
 
 const keptSeconds = 600;
 const maxKinds = 1_000;
@@ -25,6 +30,8 @@ const maxKindLength = 200;
 const samplesPerSecond = 50;
 /** The client has caused these by being too slow or too fast, or by leaving. */
 const clientStatuses = [408, 429, 499];
+/** During an update, the pages of each release ask the instances of the other one for files that those lack. */
+const assetPattern = /\.(?:avif|css|gif|ico|jpe?g|[cm]?js|map|otf|png|svg|ttf|wasm|webp|woff2?)$/i;
 
 function noCounts(): Counts {
   return { requests: 0, errors: 0, timeouts: 0, accepted: 0, refused: 0 };
@@ -36,9 +43,9 @@ export class RequestCounts {
   errors = 0;
   timeMs = 0;
   readonly details = new RequestDetails();
-  readonly #seconds = new Map<number, Counts>();
-  /** The kinds of requests that were accepted, the most recent last. */
-  readonly #kinds = new Set<string>();
+  readonly #seconds = new Map<number, Bucket>();
+  /** The second in which each kind of request was first accepted. The most recently used one is last. */
+  readonly #kinds = new Map<string, number>();
   #answers = { requests: 0, troubles: 0, samples: [] as Sample[] };
 
   /** `kindOf` returns the same text for similar requests, or null if the request is unknown. */
@@ -56,8 +63,14 @@ export class RequestCounts {
       if (status === 504) bucket.timeouts += 1;
     } else if (status < 400) {
       bucket.accepted += 1;
-      if (bucket.accepted <= samplesPerSecond) this.#remember(kindOf());
-    } else if (!clientStatuses.includes(status) && this.#kinds.has(kindOf() ?? '')) bucket.refused += 1;
+      if (bucket.accepted <= samplesPerSecond) this.#remember(kindOf(), second);
+    } else if (!clientStatuses.includes(status)) {
+      const kind = kindOf() ?? '';
+      const since = status === 404 && assetPattern.test(kind) ? undefined : this.#kinds.get(kind);
+      if (since === undefined) return;
+      bucket.refusals ??= new Map();
+      bucket.refusals.set(since, (bucket.refusals.get(since) ?? 0) + 1);
+    }
   }
 
   addSample(sample: Sample | null): void {
@@ -70,18 +83,22 @@ export class RequestCounts {
     return taken;
   }
 
-  /** A second belongs to the interval in which it begins, so adjacent intervals count nothing twice. */
-  between(fromMs: number, toMs: number): Requests {
+  /**
+   * A second belongs to the interval in which it begins, so adjacent intervals count nothing twice. A kind of request is
+   * known if it was accepted in a second that has ended by `knownByMs`.
+   */
+  between(fromMs: number, toMs: number, knownByMs = Number.POSITIVE_INFINITY): Requests {
     const sum = noCounts();
     const names = Object.keys(sum) as readonly (keyof Counts)[];
     for (const [second, counts] of this.#seconds) {
       if (second * 1000 < fromMs || second * 1000 >= toMs) continue;
       for (const name of names) sum[name] += counts[name];
+      for (const [since, count] of counts.refusals ?? []) if ((since + 1) * 1000 <= knownByMs) sum.refused += count;
     }
     return sum;
   }
 
-  #newBucket(second: number): Counts {
+  #newBucket(second: number): Bucket {
     const bucket = noCounts();
     this.#seconds.set(second, bucket);
     for (const oldest of this.#seconds.keys()) {
@@ -91,12 +108,13 @@ export class RequestCounts {
     return bucket;
   }
 
-  #remember(kind: string | null): void {
+  #remember(kind: string | null, second: number): void {
     if (kind === null) return;
+    const since = this.#kinds.get(kind) ?? second;
     this.#kinds.delete(kind);
     // A part of a string would keep the whole piece of the log in memory.
-    this.#kinds.add(Buffer.from(kind).toString());
-    const [oldest = ''] = this.#kinds;
+    this.#kinds.set(Buffer.from(kind).toString(), since);
+    const [oldest = ''] = this.#kinds.keys();
     if (this.#kinds.size > maxKinds) this.#kinds.delete(oldest);
   }
 }
@@ -112,7 +130,9 @@ export function countLines(text: string, byProcess: ReadonlyMap<string, RequestC
   const kindOf = (): string | null => {
     const [, host, target] = asked ?? [];
     // Pages that differ only in an id are of one kind.
-    return target ? `${host} ${target.slice(0, maxKindLength).replace(/[\da-f-]{16,}|\d+/g, '0')}` : null;
+    return target
+      ? `${host} ${target.slice(0, maxKindLength).replace(/[\da-f-]{16,}|(?<=\/)\d+(?=\/|$)/g, '0')}`
+      : null;
   };
   let start = 0;
   do {

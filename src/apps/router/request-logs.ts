@@ -18,7 +18,7 @@ export interface RequestLogs {
   rotate(): boolean;
   /** Deletes the logs of apps that are not followed, or retires them if a log drain gets them. */
   removeOthers(hasDrain?: (app: string) => boolean): void;
-  requests(app: string, process: string, fromMs: number, toMs: number): Requests | null;
+  requests(app: string, process: string, fromMs: number, toMs: number, knownByMs?: number): Requests | null;
   /** Of the lines that have been read. Null: the process has no route. */
   takeAnswers(app: string, process: string): Answers | null;
   metrics(): readonly OwnMetric[];
@@ -91,10 +91,10 @@ export function requestLogs(
         else if (!isRetired(name)) retireLog(folder, name, nowMs);
       }
     },
-    requests(app, process, fromMs, toMs) {
+    requests(app, process, fromMs, toMs, knownByMs) {
       const log = apps.get(app);
       if (log === undefined || !catchUp(log)) return null;
-      return log.byProcess.get(process)?.between(fromMs, toMs) ?? null;
+      return log.byProcess.get(process)?.between(fromMs, toMs, knownByMs) ?? null;
     },
     takeAnswers: (app, process) => apps.get(app)?.byProcess.get(process)?.takeAnswers() ?? null,
     metrics() {

@@ -34,7 +34,7 @@ export interface Router {
   /** Of these domains, or all. */
   certificates(domains?: readonly string[]): readonly CertificateView[];
   /** What this host's router has answered, within the last 10 minutes. Null if it has no route to the process. */
-  requests(app: string, process: string, fromMs: number, toMs: number): Requests | null;
+  requests(app: string, process: string, fromMs: number, toMs: number, knownByMs?: number): Requests | null;
   takeAnswers(app: string, process: string): Answers | null;
   /** Sets the files that select samples. They take effect within a second. */
   sample(files: readonly string[]): void;
