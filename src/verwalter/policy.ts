@@ -29,4 +29,6 @@ export interface Policy {
   refusal(request: HttpRequest, schedule: JsonObject | undefined): string | null;
   /** The action that the scheduler gets. */
   actionOf(request: HttpRequest, schedule: JsonObject | undefined): Json;
+  /** The leader calls it before it queues an action. A `RequestFailure` refuses the action. */
+  complete?(action: Json): Promise<Json>;
 }

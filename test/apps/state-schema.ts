@@ -172,6 +172,22 @@ const releaseProcess = record<ReleaseProcess>({
 
 const recorded = optional(list(record<VariableRecord>({ name: text, value: optional(text) })));
 
+const routerOptions = record<At<Release, 'router'>>({
+  compress: optional(oneOf(false)),
+  retry: optional(oneOf(false)),
+  streamUploads: flag,
+  sticky: flag,
+  http2: optional(list(text)),
+  basicAuth: optional(table(text)),
+  allow: optional(list(text)),
+  login: optional(oneOf('team')),
+  loginExempt: optional(list(text)),
+  rateLimit: optional(record({ requests: number, per: oneOf('s', 'min') })),
+  headers: optional(table(table(text))),
+  fallback: optional(text),
+  errorPages: optional(table(text)),
+});
+
 const release = record<LoadedRelease>({
   variables: optional(table(text)),
   format: oneOf(1),
@@ -186,6 +202,7 @@ const release = record<LoadedRelease>({
   sourceVolumes: optional(table(text)),
   sourceEnv: optional(
     record<SourceEnv>({
+      isOwn: flag,
       files: optional(
         list(record<EnvFileRecord>({ file: text, variables: recorded, isWhole: flag, isOfSecrets: flag })),
       ),
@@ -206,6 +223,7 @@ const release = record<LoadedRelease>({
       }),
     ),
   ),
+  isPublic: flag,
   promotion: optional(record<At<Release, 'promotion'>>({ images: list(text), variants: text })),
   image: text,
   processes: table(releaseProcess),
@@ -221,6 +239,7 @@ const release = record<LoadedRelease>({
   ),
   shell: optional(record<Program>(programFields)),
   secrets: table(text),
+  neededSecrets: optional(list(text)),
   routes: list(record<ReleaseRoute>({ domain: optional(text), path: text, process: optional(text) })),
   redirects: list(text),
   static: table(text),
@@ -228,23 +247,7 @@ const release = record<LoadedRelease>({
   publicFolders: optional(list(text)),
   limits: record({ bodyBytes: number, timeMs: number }),
   tls: oneOf('auto', 'own', 'off'),
-  router: optional(
-    record<At<Release, 'router'>>({
-      compress: optional(oneOf(false)),
-      retry: optional(oneOf(false)),
-      streamUploads: flag,
-      sticky: flag,
-      http2: optional(list(text)),
-      basicAuth: optional(table(text)),
-      allow: optional(list(text)),
-      login: optional(oneOf('team')),
-      loginExempt: optional(list(text)),
-      rateLimit: optional(record({ requests: number, per: oneOf('s', 'min') })),
-      headers: optional(table(table(text))),
-      fallback: optional(text),
-      errorPages: optional(table(text)),
-    }),
-  ),
+  router: optional(routerOptions),
   storage: optional(
     table(
       record<VolumeStorage>({
@@ -272,6 +275,7 @@ const keptRelease = record<KeptRelease>({
   by: text,
   at: number,
   commit: optional(text),
+  lineage: optional(record<At<KeptRelease, 'lineage'>>({ at: number, ancestors: text })),
   uncommitted: flag,
   note: optional(text),
   images: text,
@@ -284,7 +288,7 @@ const keptRelease = record<KeptRelease>({
 });
 
 const step = record<UpdateStep>({
-  name: oneOf('save', 'prepare', 'once', 'start', 'watch', 'serve', 'back'),
+  name: oneOf('access', 'save', 'prepare', 'once', 'start', 'watch', 'serve', 'back'),
   text,
   from: number,
   to: optional(number),
@@ -319,7 +323,8 @@ const update = record<UpdateState>({
   ),
   mark: optional(mark),
   unready: optional(table(number)),
-  saving: optional(record<At<UpdateState, 'saving'>>({ label: text, volumes: list(text) })),
+  restricting: optional(mark),
+  saving: optional(record<At<UpdateState, 'saving'>>({ label: text, volumes: list(text), required: flag })),
   unsaved: optional(text),
   with_data: flag,
   switched: flag,
@@ -548,6 +553,16 @@ const app = record<AppState>({
   ended_pairs: optional(table(endedPair)),
   turn: optional(number),
   history: optional(text),
+  copied: optional(
+    record<At<AppState, 'copied'>>({
+      sources: table(routerOptions),
+      access: optional(oneOf('source', 'own', 'login', 'password', 'closed', 'public')),
+      password: optional(text),
+      mark,
+      dormant: flag,
+    }),
+  ),
+  opened: flag,
   expiry: optional(record<At<AppState, 'expiry'>>({ at: number, afterMs: number })),
   removing: flag,
   wipe: flag,
@@ -659,6 +674,7 @@ export const validateAppsState = validator(
   'AppsState',
   record<AppsState>({
     apps: table(app),
+    drill: flag,
     hosts: table(host),
     removed: optional(table(host)),
     domain: optional(text),

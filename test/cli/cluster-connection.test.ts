@@ -183,6 +183,7 @@ describe('an action', () => {
     const routes = actionRoutes(
       {
         policy: appsPolicy,
+        status: () => ({ phase: 'leading' }),
         act: async () => ({ status: 200, value: {} }),
         schedule: () => ({ data: { state } }) as never,
       },

@@ -1,8 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { outdatedSecrets } from '../../src/apps/deployment/check/secrets.ts';
-import { appView } from '../../src/apps/deployment/cluster/requests.ts';
-import type { Session } from '../../src/apps/deployment/session.ts';
-import { runRollback } from '../../src/cli/apps/deploy/rollback.ts';
+import { unappliedSecrets } from '../../src/apps/model/secret-release.ts';
 import { secret } from '../../src/cli/apps/deploy/secret.ts';
 import { connectTo } from '../../src/cli/remote/connect.ts';
 import { answering } from './answering.ts';
@@ -35,37 +32,26 @@ function shop(secrets: object, release: number | null = 5) {
   return session;
 }
 
-async function warningsOf(session: Session): Promise<readonly string[]> {
-  const view = await appView(session.cluster, 'shop');
-  return (await outdatedSecrets({ session, view })).map(({ text }) => text);
-}
-
 function capture(stream: NodeJS.WriteStream): () => string {
   const write = vi.spyOn(stream, 'write').mockReturnValue(true);
   return () => write.mock.calls.join();
 }
-
-it('a rollback warns of a former value', async () => {
-  const said = capture(process.stderr);
-  await runRollback(shop({ API_KEY: { sealed: sealed('k', 'b'), at: 200 } }) as never, 'shop', 5, {
-    yes: true,
-  } as never);
-  expect(said()).toMatch(/warning: r5 has a former value.*stellwerk secrets set shop API_KEY\n/);
-});
 
 it.each([
   ['the same value, set again', sealed('k', 'a'), 200, 0],
   ['a value that an earlier rollback has left behind', sealed('k', 'b'), 50, 1],
   ['the same value under a new key', sealed('l', 'b'), 50, 0],
   ['a later value under a new key', sealed('l', 'b'), 200, 1],
-])('judges %s', async (_, sealed, at, count) => {
-  const session = shop({ API_KEY: { sealed, at } });
-  expect(await warningsOf(session)).toHaveLength(count);
+])('finds out whether the release lacks %s', (_, value, at, count) => {
+  const release = { secrets: { API_KEY: sealed('k', 'a') } };
+  expect(
+    unappliedSecrets(100, release as never, { secrets: { API_KEY: { sealed: value, at } } } as never),
+  ).toHaveLength(count);
 });
 
-it('a removed secret that has returned can be removed again', async () => {
-  const [session, said] = [shop({}), capture(process.stdout)];
-  expect(await warningsOf(session)).toEqual([expect.stringMatching(/stellwerk secrets remove shop API_KEY$/)]);
+it('a removed secret that still serves can be removed again', async () => {
+  const said = capture(process.stdout);
+  shop({});
   await secret('shop', 'API_KEY', { remove: true } as never);
   expect([said(), process.exitCode]).toEqual([expect.stringContaining('r5 with secret API_KEY removed'), 0]);
 });

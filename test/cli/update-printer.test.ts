@@ -172,38 +172,32 @@ it('warns if a database serves although a script of its first start has failed',
 });
 
 it.each([
-  ['postgres', false, { code: 0, logs: 1 }],
-  ['postgres', true, { code: 4, logs: 1 }],
-  ['valkey', true, { code: 0, logs: 0 }],
-  [undefined, true, { code: 0, logs: 0 }],
-])(
-  'reads the first start of SQL servers only, and fails for it if strict: %s, %s',
-  async (engine, isStrict, expected) => {
-    const container = 'app@shop/db-r1-0.0';
-    const lines = [
-      'The files belonging to this database system',
-      'entry: running /docker-entrypoint-initdb.d/a.sql',
-      `----- Starting ${container} -----`,
-      'PostgreSQL Database directory appears to contain a database; Skipping initialization',
-    ].map((text) => ({ text }));
-    const instances = [{ container, release: 1, state: 'ready' }];
-    const db = { volumes: ['data'], instances, unplaced: null, database: engine && { engine } };
-    let logs = 0;
-    const get = async (path: string) => {
-      const isLog = path.startsWith('/v1/logs/');
-      if (isLog) logs += 1;
-      return { status: 200, headers: {}, value: isLog ? { lines, notes: [] } : { processes: { db } } };
-    };
-    const report: Partial<Report> = { totalMs: 0, print() {}, warn() {} };
-    const code = await new UpdatePrinter({ get }, 'shop', report as Report).result(
-      { ...view, processes: [db], certificates: [], paused: null } as never,
-      { release: 1, outcome: 'done' } as never,
-      undefined,
-      isStrict,
-    );
-    expect({ code, logs }).toEqual(expected);
-  },
-);
+  ['postgres', { code: 4, logs: 1 }],
+  ['valkey', { code: 0, logs: 0 }],
+  [undefined, { code: 0, logs: 0 }],
+])('reads the first start of SQL servers only, and fails for it: %s', async (engine, expected) => {
+  const container = 'app@shop/db-r1-0.0';
+  const lines = [
+    'The files belonging to this database system',
+    'entry: running /docker-entrypoint-initdb.d/a.sql',
+    `----- Starting ${container} -----`,
+    'PostgreSQL Database directory appears to contain a database; Skipping initialization',
+  ].map((text) => ({ text }));
+  const instances = [{ container, release: 1, state: 'ready' }];
+  const db = { volumes: ['data'], instances, unplaced: null, database: engine && { engine } };
+  let logs = 0;
+  const get = async (path: string) => {
+    const isLog = path.startsWith('/v1/logs/');
+    if (isLog) logs += 1;
+    return { status: 200, headers: {}, value: isLog ? { lines, notes: [] } : { processes: { db } } };
+  };
+  const report: Partial<Report> = { totalMs: 0, print() {}, warn() {} };
+  const code = await new UpdatePrinter({ get }, 'shop', report as Report).result(
+    { ...view, processes: [db], certificates: [], paused: null } as never,
+    { release: 1, outcome: 'done' } as never,
+  );
+  expect({ code, logs }).toEqual(expected);
+});
 
 it('names the failed script of a database if another process of the release fails', async () => {
   const database = 'app@shop/db-r1-0.0';

@@ -3,13 +3,16 @@ import { AppChanges } from '../../src/agent/apps/app-changes.ts';
 import { contentsRoutes } from '../../src/agent/apps/contents-routes.ts';
 import { forecastRoute } from '../../src/agent/apps/forecast-route.ts';
 import { imageRoutes } from '../../src/agent/apps/image-routes.ts';
+import { completeAction, type KeptActionOptions, keptPlanRoute } from '../../src/agent/apps/kept-actions.ts';
 import { placedImages } from '../../src/agent/apps/placed-images.ts';
 import { keptReleases } from '../../src/agent/apps/releases.ts';
 import { appRoutes } from '../../src/agent/apps/routes.ts';
 import { secretRoutes } from '../../src/agent/apps/secrets.ts';
 import type { RecordStore } from '../../src/agent/records/store.ts';
+import { releasePath } from '../../src/apps/model/missing-images.ts';
 import type { StandbysView } from '../../src/apps/model/standby-view.ts';
 import { appsPolicy } from '../../src/apps/policy/policy.ts';
+import { packRelease } from '../../src/apps/project/image/pack-release.ts';
 import { usualPolicy } from '../../src/apps/storage/backup/api.ts';
 import { volumesView } from '../../src/apps/storage/model/view.ts';
 import type { Json, JsonObject } from '../../src/base/json.ts';
@@ -40,7 +43,17 @@ export function modelRoutes(parts: ModelParts): readonly Route[] {
     () => ({ releases: model.releases }) as unknown as JsonObject,
     (app) => placedImages(sync, null, app),
   );
-  const scheduling = schedulingRoutes(parts);
+  const kept: KeptActionOptions = {
+    state,
+    release: releases.find,
+    records,
+    async upload(app, release) {
+      const { id, scan } = packRelease(release);
+      await uploads.upload({ path: releasePath(app, id), scan });
+      return id;
+    },
+  };
+  const scheduling = schedulingRoutes(parts, kept);
   const volumes = (app: string | null) => volumesView(model.state, new Map(), app);
   const changes = new AppChanges(state);
   const ofApps = appRoutes({
@@ -66,6 +79,7 @@ export function modelRoutes(parts: ModelParts): readonly Route[] {
     // The model has no metrics.
     ...ofApps.filter(({ path }) => !path.endsWith('/usage')),
     ...contentsRoutes({ state, releases, records, placed: () => uploads.placed(), peers, http }),
+    keptPlanRoute(kept),
     ...imageRoutes({ sync, peers, http }),
     ...secretRoutes(
       records,
@@ -80,10 +94,11 @@ export function modelRoutes(parts: ModelParts): readonly Route[] {
 }
 
 /** Each action gets its own round at once. */
-function schedulingRoutes({ model, clock }: ModelParts): readonly Route[] {
+function schedulingRoutes({ model, clock }: ModelParts, kept: KeptActionOptions): readonly Route[] {
   return actionRoutes(
     {
-      policy: appsPolicy,
+      policy: { ...appsPolicy, complete: (action) => completeAction(kept, action) },
+      status: () => ({ phase: 'leading' }),
       schedule: () => scheduleOf(model),
       async act({ value }) {
         const { button, ...beside } = value as { readonly button: object };

@@ -16,7 +16,7 @@ export class ModelUploads {
     this.#model = model;
   }
 
-  async upload({ path, scan }: UploadOptions): Promise<void> {
+  async upload({ path, scan }: Pick<UploadOptions, 'path' | 'scan'>): Promise<void> {
     if (scan === null) throw new Error(`the model cannot remove ${path}`);
     this.#indexes.set(path, scan.index());
     const [, share, app = '', id = ''] = path.split('/');

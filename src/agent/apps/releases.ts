@@ -8,6 +8,7 @@ import type { PlacedImages } from './placed-images.ts';
 /** The kept releases of apps, as far as this host has their files. */
 export interface Releases {
   find(app: AppState, number: number | undefined): Release | undefined;
+  has(app: string, id: string): boolean;
   images(app: string): PlacedImages;
   /** Null: one of the releases is not kept. */
   compare(app: AppState, from: number, to: number, detail?: keyof typeof limits): Promise<Comparison | null>;
@@ -32,6 +33,7 @@ export function keptReleases(runtime: () => JsonObject, images: Releases['images
     (valueAt(runtime(), ['releases', app.name, idOf(app, number), 'release']) as Release | undefined);
   return {
     find,
+    has: (app, id) => valueAt(runtime(), ['releases', app, id, 'release']) !== undefined,
     images,
     async compare(app, from, to, detail = 'brief') {
       const [before, after] = [find(app, from), find(app, to)];

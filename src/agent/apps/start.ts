@@ -26,7 +26,7 @@ import type { StorageOptions } from '../../apps/storage/context.ts';
 import { leaseMs } from '../../apps/storage/replication/lease.ts';
 import { type Storage, startStorage } from '../../apps/storage/start.ts';
 import { isWildcard, joinAddr, localIpOf } from '../../base/address.ts';
-import { isObject, type JsonObject } from '../../base/json.ts';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import { onNews } from '../../base/on-news.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
@@ -56,12 +56,13 @@ import { removalOf, removedKind } from '../removal/follow.ts';
 import { AppChanges } from './app-changes.ts';
 import { contentsRoutes } from './contents-routes.ts';
 import { databaseTrial } from './database-trial.ts';
+import { uploadDerived } from './derived-release.ts';
 import { imageParts, imageRoutes } from './image-routes.ts';
+import { completeAction, type KeptActionOptions, keptPlanRoute } from './kept-actions.ts';
 import { machineRecorder } from './machine-record.ts';
 import { otherHosts } from './other-hosts.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
-import { rollbackReleaseRoute } from './rollback-release.ts';
 import { betterLeaders, growHeapForUpdates, hurryRounds } from './rounds.ts';
 import { type AppRoutesOptions, appRoutes } from './routes.ts';
 import { secretReleaseRoute } from './secret-release.ts';
@@ -101,6 +102,7 @@ export interface Apps {
   /** By the name of a host with apps that gossip does not hear. */
   absences(): ReadonlyMap<string, Absence>;
   readonly compare: Releases['compare'];
+  completeAction(action: Json): Promise<Json>;
   /** The timeline, which starts later, keeps what each release has changed. */
   showChanges(changesOf: AppRoutesOptions['changesOf']): void;
 }
@@ -228,6 +230,18 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     () => verwalter.metadata().runtime,
     (app) => placedImages(sync, settings()?.images ?? null, app),
   );
+  const derived = {
+    state,
+    release: releases.find,
+    hasRelease: releases.has,
+    addr: peers.self.addr,
+    signer: () => deployAuthority(options).sign,
+  };
+  const keptActions: KeptActionOptions = {
+    ...derived,
+    records,
+    upload: (app, release) => uploadDerived(derived, app, release),
+  };
   const parts = imageParts({ sync, peers, http });
   const standbys = startStandbys(
     {
@@ -320,6 +334,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
     settings,
     storage: { ...storage, peerStreams: [...storage.peerStreams, standbys.peerStream] },
     compare: releases.compare,
+    completeAction: (action) => completeAction(keptActions, action),
     showChanges(given) {
       changesOf = given;
     },
@@ -374,14 +389,8 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         (app) => saltingOf(state(), keyFileOf(options.configDir, 'secrets'), app),
         (app) => state()?.apps[app]?.standby,
       ),
-      ...[secretReleaseRoute, rollbackReleaseRoute].map((route) =>
-        route({
-          state,
-          release: releases.find,
-          addr: peers.self.addr,
-          signer: () => deployAuthority(options).sign,
-        }),
-      ),
+      secretReleaseRoute(derived),
+      keptPlanRoute(keptActions),
       ...router.routes,
       ...ingress.routes,
       ...standbys.routes,

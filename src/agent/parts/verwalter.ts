@@ -42,7 +42,7 @@ export function startScheduling(
 ): Verwalter {
   const { options } = node;
   const verwalter = startVerwalter({
-    policy: appsPolicy,
+    policy: { ...appsPolicy, complete: (action) => apps().completeAction(action) },
     datacenters,
     peers: node.cluster,
     metrics: node.remote,

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { groupBy } from '../../base/group-by.ts';
 import { shortened } from '../../base/shortened.ts';
-import { isBelow } from '../../config/paths.ts';
 import type { Program, Release } from '../model/release.ts';
 import { containerOf, type ImageReader, programsOf } from './contents.ts';
 import { compareIndexes } from './files.ts';
@@ -12,8 +11,6 @@ export interface Comparison {
   readonly changes: readonly string[];
   /** False: an image was not available, so variables and files may differ too. */
   readonly isComplete: boolean;
-  /** The number of removed files in `keptFolders`. Absent: unknown, as for an agent of version 0.4.0. */
-  readonly removedStatic?: number;
 }
 
 /** The most lines, characters in a line, and files and other names in a list. */
@@ -31,11 +28,6 @@ const maxImageFiles = 5;
 const configPattern = /^\/(?:\.stellwerk\/|config\/[\w-]+\.[0-9a-f]{12}\.yaml$)/;
 const notCompared = 'image: changed; its files and variables could not be compared';
 
-/** The static folders from which the routers still take files of `before`. The scheduler has this rule in former.lua. */
-function keptFolders(before: Release, after: Release): readonly string[] {
-  return Object.entries(before.static).flatMap(([path, folder]) => (after.static[path] === folder ? folder : []));
-}
-
 /** How `after` differs from `before`. */
 export async function compareReleases(
   before: Release,
@@ -46,14 +38,10 @@ export async function compareReleases(
   const [old, now] = [programsOf(before), programsOf(after)];
   const configs = new Set([before, after].flatMap(configPathsOf));
   const compared = new Map<string, readonly string[]>();
-  const [kept, removed] = [keptFolders(before, after), new Set<string>()];
   const filesOf = async (a: string, b: string, workdir = '/work'): Promise<readonly string[]> => {
     const key = `${a} ${b}`;
-    const onRemoved = (path: string): void => {
-      if (a === before.image && b === after.image && kept.some((folder) => isBelow(path, folder))) removed.add(path);
-    };
     if (!compared.has(key))
-      compared.set(key, a === b ? [] : await fileChanges(images, [a, b], { workdir, configs, onRemoved }, max));
+      compared.set(key, a === b ? [] : await fileChanges(images, [a, b], { workdir, configs }, max));
     return compared.get(key) ?? [];
   };
 
@@ -90,7 +78,6 @@ export async function compareReleases(
     ...(hasSite && !isOfProgram ? await filesOf(before.image, after.image) : []),
     ...appChanges(before, after, max.names),
   ];
-  const isCounted = kept.length === 0 || !(await filesOf(before.image, after.image)).includes(notCompared);
   const rest = lines.length - max.lines;
   return {
     changes: [
@@ -98,7 +85,6 @@ export async function compareReleases(
       ...(rest > 0 ? [`and ${rest} more`] : []),
     ],
     isComplete: ![...found.map(({ line }) => line), ...lines].includes(notCompared),
-    ...(isCounted && { removedStatic: removed.size }),
   };
 }
 
@@ -114,14 +100,13 @@ interface Search {
   readonly workdir: string;
   /** The paths to leave out. */
   readonly configs: ReadonlySet<string>;
-  readonly onRemoved: (path: string) => void;
 }
 
 /** The files of the project are in /work, or in the working folder if a Dockerfile has copied them. */
 async function fileChanges(
   images: ImageReader,
   ids: readonly [string, string],
-  { workdir, configs, onRemoved }: Search,
+  { workdir, configs }: Search,
   max: Limits,
 ): Promise<readonly string[]> {
   const [before, after] = await Promise.all(ids.map((id) => images.index(id)));
@@ -130,7 +115,6 @@ async function fileChanges(
   const folders = ['/work/', `${workdir}/`];
   await compareIndexes(before, after, (path, difference) => {
     if (configs.has(path) || configPattern.test(path)) return;
-    if (difference === 'removed') onRemoved(path);
     const folder = folders.find((each) => path.startsWith(each));
     const group = folder === undefined ? groups.image : groups.files;
     if (group.count++ < max.files)

@@ -1,6 +1,6 @@
 // What is known of a deployment before anything changes. The checks read it, and `deliver` carries it out.
 
-import type { AppView, HistoryClaim, PlanAnswer, ReleaseView } from '../model/api.ts';
+import type { AppView, HistoryClaim, KeptPlan, PlanAnswer, ReleaseView } from '../model/api.ts';
 import type { Release } from '../model/release.ts';
 import type { StandbyWish } from '../model/standby.ts';
 import type { PackedImage } from '../project/image/pack.ts';
@@ -30,6 +30,8 @@ export interface Candidate extends Intent {
   readonly release: Release;
   /** The release that serves. Null: there is none, or no host can read it. */
   readonly old: Release | null;
+  /** How the cluster makes `release` from the kept one. */
+  readonly keptPlan?: KeptPlan | null;
   /** A rollback asks for none. */
   readonly plan?: PlanAnswer;
   /** The release already serves, so no update starts. */
@@ -77,15 +79,29 @@ export interface ReleaseDraft extends Omit<Candidate, 'plan' | 'isUnchanged'> {
 export interface Checked extends ReleaseDraft, CheckVerdict {
   readonly plan: PlanAnswer;
   readonly isUnchanged: boolean;
+  /** The IDs of the releases against which it was checked, and of those that the command has sent ahead of it. */
+  readonly over: readonly string[];
 }
 
 export function servingIn(view: AppView | null): ReleaseView | undefined {
   return view?.releases.find(({ number }) => number === view.release);
 }
 
+/** The release that serves, and the one that is being deployed. A new one replaces both. */
+export function replacedIn(view: AppView | null): readonly ReleaseView[] {
+  const [update] = view?.updates ?? [];
+  const coming = update?.outcome === 'running' && !update.failure ? update.release : undefined;
+  return view?.releases.filter(({ number }) => number === view.release || number === coming) ?? [];
+}
+
+/** For the field `over` of the action. */
+export function replacedIds(view: AppView | null): readonly string[] {
+  return replacedIn(view).map(({ id }) => id);
+}
+
 /** Undefined: the release gets a new number. */
-export function knownNumber({ view, kept, upload }: Candidate): number | undefined {
+export function knownNumber({ view, kept, keptPlan, upload }: Candidate): number | undefined {
   const serving = servingIn(view);
-  if (upload === undefined) return kept;
+  if (upload === undefined) return keptPlan?.changes.length ? undefined : kept;
   return serving?.id === upload.packed.id ? serving.number : undefined;
 }

@@ -3,6 +3,7 @@
 import { exits } from '../../client/exits.ts';
 import type { AppView } from '../model/api.ts';
 import { uncommittedText } from '../model/process-text.ts';
+import { packRelease } from '../project/image/pack-release.ts';
 import { buildText } from './build/changes.ts';
 import type { Checked, ReleaseUpload } from './candidate.ts';
 import { knownNumber } from './candidate.ts';
@@ -32,15 +33,18 @@ async function update(given: Checked): Promise<number> {
   const checked = await deployDatabases(given);
   if (typeof checked === 'number') return checked;
   const { session, view, release, plan, upload, build, wishes = {} } = checked;
-  const added = plan.refusal === null ? await alignPasswords(checked) : 0;
-  const displaced = checked !== given || added > 0 ? await displacedId(given) : undefined;
-  const number = (displaced === undefined ? knownNumber(checked) : undefined) ?? plan.release + added;
+  const added = plan.refusal === null ? await alignPasswords(checked) : null;
+  const isDisplaced = (checked !== given || added !== null) && (await hasLostKept(given));
+  const number = (isDisplaced ? undefined : knownNumber(checked)) ?? plan.release + Number(added !== null);
   announce(checked, number);
   // Before the upload, because the hosts delete images that no release has used for ten minutes.
   const data = checked.seeds?.length ? await (await import('./send/data-from.ts')).copyData(checked) : undefined;
   if (upload) await sendRelease(session, upload);
-  const code = await start(session, release, upload?.packed.id ?? displaced ?? number, {
+  const copy = isDisplaced ? packRelease(release) : undefined;
+  if (copy) await send(session, await signerOf(session), copy, []);
+  const code = await start(session, release, (upload?.packed ?? copy)?.id ?? checked.kept ?? number, {
     ...wishes,
+    over: added === null ? checked.over : [added],
     ...(data && { data }),
   });
   if (code === exits.fine) noteStandby(session, wishes, view);
@@ -49,11 +53,9 @@ async function update(given: Checked): Promise<number> {
   return code;
 }
 
-/** A release that goes ahead can push the oldest kept one off the list. The hosts have its files for ten more minutes. */
-async function displacedId({ session: { app, cluster }, view, kept }: Checked): Promise<string | undefined> {
-  if (kept === undefined) return undefined;
-  const idIn = (each: AppView | null): string | undefined => each?.releases.find(({ number }) => number === kept)?.id;
-  return idIn(await appView(cluster, app)) === undefined ? idIn(view) : undefined;
+/** A release that goes ahead can push the oldest kept one off the list. The hosts have its images for ten more minutes. */
+async function hasLostKept({ session: { app, cluster }, kept }: Checked): Promise<boolean> {
+  return kept !== undefined && !(await appView(cluster, app))?.releases.some(({ number }) => number === kept);
 }
 
 /** Applies what is not part of the release. */

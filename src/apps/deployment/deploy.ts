@@ -6,6 +6,7 @@ import { buildDraft } from './build/draft.ts';
 import { orInCluster } from './build/in-cluster.ts';
 import type { Checked } from './candidate.ts';
 import { checkIntent, checkRelease } from './check/check.ts';
+import { keptPlanOf } from './cluster/kept-release.ts';
 import { deliver } from './deliver.ts';
 import { openProject } from './read/open-project.ts';
 import type { Connections, Workspace } from './session.ts';
@@ -42,7 +43,18 @@ async function checkKept(
   if (app === undefined) throw new UsageError('name the app, or run this command in its project folder');
   const session = await connect(stage === null ? app : inStage(app, stage));
   const intent = await checkIntent('kept', session);
-  const [release, old] = await Promise.all([storedRelease(session, kept), readableRelease(session, intent.view)]);
+  const [keptPlan, old] = await Promise.all([
+    keptPlanOf(session.cluster, session.app, { action: 'deploy', to: kept }),
+    readableRelease(session, intent.view),
+  ]);
+  const release = keptPlan?.release ?? (await storedRelease(session, kept));
   const { by } = intent.view?.releases.find(({ number }) => number === kept) ?? release;
-  return checkRelease({ ...intent, kept, release, old, origin: `made by ${by}` });
+  return checkRelease({
+    ...intent,
+    kept,
+    release,
+    old,
+    keptPlan,
+    origin: keptPlan?.changes.length ? `${release.note}, made by ${by}` : `made by ${by}`,
+  });
 }

@@ -74,7 +74,7 @@ async function chosenRelease({ app, cluster }: Session, wanted: number | undefin
 
 async function checkPromotion(
   source: Session,
-  { number: from, by }: ReleaseView,
+  { number: from, by, lineage }: ReleaseView,
   target: Session,
   stage: string,
 ): Promise<Checked> {
@@ -114,6 +114,7 @@ async function checkPromotion(
     release,
     old,
     upload: { sign, passwords, packed: packRelease(release), images },
+    wishes: lineage ? { lineage } : {},
     promotedFrom: { app: source.app, number: from },
     origin: `the images of ${source.app} r${from} by ${by}${commit ? `, from commit ${commit.slice(0, 7)}` : ''}`,
   });

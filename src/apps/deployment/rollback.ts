@@ -2,102 +2,81 @@
 
 import { randomUUID } from 'node:crypto';
 import { agoText } from '../../base/durations.ts';
-import { errorText } from '../../base/error-text.ts';
 import { timeText } from '../../base/time-text.ts';
-import { accepted } from '../../client/agent.ts';
-import { lackIn } from '../../client/capabilities.ts';
-import { clockOf } from '../../client/clock.ts';
-import { AgentUnreachable, exits } from '../../client/exits.ts';
-import { withDatabaseOf } from '../databases/upgrade.ts';
-import type { AppAction, AppView, RollbackRelease } from '../model/api.ts';
+import { exits } from '../../client/exits.ts';
+import type { AppAction, KeptPlan, KeptWish } from '../model/api.ts';
 import { endedRunsLines } from '../storage/model/restore-effects.ts';
 import type { Landmark } from '../storage/model/view.ts';
+import { storeSecrets } from './build/release-secrets.ts';
 import { candidateFindings, intentFindings } from './check/checks.ts';
-import type { CheckVerdict } from './check/decide.ts';
-import { decide, requireConsent } from './check/decide.ts';
-import { outdatedSecrets } from './check/secrets.ts';
-import { releaseBefore } from './cluster/kept-release.ts';
-import { appView, fetchedOrNull, patiently } from './cluster/requests.ts';
+import { type CheckVerdict, decide, requireConsent } from './check/decide.ts';
+import { keptPlanOf } from './cluster/kept-release.ts';
+import { appView } from './cluster/requests.ts';
 import type { Session } from './session.ts';
-import { readableRelease, storedRelease } from './session.ts';
+import { readableRelease, secretsOf } from './session.ts';
 import { rollOut } from './start/follow.ts';
 import { hintAtData } from './start/start.ts';
 
-/** Without `to`, the scheduler chooses the release. Returns the exit code. */
-export async function rollBack(session: Session, to: number | undefined): Promise<number> {
-  const { databases, ...kept } = await keepDatabases(session, to);
-  await requireConsent(session, (await checkRollback(session, to, databases)).question);
-  const code = await startRollback(session, { ...(to !== undefined && { to }), ...kept });
+/** Without `to`, the cluster chooses the release. Returns the exit code. */
+export async function rollBack(session: Session, to: number | undefined, withSecrets = false): Promise<number> {
+  const { plan, question } = await checkRollback(session, { to, withSecrets });
+  await requireConsent(session, question);
+  // The checks have judged this release, and not the one that a later deployment makes the previous one.
+  const target = plan?.to ?? to;
+  const code = await startRollback(session, plan, { ...(target !== undefined && { to: target }), withSecrets });
   if (code === exits.fine) await hintAtData(session.cluster, session.app, session.report);
   return code;
 }
 
-/** A rollback is urgent, so it continues without this. */
-async function keepDatabases({ app, cluster, report }: Session, to: number | undefined): Promise<RollbackRelease> {
-  try {
-    const ask = () => cluster.post(`/v1/apps/${app}/rollback-release`, { to }, { timeoutMs: 60_000 });
-    const reply = await patiently(clockOf(cluster), ask);
-    // The action itself reports a missing right.
-    if (lackIn(reply, 'database-releases') !== null || [401, 403].includes(reply.status)) return {};
-    const kept = accepted(reply) as RollbackRelease;
-    if (kept.release !== undefined)
-      report.note(`The databases stay as they are, so the code of r${kept.to} gets a new release.`);
-    return kept;
-  } catch (error) {
-    if (error instanceof AgentUnreachable) throw error;
-    report.warn(`The databases cannot be kept: ${errorText(error)}`);
-    return {};
-  }
-}
-
 /** Also returns the volumes to their snapshots. */
-export async function rollBackWithData(session: Session, { release, atMs, volumes }: Landmark): Promise<number> {
+export async function rollBackWithData(
+  session: Session,
+  { release, atMs, volumes }: Landmark,
+  withSecrets = false,
+): Promise<number> {
   const { app, cluster, report } = session;
-  await checkRollback(session, release);
+  const wish = { to: release, withData: true, withSecrets };
+  const { plan } = await checkRollback(session, wish);
   report.print({ kind: 'data', app, release, atMs, volumes }, [
     `The files of ${volumes.map((name) => `${app}/${name}`).join(', ')} return to ${timeText(atMs)} (${agoText(atMs, Date.now())}), when r${release} was replaced.`,
     'Their processes stop for a moment. The present files are kept as a snapshot for a week.',
   ]);
   for (const line of endedRunsLines(await appView(cluster, app), volumes)) report.warn(line);
   await requireConsent(session, 'Roll back with the data?');
-  return startRollback(session, { to: release, withData: true, token: randomUUID() });
+  return startRollback(session, plan, { ...wish, token: randomUUID() });
 }
 
 /** A rollback is urgent, so a release that is unreadable or damaged only limits its checks. */
 async function checkRollback(
   session: Session,
-  to: number | undefined,
-  databases: readonly string[] = [],
-): Promise<CheckVerdict> {
+  wish: KeptWish,
+): Promise<CheckVerdict & { readonly plan: KeptPlan | null }> {
   const view = await appView(session.cluster, session.app, '');
-  const intent = { kind: 'rollback', session, view, kept: to } as const;
-  const kept = to ?? (view === null ? undefined : expectedTarget(view));
-  const [found, old, stored] = await Promise.all([
+  const intent = { kind: 'rollback', session, view, kept: wish.to } as const;
+  const [found, old, plan] = await Promise.all([
     intentFindings(intent),
     readableRelease(session, view),
-    kept === undefined ? null : storedRelease(session, kept).catch(() => null),
+    keptPlanOf(session.cluster, session.app, wish),
   ]);
-  const release = stored && old ? databases.reduce((each, name) => withDatabaseOf(each, old, name), stored) : stored;
-  const ofRelease = release === null ? [] : await candidateFindings({ ...intent, kept, old, release }).catch(() => []);
-  return decide(session, [...found, ...ofRelease], { question: 'Roll back anyway?' });
-}
-
-/** During an update, the scheduler undoes that update, or takes the request as a repetition. */
-function expectedTarget(view: AppView): number | undefined {
-  const [update] = view.updates;
-  if (update?.outcome !== 'running') return view.previous ?? releaseBefore(view);
-  return update.isRollback ? update.release : update.from;
+  const ofRelease = plan
+    ? await candidateFindings({ ...intent, kept: plan.to, old, release: plan.release, keptPlan: plan }).catch(() => [])
+    : [];
+  return { ...decide(session, [...found, ...ofRelease], { question: 'Roll back anyway?' }), plan };
 }
 
 type Wish = Omit<Extract<AppAction, { readonly action: 'rollback' }>, 'action'>;
 
-async function startRollback(session: Session, wish: Wish): Promise<number> {
+async function startRollback(session: Session, plan: KeptPlan | null, wish: Wish): Promise<number> {
   const { app, cluster, report, options } = session;
   const action = { action: 'rollback', careful: !options.yes, ...wish } as const;
-  const codeOf = wish.release === undefined ? undefined : wish.to;
-  const code = await rollOut({ client: cluster, app, report, wait: true, action, codeOf });
-  // Afterwards, because the advice concerns the release that serves.
-  const view = code === exits.notFine ? null : await fetchedOrNull<AppView>(cluster, `/v1/apps/${app}`);
-  decide(session, await outdatedSecrets({ session, view }));
+  const code = await rollOut({ client: cluster, app, report, wait: true, action });
+  if (plan && wish.withSecrets && code !== exits.notFine) {
+    // The next deployment must not bring the rejected values back.
+    const known = await secretsOf(session);
+    const former = Object.entries(plan.release.secrets).filter(
+      ([name, sealed]) => known.secrets[name]?.sealed !== sealed,
+    );
+    await storeSecrets(session, new Map(former), known);
+  }
   return code;
 }

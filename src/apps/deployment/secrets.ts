@@ -51,10 +51,16 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
   const origin = `r${kept} with ${release.note}`;
   // A leaked value must be replaced without delay, so doubts only warn.
   const unasked = { ...session, options: { ...session.options, yes: true } };
-  await checkRelease({ kind: 'secrets', session: unasked, view, old, release, kept, changedSecrets: names, origin });
-  // The checks take time, and this release would undo a deployment that has begun meanwhile.
-  if ((await checkIntent('secrets', session)).view?.release !== kept)
-    throw new Error(`r${kept} of ${app} no longer serves, so nothing was set. Repeat the command.`);
+  const { over } = await checkRelease({
+    kind: 'secrets',
+    session: unasked,
+    view,
+    old,
+    release,
+    kept,
+    changedSecrets: names,
+    origin,
+  });
   if (switches) warnOfEndedRuns(session, view);
   const packed = packRelease(release);
   const number = Math.max(...view.releases.map((each) => each.number)) + 1;
@@ -68,7 +74,7 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
   const action = { action: 'switch', release: packed.id, from: kept } as const;
   const started = switches
     ? rollOut({ client: cluster, app, action, report, wait: session.options.wait })
-    : start(session, release, packed.id);
+    : start(session, release, packed.id, { over });
   const code = await started.catch(async (error: Error) => {
     if (error instanceof AgentUnreachable) leftStored(error);
     await restore(session, changes, known).catch(() => leftStored(error));

@@ -15,6 +15,10 @@ export type AppAction = { readonly by?: string } & (
       HistoryClaim & {
         readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
         readonly release: string | number;
+        /**
+         * The IDs of the releases against which it was checked. It is refused if another one serves or is being deployed.
+         */
+        readonly over?: readonly string[];
         /** The apps whose addresses move to this one when the release serves. The sender must be able to act on them. */
         readonly takeFrom?: readonly string[];
         /** An entry of `databases` may start on the volume of another version. */
@@ -44,10 +48,10 @@ export type AppAction = { readonly by?: string } & (
   | {
       readonly action: 'rollback';
       readonly to?: number;
-      /** The id of a release that takes the place of `to`, because it has the present databases. */
-      readonly release?: string;
       readonly careful?: boolean;
       readonly withData?: boolean;
+      /** The secrets of that release get their former values. */
+      readonly withSecrets?: boolean;
       readonly token?: string;
     }
   | { readonly action: 'scale'; readonly process: string; readonly instances: number | 'auto' }
@@ -120,7 +124,16 @@ export interface HistoryClaim {
   readonly history?: string;
   /** It replaces the project from which the app was deployed. */
   readonly unrelated?: true;
+  readonly lineage?: Lineage;
 }
+
+/** The place of a commit in its history. A shallow clone compares itself with that of the serving release. */
+export type Lineage = {
+  /** The time of the commit. */
+  readonly at: number;
+  /** Some recent ones, abbreviated and separated by spaces. */
+  readonly ancestors: string;
+};
 
 /** Allows or revokes an entry of `reaches`. Its role is the app of the target, or `hosts` for a network. */
 export interface ConnectionAction {
@@ -201,6 +214,8 @@ export type ActionAnswer =
       /** Of `deploy` and `rollback`. Deploying the newest release again gives the same numbers unless it has failed. */
       readonly release?: number;
       readonly update?: number;
+      /** The kept release whose code the new `release` has. */
+      readonly codeOf?: number;
       /** Of `stop`, `start` and a `JobAction`: there was nothing left to do. */
       readonly repeated?: true;
       /** Of a `JobAction`: the number of the run. */
@@ -502,6 +517,7 @@ export interface ReleaseView {
   readonly by: string;
   readonly at: number;
   readonly commit: string | null;
+  readonly lineage?: Lineage;
   /** Its files differ from `commit`. */
   readonly uncommitted?: true;
   readonly note: string | null;
@@ -568,16 +584,30 @@ export interface UpdateView {
   readonly successor: { readonly release: number; readonly by: string } | null;
 }
 
-/** The answer to POST /v1/apps/APP/rollback-release: fields for the action. Empty: the rollback needs no new release. */
-export interface RollbackRelease {
-  readonly to?: number;
-  readonly release?: string;
+/** Body of POST /v1/apps/APP/rollback-release. */
+export interface KeptWish {
+  /** Default: `rollback`. */
+  readonly action?: 'rollback' | 'deploy';
+  readonly to?: number | undefined;
+  readonly withData?: boolean;
+  readonly withSecrets?: boolean;
+}
+
+/** Its answer, which is empty if there is no such release. */
+export interface KeptPlan {
+  readonly to: number;
+  /** What would run. */
+  readonly release: Release;
+  /** The parts that it has from the present. With any, it gets a new number. */
+  readonly changes: readonly string[];
   /** The names of those that it keeps. */
-  readonly databases?: readonly string[];
+  readonly databases: readonly string[];
+  /** Each needs the user's consent. */
+  readonly doubts: readonly string[];
 }
 
 export interface UpdateStep {
-  readonly name: 'save' | 'prepare' | 'once' | 'start' | 'watch' | 'serve' | 'back';
+  readonly name: 'access' | 'save' | 'prepare' | 'once' | 'start' | 'watch' | 'serve' | 'back';
   readonly text: string;
   readonly from: number;
   /** Absent while the step is under way. */

@@ -52,6 +52,8 @@ export interface Release {
   readonly shell?: Program;
   /** Sealed values by the name of the variable. */
   readonly secrets: Readonly<Record<string, string>>;
+  /** Those of `secrets` that the manifest lists. A rollback is refused if one of them has been removed. */
+  readonly neededSecrets?: readonly string[];
   readonly routes: readonly ReleaseRoute[];
   /** Domains that redirect to the first route. */
   readonly redirects: readonly string[];

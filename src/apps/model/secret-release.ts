@@ -1,6 +1,6 @@
 // A release that differs from the serving one only in its secrets.
 import { browserMark } from '../../base/older-hosts.ts';
-import type { ReleaseView, SecretsView } from './api.ts';
+import type { SecretsView } from './api.ts';
 import type { Release } from './release.ts';
 
 /** The answer to POST /v1/apps/APP/secret-release, which takes the same body as POST /v1/apps/APP/secrets. */
@@ -59,16 +59,11 @@ export function hashOf(sealed: string): string {
   return `${key} ${secret}`;
 }
 
-/** A kept release has the secrets of its time, including a value that has since been replaced because it leaked. */
-export function formerSecrets(
-  kept: ReleaseView,
-  release: Release,
-  { secrets, unverified = [] }: SecretsView,
-): readonly { readonly name: string; readonly isRemoved: boolean }[] {
-  return Object.entries(release.secrets).flatMap(([name, sealed]) => {
-    const stored = secrets[name];
-    const isFormer = stored === undefined ? !unverified.includes(name) : isReplaced(sealed, kept.at, stored);
-    return isFormer ? { name, isRemoved: stored === undefined } : [];
+/** The stored secrets that `release` lacks, or has with another value. */
+export function unappliedSecrets(releaseMs: number, release: Release, { secrets }: SecretsView): readonly string[] {
+  return Object.entries(secrets).flatMap(([name, stored]) => {
+    const sealed = Object.hasOwn(release.secrets, name) ? release.secrets[name] : undefined;
+    return sealed === undefined || isReplaced(sealed, releaseMs, stored) ? name : [];
   });
 }
 

@@ -11,13 +11,15 @@ export interface RouterRole {
   readonly paused: Readonly<Record<string, string>>;
   /** The word of the page, for the apps of `paused` that do not run. Those that run `elsewhere` are forwarded. */
   readonly states?: Readonly<Record<string, (typeof routerStates)[number]>>;
-  /** For each app with static files: those of the newest release, then those of the one before for an hour. */
+  /** For each app with static files: those of the serving release, of the one being deployed, and of the former one for an hour. */
   readonly files: Readonly<Record<string, readonly ServedFiles[]>>;
 }
 
 export interface ServedFiles extends Pick<Release, 'image' | 'static'> {
   /** A router that lacks this image must not continue with the files of a former release. */
   readonly purged?: true;
+  /** Only its assets are served, for pages that are open in a browser. */
+  readonly former?: true;
 }
 
 export interface Site {

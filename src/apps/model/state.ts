@@ -5,7 +5,7 @@ import type { Cause, Misfit, ObstacleCode } from '../../base/codes.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import type { Removal, VolumeOrder } from '../storage/model/orders.ts';
 import type { BackupStop, VolumeState } from '../storage/model/state.ts';
-import type { AppView, JobAction, UpdateView } from './api.ts';
+import type { AppView, JobAction, Lineage, UpdateView } from './api.ts';
 import type { AppSites } from './app-sites.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
 import type { CopiedData } from './copied-data.ts';
@@ -295,6 +295,7 @@ export interface KeptRelease {
   readonly by: string;
   readonly at: number;
   readonly commit?: string;
+  readonly lineage?: Lineage;
   readonly uncommitted?: true;
   readonly note?: string;
   /** IDs, separated by spaces. */
@@ -303,7 +304,7 @@ export interface KeptRelease {
   readonly served?: true;
   /** It depends on a stolen key, and never runs again. */
   readonly distrusted?: true;
-  /** The release that served before it. */
+  /** The release with other code or settings that served before it. */
   readonly follows?: number;
   readonly outcome?: UpdateView['outcome'];
   /** The snapshots, by volume, that were taken when the release `to` began to replace it. */
@@ -327,6 +328,8 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor' | 
   readonly mark?: Mark;
   /** Since when each watched instance has not been ready. */
   readonly unready?: Table<number>;
+  /** Nothing starts until the routers have this schedule, which has the new restrictions. */
+  readonly restricting?: Mark;
   /** The phase begins when these volumes have a snapshot with this label. If they are `required`, a failure ends the update. */
   readonly saving?: { readonly label: string; readonly volumes: readonly string[]; readonly required?: true };
   /** Which of these snapshots have failed, and why. */

@@ -259,7 +259,7 @@ function oneOffState({ instances, updates: [update] }: AppState, name: string): 
 }
 
 function releaseView(app: AppState, release: KeptRelease, changes: ReleaseView['changes']): ReleaseView {
-  const { number, id, by, at, commit = null, note = null, distrusted, uncommitted } = release;
+  const { number, id, by, at, commit = null, note = null, distrusted, uncommitted, lineage } = release;
   const state = releaseState(app, release);
   return {
     number,
@@ -269,6 +269,7 @@ function releaseView(app: AppState, release: KeptRelease, changes: ReleaseView['
     commit,
     note,
     state,
+    ...(lineage && { lineage }),
     ...(uncommitted && { uncommitted }),
     ...(distrusted && { distrusted }),
     ...(changes && { changes }),

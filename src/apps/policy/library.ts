@@ -29,6 +29,7 @@ import images from './apps/images.lua';
 import instances from './apps/instances.lua';
 import isolated from './apps/isolated.lua';
 import jobs from './apps/jobs.lua';
+import kept from './apps/kept.lua';
 import leftovers from './apps/leftovers.lua';
 import mirror from './apps/mirror.lua';
 import move from './apps/move.lua';
@@ -50,6 +51,7 @@ import removed from './apps/removed.lua';
 import renames from './apps/renames.lua';
 import replace from './apps/replace.lua';
 import restarts from './apps/restarts.lua';
+import restrictions from './apps/restrictions.lua';
 import roles from './apps/roles.lua';
 import round from './apps/round.lua';
 import router from './apps/router.lua';
@@ -112,6 +114,7 @@ const steps = {
   instances,
   isolated,
   jobs,
+  kept,
   leftovers,
   mirror,
   move,
@@ -133,6 +136,7 @@ const steps = {
   renames,
   replace,
   restarts,
+  restrictions,
   roles,
   round,
   router,

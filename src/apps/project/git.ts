@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fromBytes } from '../../base/byte-text.ts';
+import type { Lineage } from '../model/api.ts';
 import type { Release } from '../model/release.ts';
 import { recordedCheckout } from './recorded-checkout.ts';
 
@@ -115,6 +116,24 @@ export function firstCommits(folder: string): readonly string[] | null {
   const output = git(folder, 'rev-list', '--max-parents=0', 'HEAD');
   // The oldest come last, and later merges do not change them.
   return Buffer.isBuffer(output) ? output.toString().trim().split(/\s+/).slice(-10) : null;
+}
+
+export function abbreviated(commit: string): string {
+  return commit.slice(0, 8);
+}
+
+/** Null: there is no commit. */
+export function lineageOf(folder: string): Lineage | null {
+  const recorded = recordedCheckout(folder);
+  if (recorded !== null) return recorded.lineage;
+  // Only the object itself names the parents that a shallow clone lacks.
+  const object = isInRepository(folder) && git(folder, 'cat-file', 'commit', 'HEAD');
+  const others = Buffer.isBuffer(object) && git(folder, 'rev-list', '--skip=1', '--max-count=20', 'HEAD');
+  if (!Buffer.isBuffer(object) || !Buffer.isBuffer(others)) return null;
+  const [header = ''] = object.toString().split('\n\n', 1);
+  const ancestors = [...(header.match(/(?<=^parent )\w+/gm) ?? []), ...(others.toString().match(/\w+/g) ?? [])];
+  const seconds = Number(/^committer .* (\d+) [+-]\d+$/m.exec(header)?.[1] ?? 0);
+  return { at: seconds * 1000, ancestors: [...new Set(ancestors.map(abbreviated))].join(' ') };
 }
 
 /** The number of commits that only HEAD has, and that only `commit` has. Null if this repository lacks it. */

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { toBytes } from '../../base/byte-text.ts';
 import { dirname, join, relative } from '../../base/local-path.ts';
+import type { Lineage } from '../model/api.ts';
 import type { Release } from '../model/release.ts';
 
 /** Paths are in bytes (latin1), and relative to the folder that has `.git`. They change less often than the commit. */
@@ -15,6 +16,7 @@ export interface RecordedFiles {
 export interface RecordedCommit extends Pick<Release, 'commit' | 'note'> {
   readonly changed: readonly { readonly path: string; readonly isTracked: boolean }[];
   readonly firstCommits: readonly string[] | null;
+  readonly lineage: Lineage | null;
   /** To the commit that served when the record was made, and to recent ancestors, whose builds may have been queued. */
   readonly distances: Readonly<Record<string, { readonly ahead: number; readonly behind: number } | null>>;
 }

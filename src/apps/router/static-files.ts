@@ -1,4 +1,5 @@
 // A location with static files has the links ID.0, ID.1 and ID.2 to the folders that nginx tries in this order.
+// From the last one, which belongs to the former release, it takes only assets.
 
 import { existsSync, lstatSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -60,7 +61,7 @@ export function linkStaticFiles(
       if (guard === undefined || `${first}/`.startsWith(`${join(inContainer.images, app, image)}/`)) return true;
       return index === 0 ? guard.mayServe(app, image) : !guard.isDamaged(app, image);
     };
-    const targets = releases.flatMap(({ image, static: folders }, index) => {
+    const targetsOf = ({ image, static: folders }: ServedFiles, index: number): string | readonly string[] => {
       const root = join(settings.images, app, image);
       if (!existsSync(root) || !isUsable(image, index)) {
         missing.push({ app, image, folder: root, isCurrent: index === 0 });
@@ -70,10 +71,13 @@ export function linkStaticFiles(
       if (inner === null) return inContainer.empty;
       linked.push({ app, image, path, folder: join(root, inner) });
       return join(inContainer.images, app, image, inner);
-    });
+    };
+    const targets = releases.flatMap((each, index) => (each.former ? [] : targetsOf(each, index)));
+    const [assets] = releases.flatMap((each, index) => (each.former ? targetsOf(each, index) : []));
+    const all = [targets[0], targets[1], assets];
     for (const number of linkNumbers) {
       const link = join(folder, `${id}.${number}`);
-      if (targets.length > 0) replaceLink(link, targets[number] ?? inContainer.empty);
+      if (targets.length > 0) replaceLink(link, all[number] ?? inContainer.empty);
       else if (releases[0]?.purged) rmSync(link, { force: true });
     }
   }

@@ -69,6 +69,7 @@ export function rollbackCommand(): Command {
       releaseNumber,
     )
     .option('--with-data', 'also return the volumes to the time when that release was replaced', false)
+    .option('--with-secrets', 'also give the secrets the values that they had in that release', false)
     .option('-y, --yes', 'do not ask before files are replaced or published, or a volume is left unused', false)
     .action((first: string | undefined, second: number | undefined, options: RollbackOptions) => {
       const run = async (session: Session): Promise<number> => {
@@ -91,7 +92,7 @@ export function rollbackCommand(): Command {
     });
   return withNotes(command, {
     text: [
-      'Secrets return with the release. Without --with-data, volumes and the changes made by "prepare" stay as they are.',
+      'The code gets the present secrets, basic-auth, allow and login, and releases that differ only in secrets are skipped. Without --with-data, volumes and the changes made by "prepare" stay as they are.',
       'With --with-data, all later writes leave the volumes. They are kept as a snapshot for a week, and the command prints how to get them back.',
     ],
     exitStatus: exitStatus('the release serves', 'it serves in part; the output says why'),

@@ -15,7 +15,7 @@ export function purgeCommand(): Command {
   );
   return withNotes(command, {
     text: [
-      'For an hour after a deployment, the routers take a file that the new release lacks from the previous one. This command ends that at once. It deletes no release, so a rollback serves the files again.',
+      'For an hour after a deployment, the routers take the scripts, styles and fonts that the new release lacks from the previous one. This command ends that at once. It deletes no release, so a rollback serves the files again.',
     ],
     exitStatus: exitStatus('done', 'a host has not confirmed it'),
     examples: [['stellwerk apps purge shop', 'Stop serving the files that the last deployment has removed.']],

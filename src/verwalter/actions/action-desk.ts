@@ -12,6 +12,8 @@ export interface Sender {
 
 export interface ActionRequest {
   readonly value: Json;
+  /** The action before its completion, which can differ between the attempts of one request. */
+  readonly sent?: Json;
   /** If true, reply after a round has processed the action. Otherwise reply as soon as it is queued. */
   readonly wait: boolean;
   /** An action that no round has taken by then is removed. */
@@ -112,7 +114,9 @@ export function actionDesk({ dispatch, isUnderWay, onSettled, nowMs }: ActionDes
     async act(request) {
       const { idempotencyKey: key, sender, wait } = request;
       const attempt =
-        key === null ? begin(request) : keys.once(keyOf(sender, key), hashJson(request.value), () => begin(request));
+        key === null
+          ? begin(request)
+          : keys.once(keyOf(sender, key), hashJson(request.sent ?? request.value), () => begin(request));
       if (attempt === 'other') {
         return { status: 422, value: { error: 'this Idempotency-Key was sent with another action before' } };
       }

@@ -1,7 +1,7 @@
 import { isDeeper, isObject, type JsonObject } from '../../base/json.ts';
 import { covers } from '../../http/access/covered-roles.ts';
 import { actionHeader } from '../../http/answers/answer.ts';
-import { type HttpReply, type HttpRequest, problem, type Route } from '../../http/route.ts';
+import { failable, type HttpReply, type HttpRequest, problem, type Route } from '../../http/route.ts';
 import { defaultDeadlineMs, longestDeadlineMs } from '../actions/action-desk.ts';
 import type { Policy } from '../policy.ts';
 import type { Verwalter } from '../verwalter.ts';
@@ -14,7 +14,7 @@ const maxActionNesting = 64;
 
 /** Routes that request actions from the scheduler. */
 export function actionRoutes(
-  verwalter: Pick<Verwalter, 'act' | 'schedule' | 'policy'>,
+  verwalter: Pick<Verwalter, 'act' | 'schedule' | 'policy'> & { status(): { readonly phase: string } },
   others: OtherNodes | null,
 ): readonly Route[] {
   const action = (path: string, summary: string, wait: boolean): Route => ({
@@ -23,7 +23,7 @@ export function actionRoutes(
     access: 'act',
     byRole: true,
     summary,
-    async handle(request) {
+    handle: failable(async (request) => {
       const { body, principal, remoteAddress: address, idempotencyKey = null } = request;
       if (body === undefined) return problem(415, 'an action is JSON, sent as application/json');
       if (isDeeper(body, maxActionNesting)) {
@@ -40,11 +40,19 @@ export function actionRoutes(
       }
       const sender = { principal, address };
       const value = policy.actionOf(request, schedule);
-      const reply = await verwalter.act({ value, wait, deadlineMs, sender, idempotencyKey });
+      const completed = verwalter.status().phase === 'leading' ? await policy.complete?.(value) : undefined;
+      const reply = await verwalter.act({
+        value: completed ?? value,
+        sent: value,
+        wait,
+        deadlineMs,
+        sender,
+        idempotencyKey,
+      });
       if (!('leader' in reply)) return replyOf(reply.status, reply.value, reply.id);
       if (others === null) return { status: 307, location: `http://${reply.leader}${path}` };
       return others.askLeader(path, { ...request, body: value }, deadlineMs) ?? noLeader;
-    },
+    }),
   });
   const more = '?deadline=SECONDS, header Idempotency-Key';
   return [

@@ -1,9 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { rollbackReleaseRoute } from '../../../src/agent/apps/rollback-release.ts';
+import { completeAction } from '../../../src/agent/apps/kept-actions.ts';
 import { nextFit } from '../../../src/apps/databases/fit.ts';
 import { databasesFirst, withKeptDatabases } from '../../../src/apps/databases/own-release.ts';
 import type { Release } from '../../../src/apps/model/release.ts';
-import type { HttpRequest } from '../../../src/http/route.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { Shop } from '../scheduled.ts';
 
@@ -46,7 +45,7 @@ describe('a rollback', () => {
     for (const each of [app('a', 'pg'), app('b', 'pg'), app('c', 'vector')]) await shop.deploy(each);
     const { release } = shop.upload(app('b', 'vector')) as { release: string };
     for (const _ of ['request', 'repetition']) {
-      expect(await shop.press('rollback', { to: 2, release })).toMatchObject({ release: 4 });
+      expect(await shop.press('rollback', { to: 2, substitute: release })).toMatchObject({ release: 4 });
       await shop.settle();
     }
     expect([shop.running(), shop.state.apps.shop?.previous]).toEqual([['db-r3', 'web-r4'], 1]);
@@ -56,16 +55,14 @@ describe('a rollback', () => {
     const shop = new Shop(1);
     const releases = [app('a', 'pg'), app('b', 'vector')];
     for (const each of releases) await shop.deploy(each);
-    const signer = vi.fn(() => null);
+    const upload = vi.fn(async () => 'derived');
     const release = (_: unknown, number = 0) => releases[number - 1];
-    const state = () => ({ ...shop.state, hosts: { h1: { address: '10.0.0.1', level: 4 } } });
-    const route = rollbackReleaseRoute({ state, release, addr: '', signer });
-    const ask = () => route.handle({ params: { app: 'shop' }, body: { to: 1 } } as unknown as HttpRequest);
-    await ask();
-    expect(signer).toHaveBeenCalledOnce();
+    const options = { state: () => shop.state, release, records: { all: () => new Map() }, upload };
+    const button = { role: 'shop', action: 'rollback', to: 1 };
+    expect(await completeAction(options, { button })).toEqual({ button: { ...button, substitute: 'derived' } });
     await shop.press('distrust', { releases: [1] });
-    expect(await ask()).toMatchObject({ status: 200 });
-    expect(signer).toHaveBeenCalledOnce();
+    expect(await completeAction(options, { button: { ...button, substitute: 'derived' } })).toEqual({ button });
+    expect(upload).toHaveBeenCalledOnce();
   });
 });
 

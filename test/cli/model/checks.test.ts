@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { unfitSourceVolumes } from '../../../src/apps/deployment/check/data-source.ts';
-import { openData, removedLogin } from '../../../src/apps/deployment/check/login.ts';
+import { openData } from '../../../src/apps/deployment/check/login.ts';
 import { unknownKeys } from '../../../src/apps/deployment/check/unknown-keys.ts';
 import { deploy } from '../../../src/apps/deployment/deploy.ts';
 import { Report, type ReportEvent } from '../../../src/apps/deployment/report.ts';
@@ -156,13 +156,6 @@ describe('--data-from', () => {
     for (const more of [{ router: { login: 'team' } }, { router: { allow: ['::1'] } }, { routes: [] }])
       expect(textsOf(more)).toEqual([]);
   });
-});
-
-it('a release that drops the login gets a warning', () => {
-  const [open, closed] = [releaseOf('a'), releaseOf('a', { router: { login: 'team' } })];
-  const codesOf = (old: unknown, release: unknown) =>
-    removedLogin({ session: { app: 'shop' }, old, release } as never).map(({ code }) => code);
-  expect([codesOf(closed, open), codesOf(open, closed), codesOf(null, open)]).toEqual([['login-removed'], [], []]);
 });
 
 it.each([

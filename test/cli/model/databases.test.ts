@@ -61,12 +61,12 @@ describe('a database without the mark of its log', () => {
     const stages = 'stages: {"*": {environ: {MODE: test}}}\n';
     folder('shop', { 'stellwerk.yaml': `${manifest}storage: {db: {snapshots: false}}` });
     await deploy('v1', 'first');
-    expect(await commands.exits(1, 'db convert')).toContain('"snapshots: false"');
+    expect(await commands.exits(1, 'db convert --yes')).toContain('"snapshots: false"');
     folder('shop', { 'stellwerk.yaml': manifest + stages });
     await deploy('v1', 'first');
     const isMarked = () => storageOf(model.state.apps.shop!, 'db-17')?.log === true;
     // The model has no keeper, so the command ends after the deployment.
-    const convert = async () => expect(await commands.exits(4, 'db convert')).toContain('has not found its log');
+    const convert = async () => expect(await commands.exits(4, 'db convert --yes')).toContain('has not found its log');
     return { ...commands, isMarked, convert };
   }
 
@@ -82,7 +82,7 @@ describe('a database without the mark of its log', () => {
     expect(await exits(0, 'releases diff shop r2 r3')).toMatch(/convert\s+log of db-17: not kept → kept\s+secrets/);
     expect(await exits(0, 'deploy')).toContain('Nothing has changed since shop r3');
     await exits(0, 'deploy --plan');
-    expect(await exits(0, 'db list')).not.toContain('db convert');
+    expect(await exits(0, 'db list')).not.toContain('db convert --yes');
   });
 
   it('keeps it in the promotion of an earlier stage', async () => {
@@ -99,7 +99,7 @@ it('says that the hosts keep no log of another engine', async () => {
   folder('shop', { 'stellwerk.yaml': manifest.replace('postgres:17', 'mariadb:11.4') });
   await deploy('v1', 'first');
   expect(await exits(1, 'db restore --at 1s')).toMatch(/only for PostgreSQL 13 and later\.\n.*volumes restore/);
-  expect(await exits(1, 'db convert')).toContain('only for PostgreSQL 13 and later');
+  expect(await exits(1, 'db convert --yes')).toContain('only for PostgreSQL 13 and later');
 });
 
 it.each([

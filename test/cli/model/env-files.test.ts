@@ -326,6 +326,7 @@ describe('deploy --strict', () => {
     const { exits, laptop } = await start(passwords, dotEnv);
     expect(await exits(1, 'deploy status --strict', laptop)).toContain('Create the app status?');
     expect(await exits(0, 'apps list')).not.toContain('status ');
-    await exits(0, 'deploy status', laptop);
+    await exits(1, 'deploy status', laptop);
+    await exits(0, 'deploy status --yes', laptop);
   });
 });

@@ -23,11 +23,12 @@ async function site(files: Readonly<Record<string, string>>) {
 }
 
 describe('the files of a former release', () => {
-  it('are announced if the deployment removes one, and end with a purge', async () => {
+  it('supply only assets, and end with a purge', async () => {
     const { deploy, exits, cwd, served, role, clock } = await site({ 'old.html': '' });
-    expect(await deploy({ 'index.html': 'two' })).not.toContain('purge');
+    await deploy({ 'index.html': 'two' });
     rmSync(join(cwd, 'old.html'));
-    expect(await deploy({})).toMatch(/still serve 1 removed file from r2 for an hour.*stellwerk apps purge site\n/);
+    await deploy({});
+    expect(role().files.site?.map(({ former }) => former)).toEqual([undefined, true]);
     expect(served()).toHaveLength(2);
     expect(await exits(0, 'apps purge site')).toBe('site serves only the files of r3.\n');
     await clock.sleep(5_000);

@@ -222,7 +222,13 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
       for (const name of ['app.js', `only ${image}.css`]) host.put(`apps/shop/${image}/work/dist/${name}`, image);
     }
     host.schedule({
-      files: { shop: ['c', 'b', 'a'].map((image) => ({ image, static: { '/assets': '/work/dist' } })) },
+      files: {
+        shop: ['c', 'b', 'a'].map((image) => ({
+          image,
+          static: { '/assets': '/work/dist' },
+          ...(image === 'a' && { former: true as const }),
+        })),
+      },
     });
     await host.rendered();
     expect(host.router.isServing()).toBe(false);
@@ -237,6 +243,19 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
       expect(await host.ask(`http://shop.test/assets/only%20${text}.css?v`)).toMatchObject({ status: 200, text });
     }
     expect(await statusOf('http://shop.test/assets/none.js')).toBe(404);
+    const ofFormer = {
+      'internal.html': 404,
+      'report.pdf': 404,
+      'IMG_20240101.jpg': 404,
+      'passport-scan2024.jpg': 404,
+      'logo.3f2a9c1e.png': 200,
+      'logo-BxK3_f9a.svg': 200,
+      'font.woff2': 200,
+    };
+    for (const [name, status] of Object.entries(ofFormer)) {
+      host.put(`apps/shop/a/work/dist/${name}`, 'former');
+      expect(await statusOf(`http://shop.test/assets/${name}`), name).toBe(status);
+    }
     expect(await host.lastWorker()).toBe(worker);
   });
 

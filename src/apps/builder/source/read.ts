@@ -99,6 +99,7 @@ export function recordEntries(
       .changedFiles(folder)
       .flatMap(({ path, isTracked }) => (isWithin(path, top) ? { path: named(path), isTracked } : [])),
     firstCommits: git.firstCommits(folder),
+    lineage: git.lineageOf(folder),
     distances: {
       ...Object.fromEntries(git.recentAncestors(folder).map(([id, ahead]) => [id, { ahead, behind: 0 }])),
       ...(serving !== undefined && { [serving]: git.distanceTo(folder, serving) }),

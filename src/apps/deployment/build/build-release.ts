@@ -72,7 +72,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const [stored, hosts, ofProduction] = await asked;
   const passwords = withPasswords(session, stored, processes);
   const known: SecretsView = passwords.known;
-  const { sealed, refusal: ofSecrets } = chooseSecrets(session, expanded, known, settings);
+  const { sealed, needed, refusal: ofSecrets } = chooseSecrets(session, expanded, known, settings);
   const refusal = ofSecrets ?? lackingValues(app, project);
   if (!isPlan) requireSecrets(session, refusal);
 
@@ -98,7 +98,14 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const built = await (base
     ? (await import('../stage.ts')).buildStage(context, base, settings)
     : buildProject(context, settings));
-  const made: Release = { ...built.content, app, by: cluster.user, ...lastCommit(project.folder), secrets: sealed };
+  const made: Release = {
+    ...built.content,
+    app,
+    by: cluster.user,
+    ...lastCommit(project.folder),
+    secrets: sealed,
+    ...(needed.length > 0 && { neededSecrets: needed }),
+  };
   const release = withSourceEnv(marked(session, made, project, built, hosts.serving), wish.compose?.env, hosts.serving);
   return { release: orSameConversion(release, hosts.serving), built, context, sign, passwords, refusal };
 }

@@ -20,7 +20,7 @@ export function chooseSecrets(
   project: Project,
   { secrets, unverified = [] }: SecretsView,
   settings: Settings,
-): { readonly sealed: Release['secrets']; readonly refusal: string | null } {
+): { readonly sealed: Release['secrets']; readonly needed: readonly string[]; readonly refusal: string | null } {
   const { manifest, stage } = project;
   const set = Object.keys(secrets).sort();
   const origin = manifest.originOf('secrets');
@@ -53,6 +53,7 @@ export function chooseSecrets(
     sealed: Object.fromEntries(
       set.filter((name) => origins.has(name)).map((name) => [name, secrets[name]?.sealed ?? '']),
     ),
+    needed: [...new Set([...(manifest.keys.secrets ?? []), ...namedByPrograms(manifest, stage).keys()])].sort(),
     refusal: missing.join('\n') || null,
   };
 }
@@ -122,6 +123,8 @@ export async function storeSecrets(
 }
 
 export interface Passwords {
+  /** The secrets that the cluster had. */
+  readonly stored: SecretsView['secrets'];
   /** The secrets of the app with the new passwords. */
   readonly known: SecretsView;
   /** Call it before the release is sent, so that the next one gets the same passwords. */
@@ -139,6 +142,7 @@ export function withPasswords(
   const added = missing.map((name) => [name, seal(session, known, randomBytes(24).toString('hex'))] as const);
   const entries = added.map(([name, sealed]) => [name, { sealed, at: Date.now(), by: session.cluster.user }]);
   return {
+    stored: known.secrets,
     known: { ...known, secrets: { ...known.secrets, ...Object.fromEntries(entries) } },
     store: () => storeSecrets(session, new Map(added), known),
   };

@@ -3,7 +3,7 @@
 import { keptImagesOf } from '../../changes/contents.ts';
 import type { Project } from '../../project/locate.ts';
 import type { ChangeKind, Checked, Intent, ReleaseDraft } from '../candidate.ts';
-import { knownNumber } from '../candidate.ts';
+import { knownNumber, replacedIds } from '../candidate.ts';
 import { appView } from '../cluster/requests.ts';
 import type { Session } from '../session.ts';
 import { candidateFindings, intentFindings } from './checks.ts';
@@ -26,5 +26,5 @@ export async function checkRelease(draft: ReleaseDraft): Promise<Checked> {
   const verdict = decide(session, await candidateFindings(candidate), { isUnchanged });
   // A strict plan is shown before it fails.
   if (!session.options.plan) await requireConsent(session, verdict.question);
-  return { ...candidate, ...verdict };
+  return { ...candidate, ...verdict, over: replacedIds(view) };
 }

@@ -14,11 +14,12 @@ import {
 import { changedTags, droppedStandby, lostAddresses, otherComposeInput } from './differences.ts';
 import type { Finding, Findings } from './finding.ts';
 import { undoneCommits } from './history.ts';
-import { openData, removedLogin } from './login.ts';
+import { openData } from './login.ts';
 import { publishedPrivateFiles, unbuiltSite } from './public-files.ts';
 import { busyApp, distrustedRelease, mistakenName, unfitDataSource, unfitStage } from './request.ts';
+import { liftedRestrictions } from './restrictions.ts';
 import { endedConnections, heldApp, schedulerObjections } from './scheduler.ts';
-import { ineffectiveVariables, missingSecrets, outdatedSecrets } from './secrets.ts';
+import { ineffectiveVariables, keptDoubts, missingSecrets, replacedSecrets } from './secrets.ts';
 import { unequalImages, unequalSecrets, unequalVariables } from './site-comparison.ts';
 import { changedSites } from './site-doubts.ts';
 import { unknownKeys } from './unknown-keys.ts';
@@ -41,7 +42,8 @@ const ofIntent: readonly Entry<Intent>[] = [
 const ofCandidate: readonly Entry<Candidate>[] = [
   [distrustedRelease, ['kept']],
   [unknownKeys, deployments],
-  [removedLogin, [...deployments, 'rollback']],
+  // The others get the present restrictions.
+  [liftedRestrictions, ['project', 'promotion']],
   [unfitSourceVolumes, ['project']],
   [openData, ['project']],
   [staleDatabaseImages, ['promotion']],
@@ -59,11 +61,12 @@ const ofCandidate: readonly Entry<Candidate>[] = [
   // A project states its addresses.
   [lostAddresses, ['kept', 'promotion', 'rollback']],
   [schedulerObjections, [...deployments, 'secrets']],
-  [undoneCommits, ['project']],
+  [undoneCommits, ['project', 'promotion']],
   [displacedData, deployments],
   [discardedFiles, deployments],
   [endangeredFiles, ['secrets']],
-  [outdatedSecrets, ['kept', 'secrets']],
+  [keptDoubts, ['kept', 'rollback']],
+  [replacedSecrets, ['project', 'promotion']],
   // A build judges its files by their content.
   [publishedPrivateFiles, ['kept', 'promotion', 'rollback']],
   [endedConnections, ['project', 'promotion']],

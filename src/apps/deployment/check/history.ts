@@ -1,42 +1,55 @@
 // Keeps a checkout from replacing a release that it does not follow.
 
 import { counted } from '../../../base/quantities.ts';
-import type { HistoryClaim, ReleaseView } from '../../model/api.ts';
+import type { HistoryClaim, Lineage, ReleaseView } from '../../model/api.ts';
 import { stageOf } from '../../model/stages.ts';
-import { distanceTo, firstCommits } from '../../project/git.ts';
+import { abbreviated, distanceTo, firstCommits, lineageOf } from '../../project/git.ts';
 import type { Candidate } from '../candidate.ts';
-import { servingIn } from '../candidate.ts';
+import { replacedIn } from '../candidate.ts';
 import type { Findings } from './finding.ts';
 import { findings } from './finding.ts';
 
 export function historyClaim(folder: string, allowsUnrelated: boolean | undefined): HistoryClaim {
-  const history = firstCommits(folder)?.join(' ');
-  return { ...(history && { history }), ...(allowsUnrelated && { unrelated: true }) };
+  const [history, lineage] = [firstCommits(folder)?.join(' '), lineageOf(folder)];
+  return { ...(history && { history }), ...(lineage && { lineage }), ...(allowsUnrelated && { unrelated: true }) };
 }
 
-export function undoneCommits({ session, view, build, wishes = {}, plan }: Candidate): Findings {
+/** A stage often changes between branches. */
+export function undoneCommits(candidate: Candidate): Findings {
+  const { session, view, wishes = {}, plan } = candidate;
   // The scheduler refuses an unrelated history, which `git pull` does not mend.
-  if (!build || plan?.refusal) return [];
-  return findings('doubt', 'commits-undone', historyDoubts(session.app, build.project.folder, wishes, servingIn(view)));
+  if (plan?.refusal || wishes.unrelated || stageOf(session.app) !== null) return [];
+  const [text] = replacedIn(view).flatMap((other) => doubtOf(candidate, other) ?? []);
+  return findings('doubt', 'commits-undone', text);
 }
 
-/** A stage often changes between branches, and a shallow clone lacks most commits that it follows. */
-function historyDoubts(
-  app: string,
-  folder: string,
-  { history, unrelated }: HistoryClaim,
-  serving: ReleaseView | undefined,
-): readonly string[] {
-  if (!serving?.commit || unrelated || stageOf(app) !== null) return [];
-  const distance = distanceTo(folder, serving.commit);
-  const release = `r${serving.number} by ${serving.by} (${serving.commit.slice(0, 7)})`;
-  if (distance === null)
-    return history === undefined
-      ? []
-      : [`This checkout lacks the commit of ${release}, so the deployment may undo its changes. Run git pull first.`];
+function doubtOf({ view, release: { commit }, build, wishes = {} }: Candidate, other: ReleaseView): string | null {
+  if (!other.commit || other.commit === commit) return null;
+  const title = `r${other.number} by ${other.by} (${other.commit.slice(0, 7)})`;
+  const distance = build ? distanceTo(build.project.folder, other.commit) : null;
+  if (distance?.behind === 0) return null;
+  const isComplete = wishes.history !== undefined;
   // The limit of a shallow clone can hide that HEAD follows the commit, but not that it precedes it.
-  const isBehind = distance.behind > 0 && (history !== undefined || distance.ahead === 0);
-  return isBehind
-    ? [`This checkout lacks ${counted(distance.behind, 'commit')} of ${release}, which the deployment undoes.`]
-    : [];
+  if (distance !== null && (isComplete || distance.ahead === 0))
+    return `This checkout lacks ${counted(distance.behind, 'commit')} of ${title}, which the deployment undoes.`;
+  if (isComplete)
+    return `This checkout lacks the commit of ${title}, so the deployment may undo its changes. Run git pull first.`;
+  const earlier = view?.releases.filter(({ number, state }) => state === 'served' && number < other.number) ?? [];
+  return commit !== undefined && wishes.lineage && precedes(commit, wishes.lineage, other, earlier)
+    ? `The commit ${commit.slice(0, 7)} does not follow ${title}, so the deployment undoes its changes.`
+    : null;
+}
+
+/** Whether the commit is known not to follow the release. A shallow clone that is several commits ahead proves nothing. */
+function precedes(commit: string, own: Lineage, other: ReleaseView, earlier: readonly ReleaseView[]): boolean {
+  const ancestors = own.ancestors.split(' ');
+  if (ancestors.includes(abbreviated(other.commit ?? ''))) return false;
+  const before = new Set([
+    ...(other.lineage?.ancestors.split(' ') ?? []),
+    ...earlier.map((each) => abbreviated(each.commit ?? '')),
+  ]);
+  before.delete('');
+  return (
+    before.has(abbreviated(commit)) || ancestors.every((each) => before.has(each)) || own.at < (other.lineage?.at ?? 0)
+  );
 }

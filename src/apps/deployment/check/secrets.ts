@@ -1,34 +1,28 @@
-import type { SecretsView } from '../../model/api.ts';
-import type { Release } from '../../model/release.ts';
-import { formerSecrets } from '../../model/secret-release.ts';
 import { secretWarning, variableWarnings } from '../../project/unused-variables.ts';
 import type { Candidate } from '../candidate.ts';
-import { fetchedOrNull } from '../cluster/requests.ts';
+import { secretsOf } from '../session.ts';
 import type { Findings } from './finding.ts';
 import { findings } from './finding.ts';
 
-/** A release of the cluster has the secrets of its time. A failed request here is no error. */
-export async function outdatedSecrets({
-  session: { app, cluster },
-  view,
-  kept: number,
-  changedSecrets,
-}: Pick<Candidate, 'session' | 'view' | 'kept' | 'changedSecrets'>): Promise<Findings> {
-  const kept = view?.releases.find((each) => each.number === (number ?? view.release));
-  if (kept === undefined) return [];
-  const [release, known] = await Promise.all([
-    fetchedOrNull<Release>(cluster, `/v1/apps/${app}/releases/${kept.number}`),
-    fetchedOrNull<SecretsView>(cluster, `/v1/apps/${app}/secrets`),
-  ]);
-  if (release === null || known === null) return [];
-  const texts = formerSecrets(kept, release, known)
-    .filter(({ name }) => !changedSecrets?.includes(name))
-    .map(({ name, isRemoved }) =>
-      isRemoved
-        ? `r${kept.number} has the secret ${name}, which was removed. To take it from the serving release:  stellwerk secrets remove ${app} ${name}`
-        : `r${kept.number} has a former value of the secret ${name}. The next deployment from the project gets the present one. To keep this code, set it again:  stellwerk secrets set ${app} ${name}`,
-    );
-  return findings('warning', 'secret-outdated', texts);
+/** What a kept release would bring back or expose, although it gets the present secrets and restrictions. */
+export function keptDoubts({ keptPlan }: Candidate): Findings {
+  const { to, changes = [], doubts } = keptPlan ?? {};
+  const text = `The code of r${to} gets a new release with the present ${changes.join(' and ')}.`;
+  return [
+    ...findings('note', 'release-derived', changes.length > 0 ? text : null),
+    ...findings('doubt', 'release-outdated', doubts),
+  ];
+}
+
+/** The secrets are read before the build, and the release must not bring back one that was replaced during it. */
+export async function replacedSecrets({ session, release, upload }: Candidate): Promise<Findings> {
+  if (upload === undefined) return [];
+  const [before, now] = [upload.passwords.stored, (await secretsOf(session)).secrets];
+  const names = Object.keys({ ...before, ...now }).filter(
+    (name) => before[name]?.sealed !== now[name]?.sealed && release.secrets[name] !== now[name]?.sealed,
+  );
+  const text = `Somebody has changed the secret ${names.join(', ')} during the build. Repeat the command.`;
+  return findings('refusal', 'secret-changed', names.length > 0 ? text : null);
 }
 
 /** Only a plan is built without them. */

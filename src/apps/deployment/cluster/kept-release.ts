@@ -3,9 +3,9 @@
 import type { AgentClient } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { Comparison } from '../../changes/compare.ts';
-import type { AppView, ReleaseView } from '../../model/api.ts';
+import type { AppView, KeptPlan, KeptWish, ReleaseView } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
-import { fetched, fetchedOrNull } from './requests.ts';
+import { fetched, fetchedOrNull, posted } from './requests.ts';
 
 /** Without a number, the one that serves. Throws if there is none. */
 export function releaseIn({ name, release, releases }: AppView, number: number | null = release): ReleaseView {
@@ -21,6 +21,12 @@ export async function keptRelease(
   number: number,
 ): Promise<Release> {
   return fetched(cluster, `/v1/apps/${app}/releases/${number}`);
+}
+
+/** What the cluster would run for a kept release. Null: it has none, which the action reports. */
+export async function keptPlanOf(cluster: Cluster, app: string, wish: KeptWish): Promise<KeptPlan | null> {
+  const plan = await posted<Partial<KeptPlan>>(cluster, `/v1/apps/${app}/rollback-release`, wish);
+  return plan.changes ? (plan as KeptPlan) : null;
 }
 
 /** The release that served before the one that serves. After a rollback, it has a higher number. */

@@ -35,7 +35,10 @@ export async function deployDatabases(checked: Checked): Promise<Checked | numbe
   await send(session, upload?.sign ?? (await signerOf(session)), packed, images);
   const interrupted = `${names} may change, but the rest has not been sent. Repeat the command.`;
   return observerOf(cluster).inSteps(interrupted, async () => {
-    const code = await start({ ...session, options: { ...options, wait: true } }, own, packed.id, { skipsTasks: true });
+    const code = await start({ ...session, options: { ...options, wait: true } }, own, packed.id, {
+      skipsTasks: true,
+      over: checked.over,
+    });
     if (code !== exits.fine) return code;
     const isReady = (view: AppView | null): boolean => {
       const late = view?.processes.find(({ name, ready, wanted }) => first.names.includes(name) && ready < wanted);
@@ -43,6 +46,6 @@ export async function deployDatabases(checked: Checked): Promise<Checked | numbe
       return late === undefined;
     };
     const view = await poll(clockOf(cluster), returnMs, () => appView(cluster, app), isReady);
-    return { ...checked, view, old: own, plan: { ...plan, release: plan.release + 1 } };
+    return { ...checked, view, old: own, over: [packed.id], plan: { ...plan, release: plan.release + 1 } };
   });
 }

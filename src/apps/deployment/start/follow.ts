@@ -16,7 +16,6 @@ import {
   sendAction,
 } from '../cluster/requests.ts';
 import type { Report } from '../report.ts';
-import { formerFilesNote } from './former-files.ts';
 import { KillWatch } from './kill-watch.ts';
 import { UpdatePrinter, type WarningsFor } from './update-printer.ts';
 
@@ -29,11 +28,9 @@ export interface RollOut {
   /** The longest time that the release's own settings allow for a step. */
   readonly stepMs?: number;
   readonly warningsFor?: WarningsFor | undefined;
-  /** The target of a rollback that makes a new release in order to keep the databases. */
-  readonly codeOf?: number | undefined;
 }
 
-type Following = Omit<RollOut, 'action' | 'wait'>;
+type Following = Omit<RollOut, 'action' | 'wait'> & { readonly codeOf?: number | undefined };
 
 /** For an agent that does not wait for a change. */
 const pollMs = 25;
@@ -49,7 +46,7 @@ export async function rollOut(wish: RollOut): Promise<number> {
   const { sayOnInterrupt } = observerOf(wish.client);
   let { action } = wish;
   for (let attempts = 0; attempts < maxAttempts; attempts++) {
-    const { revision, release, update, note, unused = [] } = await sendConfirmed({ ...wish, action });
+    const { revision, release, update, note, codeOf, unused = [] } = await sendConfirmed({ ...wish, action });
     for (const text of unused) report.warn(text);
     if (release === undefined || update === undefined) throw new Error(note ?? 'the scheduler has started no update');
     sayOnInterrupt(
@@ -57,15 +54,14 @@ export async function rollOut(wish: RollOut): Promise<number> {
     );
     report.print({ kind: 'accepted', app, release, note: note ?? null }, note === undefined ? [] : [note]);
     if (!wish.wait) {
-      const formerFiles = await printChanges(wish, await awaitUpdate(wish, { revision, release, update, id: null }));
-      if (formerFiles !== null) report.note(formerFiles);
+      await printChanges(wish, await awaitUpdate(wish, { revision, release, update, id: null }));
       report.print({ kind: 'result', app, release, outcome: 'running' }, [
         `r${release} is being deployed. Follow it:  stellwerk status ${app} --watch`,
       ]);
       return exits.fine;
     }
     const id = action.action !== 'rollback' && typeof action.release === 'string' ? action.release : null;
-    const code = await follow(wish, { revision, release, update, id }).catch((error: Error) => {
+    const code = await follow({ ...wish, codeOf }, { revision, release, update, id }).catch((error: Error) => {
       if (!(error instanceof AgentUnreachable)) throw error;
       throw new AgentUnreachable(
         `${error.message}\nThe result of r${release} is unknown. See:  stellwerk status ${app}`,
@@ -77,7 +73,7 @@ export async function rollOut(wish: RollOut): Promise<number> {
     }
     report.warn(`The leader has changed and does not know of r${release}. The request is repeated.`);
     // A second rollback without a target could go back two releases.
-    if (action.action === 'rollback') action = { ...action, to: action.to ?? release, careful: false };
+    if (action.action === 'rollback') action = { ...action, to: action.to ?? codeOf ?? release, careful: false };
   }
   throw new AgentUnreachable(`the cluster has lost the request ${maxAttempts} times; see: stellwerk status`);
 }
@@ -102,14 +98,12 @@ async function awaitUpdate({ client, app }: RollOut, expected: Expected): Promis
   return view && updateIn(view, expected);
 }
 
-/** The cluster is already at work, so this does not delay the update. Returns a note for its success. */
-async function printChanges({ client, app, report }: Following, update: UpdateView | null): Promise<string | null> {
-  if (update?.from === undefined || update.from === update.release) return null;
+/** The cluster is already at work, so this does not delay the update. */
+async function printChanges({ client, app, report }: Following, update: UpdateView | null): Promise<void> {
+  if (update?.from === undefined || update.from === update.release) return;
   const { from, release } = update;
-  const { changes, removedStatic } = (await keptComparison(client, app, from, release)) ?? {};
-  if (changes === undefined) return null;
-  report.print({ kind: 'changes', app, release, from, changes }, changeLines(changes));
-  return formerFilesNote(client, app, [from, release], removedStatic);
+  const { changes } = (await keptComparison(client, app, from, release)) ?? {};
+  if (changes !== undefined) report.print({ kind: 'changes', app, release, from, changes }, changeLines(changes));
 }
 
 /** Prints the steps and the result of an update, and returns the exit code. Null: the leader does not know it. */
@@ -117,7 +111,6 @@ export async function follow(wish: Following, expected: Expected): Promise<numbe
   const { client, app, report, stepMs = 0 } = wish;
   const clock = clockOf(client);
   let isKnown = false;
-  let formerFiles: string | null = null;
   const printer = new UpdatePrinter(client, app, report, wish.codeOf);
   const kills = new KillWatch();
   let last = { state: '', changedMs: clock.nowMs(), checkedMs: clock.nowMs(), isConfirmed: false };
@@ -130,12 +123,11 @@ export async function follow(wish: Following, expected: Expected): Promise<numbe
     const [state, nowMs] = [JSON.stringify(update), clock.nowMs()];
     if (state !== last.state) last = { state, changedMs: nowMs, checkedMs: nowMs, isConfirmed: false };
     if (view !== null && update !== null) {
-      if (!isKnown) formerFiles = await printChanges(wish, update);
+      if (!isKnown) await printChanges(wish, update);
       isKnown = true;
       await printer.steps(view, update);
       if (update.outcome !== 'running') {
         for (const text of await kills.warnings(client)) report.warn(text);
-        if (update.outcome === 'done' && formerFiles !== null) report.note(formerFiles);
         return printer.result(view, update, wish.warningsFor);
       }
     } else if (last.isConfirmed) return null;

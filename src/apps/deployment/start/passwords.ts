@@ -16,12 +16,12 @@ export function warnOfEndedRuns({ report }: Session, { runs }: AppView): void {
 }
 
 /**
- * `prepare` runs while the databases of the old release still serve, so they need its passwords first. These differ after
- * a rollback. Returns the number of releases that it has added.
+ * `prepare` runs while the databases of the old release still serve, so they need its passwords first. These differ if
+ * a change was stored but not applied. Returns the id of the release that it has added, if any.
  */
-export async function alignPasswords({ session, view, old, release }: Candidate): Promise<number> {
+export async function alignPasswords({ session, view, old, release }: Candidate): Promise<string | null> {
   const names = old && release.prepare ? changedPasswords(old, release.secrets) : [];
-  if (!old || !view?.release || names.length === 0) return 0;
+  if (!old || !view?.release || names.length === 0) return null;
   const { app, cluster, report } = session;
   const secrets = { ...old.secrets, ...Object.fromEntries(names.map((name) => [name, release.secrets[name] ?? ''])) };
   const packed = packRelease({ ...old, by: cluster.user, note: `secret ${names.join(', ')}`, secrets });
@@ -35,6 +35,6 @@ export async function alignPasswords({ session, view, old, release }: Candidate)
       rollOut({ client: cluster, app, action, report, wait: true }),
     )) === exits.fine
   )
-    return 1;
+    return packed.id;
   throw new PartlyDone(`${app} is not ready with that password. See:  stellwerk status ${app}`);
 }

@@ -16,7 +16,9 @@ export async function start(
   { app, cluster, report, options, warningsFor, sites }: Session,
   { processes, prepare, prepareWithinMs = 0 }: Release,
   release: string | number,
-  more: HistoryClaim & Pick<StageWishes, 'data'> & StandbyWish & { readonly skipsTasks?: true } = {},
+  more: HistoryClaim &
+    Pick<StageWishes, 'data'> &
+    StandbyWish & { readonly skipsTasks?: true; readonly over: readonly string[] },
 ): Promise<number> {
   const limits = Object.values(processes).map(
     ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,

@@ -13,6 +13,7 @@ local instances = require 'stellwerk/apps/instances'
 local isolated = require 'stellwerk/apps/isolated'
 local jobs = require 'stellwerk/apps/jobs'
 local json = require 'stellwerk/json'
+local kept = require 'stellwerk/apps/kept'
 local leftovers = require 'stellwerk/apps/leftovers'
 local move = require 'stellwerk/apps/move'
 local naming = require 'stellwerk/apps/naming'
@@ -51,8 +52,8 @@ local function kept_release(round, app, number, check)
     local problem = check and check(app, number, spec) or naming.problem(app, spec, number)
     return not problem and spec or nil, problem and { error = problem }
   end
-  local kept = func.map(func.filter(app.releases, function(each) return each.served end), function(each) return 'r' .. each.number end)
-  return nil, refusal('%s has no release r%s. It has: %s.', app.name, tostring(number), kept[1] and table.concat(kept, ', ') or 'none')
+  local served = func.map(func.filter(app.releases, function(each) return each.served end), function(each) return 'r' .. each.number end)
+  return nil, refusal('%s has no release r%s. It has: %s.', app.name, tostring(number), served[1] and table.concat(served, ', ') or 'none')
 end
 
 local function process_of(app, name)
@@ -103,23 +104,28 @@ function of_app.deploy(round, app, button, sender)
   local wish = button.release
   -- The same release can take addresses that it did not take before.
   local is_known = not button.takeFrom or (releases.update(app) or {}).takes
-  if is_known and repeated(app, wish) then return repeated(app, wish) end
-  local guarded = guards.refusal(round, app, button)
+  local substitute = kept.substitute_of(app, wish, button)
+  if is_known and repeated(app, substitute or wish) then return repeated(app, substitute or wish) end
+  local guarded = guards.refusal(round, app, button) or guards.overtaken(app, button)
   if guarded then return { error = guarded } end
   local serving = releases.find(app, app.release)
   if serving and serving.id == wish then wish = serving.number end
-  local spec, refused, takes = admitted(round, app, wish, sender)
+  local spec, refused, takes = admitted(round, app, substitute or wish, sender)
+  refused = refused or type(wish) == 'number' and kept.refusal(app, wish, spec, button) or nil
   -- An upgrade may have ended since the command has compared the versions.
   local former = spec and not button.allowVersionChange and leftovers.former_database(app, nil, spec)
   if refused or former then return refused or { error = former } end
-  local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
+  local added = substitute and kept.add(round, app, wish, substitute, spec, text_of(button.by, nil))
+    or type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil))
+  local number = added and added.number or wish
+  if added then added.lineage = guards.lineage_of(button) or added.lineage end
   local unused = leftovers.unused(app, spec)
   app.removed = nil
   connections.resume(round, app, spec, sender)
   leftovers.adopt(round, app, spec)
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release, nil, button.skipsTasks)
   update.takes, update.history = domains.takings(round, app, takes or {}), guards.history_of(button)
-  return { release = number, update = update.id, unused = unused[1] and unused }
+  return { release = number, update = update.id, codeOf = substitute and wish, unused = unused[1] and unused }
 end
 
 --- Unlike `deploy`, it runs no `prepare` and never returns to the former release, which would lack the newest writes.
@@ -144,7 +150,7 @@ function of_app.switch(round, app, button, sender)
     databases.note_filled(round, app, spec)
   end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
-  releases.find(app, number).follows = app.release
+  releases.find(app, number).follows = releases.way_back(app, app.release, spec)
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), false, {})
   update.switched = true
   return { release = number, update = update.id }
@@ -157,12 +163,12 @@ function of_app.rollback(round, app, button, sender)
   local number = button.to or update and (update.careful and update.from or not update.careful and update.release)
     or button.withData and saving.harmed_release(app) or app.previous
   if not number then return refusal('%s has no earlier release that has served.', app.name) end
-  if repeated(app, number) and (not button.withData or saving.is_repeated(app.updates[1], button.token)) then return repeated(app, number) end
-  local id = not button.withData and text_of(button.release, nil)
-  if id and repeated(app, id) then return repeated(app, id) end
+  local id = kept.substitute_of(app, number, button)
+  local again = repeated(app, id or number)
+  if again and (not button.withData or saving.is_repeated(app.updates[1], button.token)) then return again end
   local spec, refused = kept_release(round, app, number, leftovers.former_database)
   if id and spec then spec, refused = admitted(round, app, id, { roles = sender.roles }) end
-  refused = refused or admit(round, app, spec, { roles = sender.roles })
+  refused = refused or kept.refusal(app, number, spec, button) or admit(round, app, spec, { roles = sender.roles })
   if refused then return refused end
   if not releases.find(app, number).served then return refusal('r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
   local unused = leftovers.unused(app, spec)
@@ -176,12 +182,14 @@ function of_app.rollback(round, app, button, sender)
   local switched = {}
   for _, update in ipairs(app.updates) do switched[update.release] = switched[update.release] ~= false and update.switched == true end
   local prepared = not snapshots and func.filter(app.releases, function(each) return each.prepare and each.number > number and not switched[each.number] end)[1]
-  if id then number = databases.substitute(round, app, number, id, spec, text_of(button.by, nil)) end
-  local begun = updates.begin(round, app, number, spec, text_of(button.by, 'unknown'), false, snapshots)
+  local added = id and kept.add(round, app, number, id, spec, text_of(button.by, nil))
+  if added then added.prepare = nil end
+  local begun = updates.begin(round, app, added and added.number or number, spec, text_of(button.by, 'unknown'), false, snapshots)
   begun.token = snapshots and text_of(button.token, nil)
   return {
-    release = number,
+    release = begun.release,
     update = begun.id,
+    codeOf = id and number,
     note = prepared and ('The changes that prepare of r%d has made are not undone.'):format(prepared.number) or nil,
     dataUpTo = snapshots and releases.find(app, number).left.at,
     unused = unused[1] and unused,

@@ -18,27 +18,6 @@ function databases.with_other_image(app, spec)
   return nil
 end
 
---- Adds the release that stands for `number` in a rollback, and returns its number. A further rollback continues from there.
----@param round Round
----@param app AppState
----@param number integer
----@param id string
----@param spec Release
----@param by string?
----@return integer
-function databases.substitute(round, app, number, id, spec, by)
-  ---@type KeptRelease
-  local added = releases.add(round, app, id, spec, by)
-  ---@type KeptRelease, KeptRelease?
-  local target, serving = releases.find(app, number), releases.find(app, app.release)
-  local sources = {}
-  for _, each in ipairs { target, serving } do
-    for source in (each.sources or each.id):gmatch '%S+' do sources[source] = true end
-  end
-  added.follows, added.prepare, added.sources = target.follows, nil, table.concat(func.keys(sources), ' ')
-  return added.number
-end
-
 --- Call it at the switch of an upgrade, while the former release still serves.
 ---@param round Round
 ---@param app AppState

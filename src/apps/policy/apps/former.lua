@@ -1,20 +1,23 @@
---- Decides which static files of the previous release the routers still serve, for pages that are open in a browser.
+--- Decides which static folders of the previous release still supply assets, for pages that are open in a browser.
 local releases = require 'stellwerk/apps/releases'
+local restrictions = require 'stellwerk/apps/restrictions'
 local former = {}
 
 local grace_ms = 3600000
 
---- Call it when `new` replaces `old`. A path that gets another folder keeps nothing, because the former folder may have
---- been published by mistake.
+--- Call it when the release `number` replaces `old`. A path that gets another folder keeps nothing, because the former folder may have
+--- been published by mistake. Nothing stays if the releases admit different visitors.
 ---@param round Round
 ---@param app AppState
 ---@param old Release
----@param new Release
-function former.keep(round, app, old, new)
-  local static = {}
-  for path, folder in pairs(old.static) do static[path] = new.static[path] == folder and folder or nil end
+---@param number integer
+function former.keep(round, app, old, number)
+  ---@type Release, table<string, string>
+  local new, static = releases.spec(app, number), {}
+  local is_other_audience = restrictions.differ(old.router, new.router)
+  for path, folder in pairs(is_other_audience and {} or old.static) do static[path] = new.static[path] == folder and folder or nil end
   app.old_files = next(static) and { image = old.image, static = static, expires = round.now + grace_ms } or nil
-  app.purged = nil
+  app.purged = is_other_audience and number or nil
 end
 
 --- The action `purge`.

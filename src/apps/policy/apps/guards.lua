@@ -14,6 +14,9 @@ local longest_text = 1000
 ---@field history? any
 ---@field unrelated? any
 ---@field releases? any
+---@field release? any
+---@field over? any
+---@field lineage? any
 
 ---@param value any
 ---@return string?
@@ -60,6 +63,32 @@ end
 ---@param button GuardButton
 ---@return string?
 function guards.refusal(round, app, button) return lock_problem(app) or history_problem(round, app, button) end
+
+--- A refusal if a release has come since the sender has checked its own. That one could undo a commit or a secret unasked.
+---@param app AppState
+---@param button GuardButton
+---@return string?
+function guards.overtaken(app, button)
+  if type(button.over) ~= 'table' then return nil end
+  local checked, update = { [button.release or ''] = true }, releases.update(app)
+  for _, id in ipairs(button.over) do checked[id] = true end
+  for _, number in ipairs { update and not update.failure and update.release or 0, app.release } do
+    ---@type KeptRelease?
+    local other = releases.find(app, number)
+    if other and not checked[other.id] then
+      return ('r%d of %s by %s has come first%s. Nothing was changed. Repeat the command, which then compares with that release.')
+        :format(number, app.name, other.by, other.note and ' (' .. other.note .. ')' or '')
+    end
+  end
+  return nil
+end
+
+---@param button GuardButton
+---@return Lineage?
+function guards.lineage_of(button)
+  local given = type(button.lineage) == 'table' and button.lineage or {}
+  return type(given.at) == 'number' and { at = given.at, ancestors = text_of(given.ancestors) or '' } or nil
+end
 
 --- The field `history` of the update. A checkout that does not know its first commits leaves those of the app.
 ---@param button GuardButton

@@ -41,7 +41,21 @@ function releases.images(spec)
   return func.keys(set)
 end
 
+local function code_of(spec)
+  local code = {}
+  for key, value in pairs(spec) do code[key] = value end
+  code.secrets, code.by, code.note, code.variables = nil, nil, nil, nil
+  return json.encode(code)
+end
+
+--- The target of a rollback after `spec` has replaced the release `number`. It skips a change of secrets, which it would not undo.
+function releases.way_back(app, number, spec)
+  local old = releases.spec(app, number)
+  return old and code_of(old) == code_of(spec) and releases.find(app, number).follows or number
+end
+
 function releases.add(round, app, id, spec, by)
+  local same = func.filter(app.releases, function(each) return each.lineage and each.commit == spec.commit end)[1]
   app.numbered = app.numbered + 1
   table.insert(app.releases, 1, {
     number = app.numbered,
@@ -49,6 +63,7 @@ function releases.add(round, app, id, spec, by)
     by = by or spec.by,
     at = round.now,
     commit = spec.commit,
+    lineage = same and func.copy(same.lineage),
     uncommitted = spec.uncommitted,
     note = spec.note,
     images = table.concat(releases.images(spec), ' '),

@@ -2,6 +2,7 @@
 local domains = require 'stellwerk/apps/domains'
 local pairing = require 'stellwerk/apps/pairing'
 local releases = require 'stellwerk/apps/releases'
+local restrictions = require 'stellwerk/apps/restrictions'
 local router = {}
 
 local all_names, domain_of, address, claims, specs_of = domains.all_names, domains.of, domains.address, domains.claims, domains.specs_of
@@ -34,17 +35,19 @@ local function target_of(round, app, claim, next_spec)
 end
 
 --- An agent of version 0.2.0 ignores `router`, but omits a location without `limits`. So it serves no restricted app.
-local function location_of(app, process, spec)
-  local location, options = { app = app.name, process = process, door = app.doors[process], router = spec.router }, spec.router or {}
+local function location_of(app, process, spec, in_force)
+  local location, options = { app = app.name, process = process, door = app.doors[process], router = in_force }, in_force or {}
   location[(options.basicAuth or options.allow or options.login) and 'restricted_limits' or 'limits'] = spec.limits
-  location.wakes = ((spec.processes[process or ''] or {}).autoscale or {}).sleepAfterMs and true
+  local program = spec.processes[process or ''] or {}
+  location.wakes = (program.autoscale or {}).sleepAfterMs and true
+  local port = program.metrics and program.metrics.port
+  if program.metrics and (not port or port == program.port or port == program.preferredPort) then location.metrics = program.metrics.path end
   return location
 end
 
 --- What the router gets of a distrusted release. Its restrictions stay, because a pause ends before nginx has reloaded.
 local function addresses_only(spec)
-  local options = spec.router or {}
-  local guards = { basicAuth = options.basicAuth, allow = options.allow, login = options.login, loginExempt = options.loginExempt }
+  local guards = restrictions.of(spec.router)
   return { tls = spec.tls, limits = spec.limits, routes = spec.routes, router = next(guards) and guards or nil, processes = {}, static = {} }
 end
 
@@ -70,20 +73,24 @@ function router.role(round)
     local specs, files, is_standby = specs_of(app), {}, app.standby and app.standby.role == 'standby'
     local own, is_stopped = specs[1] and domains.routed(round, app, specs[1]) or {}, not app.release and releases.held(app)
     if is_stopped then specs[1] = addresses_only(specs[1]) end
+    local options = specs[1] and restrictions.in_force(app, specs[1].router)
     for _, claim in ipairs(own) do
       local site = role.sites[claim.domain] or { tls = specs[1].tls, redirect = claim.redirect, locations = {}, standby = true }
       role.sites[claim.domain], site.standby = site, is_standby and site.standby or nil
       if claim.path and not site.redirect then
         local process = target_of(round, app, claim, specs[2])
-        site.locations[claim.path] = location_of(app, process, specs[1])
+        site.locations[claim.path] = location_of(app, process, specs[1], options)
         site.locations[claim.path].forward = forward_of(round, app, specs[1], claim.domain)
         if claim.path == '/' then site.tls = specs[1].tls end
       end
     end
+    if (releases.update(app) or {}).restricting then specs[2] = nil end
     -- Pages of each of these releases may be open in a browser.
     specs[#specs + 1] = app.old_files
     for _, spec in ipairs(specs) do
-      if next(spec.static) then files[#files + 1] = { image = spec.image, static = spec.static, confirmedFolders = spec.confirmedFolders } end
+      if next(spec.static) then
+        files[#files + 1] = { image = spec.image, static = spec.static, confirmedFolders = spec.confirmedFolders, former = spec == app.old_files or nil }
+      end
     end
     if files[1] and app.purged and app.purged == app.release then files[1].purged = true end
     role.files[name], role.paused[name] = files[1] and files, app.paused and app.paused.message or is_stopped and '' or nil

@@ -12,6 +12,7 @@ local once = require 'stellwerk/apps/once'
 local place = require 'stellwerk/apps/place'
 local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
+local restrictions = require 'stellwerk/apps/restrictions'
 local router = require 'stellwerk/apps/router'
 local saving = require 'stellwerk/apps/saving'
 local sharing = require 'stellwerk/apps/sharing'
@@ -40,6 +41,7 @@ end
 
 local function finish(round, app, update, outcome)
   update.outcome, update.mark, update.unready, update.once, update.saving, update.takes = outcome, nil, nil, nil, nil, nil
+  update.restricting = nil
   releases.find(app, update.release).outcome = outcome
   round:note(app, ('r%d %s'):format(update.release, outcome))
   return enter(round, update, nil)
@@ -155,7 +157,12 @@ function phases.rest(round, app, update)
   local is_ready, has_failed = await_start(round, app, update)
   if not is_ready then return has_failed end
   local old = releases.spec(app, app.release)
-  if old and app.release ~= update.release then former.keep(round, app, old, releases.spec(app, update.release)) end
+  -- Old instances must not answer the visitors whom only the new release admits.
+  if old and has_leftovers(app) and restrictions.differ(old.router, releases.spec(app, update.release).router)
+    and not round:reached(update.entered + back_ms) then
+    return false
+  end
+  if old and app.release ~= update.release then former.keep(round, app, old, update.release) end
   app.release, update.mark = update.release, round:mark()
   domains.take(round, app, update)
   return enter(round, update, 'serve')
@@ -168,7 +175,7 @@ local function accept(round, app, update)
   end
   if update.history then app.history = update.history ~= '' and update.history or nil end
   local release = releases.find(app, update.release)
-  if update.careful and update.from ~= update.release then release.follows = update.from end
+  if update.careful and update.from ~= update.release then release.follows = releases.way_back(app, update.from, releases.spec(app, update.release)) end
   -- A second rollback goes further back. It does not return to the release that the first one has left.
   app.previous, app.since, release.served = release.follows, round.now, true
 end
@@ -231,13 +238,28 @@ function updates.begin(round, app, number, spec, by, careful, snapshots, skips_t
   enter(round, update, runs_tasks and spec.prepare and not sites.of_jobs(app) and 'backing' or after_prepare(update))
   table.insert(app.updates, 1, update)
   app.updates[kept_updates + 1] = nil
+  update.restricting = not snapshots and restrictions.are_added(app, update) and round:mark() or nil
   if snapshots then saving.restore(round, app, update, snapshots) else saving.begin(round, app, update) end
   return update
+end
+
+local function await_restrictions(round, app, update)
+  local names, is_late = restrictions.awaited(round, app, update.restricting)
+  local hosts = table.concat(names, ', ')
+  if names[1] and not is_late then return show(update, 'access', 'waits for the routers of ' .. hosts) end
+  update.restricting = nil
+  if is_late then
+    update.saving = nil
+    return fail(round, app, update, 'access', ('the router of %s has not confirmed the new restrictions: see stellwerk status'):format(hosts))
+  end
+  show(update, 'access', 'the routers have the new restrictions')
+  return enter(round, update, update.phase)
 end
 
 --- Returns whether the phase has changed.
 function updates.step(round, app)
   local update = releases.update(app)
+  if update and update.restricting then return await_restrictions(round, app, update) end
   if update and update.saving then
     local text, is_done = saving.step(round, app, update)
     show(update, 'save', text)

@@ -4,6 +4,7 @@ local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
+local restrictions = require 'stellwerk/apps/restrictions'
 local wanted = require 'stellwerk/apps/wanted'
 local verdict = {}
 
@@ -182,7 +183,7 @@ local function of_requests(round, app, update, goal)
     local late = sums.timeouts > 0 and ('; %d got status 504 (limit: limits.time)'):format(sums.timeouts) or ''
     return { failure = text .. late, instance = goal.instances[1] }
   end
-  local refusal = not announces_refusals(app, goal) and refusal_text(sums)
+  local refusal = not announces_refusals(app, goal) and not restrictions.are_added(app, update) and refusal_text(sums)
   return refusal and { failure = refusal, instance = goal.instances[1] } or { is_done = true, text = text }
 end
 

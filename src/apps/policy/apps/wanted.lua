@@ -106,7 +106,7 @@ function wanted.goals(round, app)
   for name in pairs(app.release and releases.spec(app, app.release).processes or {}) do
     goals[name] = goal(round, app, app.release, name)
   end
-  if not update or update.saving or update.phase == 'back' or update.phase == 'serve' then return goals end
+  if not update or update.restricting or update.saving or update.phase == 'back' or update.phase == 'serve' then return goals end
   local spec = releases.spec(app, update.release)
   local is_prepared = update.phase ~= 'backing' and update.phase ~= 'prepare'
   local is_backing = not is_prepared and backing(app, spec) or {}

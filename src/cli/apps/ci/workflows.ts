@@ -145,7 +145,7 @@ function gitlab(pipeline: Pipeline): object {
 
 export function workflowText(forge: Forge, pipeline: Pipeline): string {
   const document = forge === 'github' ? github(pipeline) : gitlab(pipeline);
-  const head = `# Written by "stellwerk ci ${forge}". It deploys ${pipeline.branch} to production, and each ${forge === 'github' ? 'pull' : 'merge'} request to a stage.\n# The runner has no .env: a Compose project keeps the values that serve. With --strict, a job fails where a terminal would be asked.\n`;
+  const head = `# Written by "stellwerk ci ${forge}". It deploys ${pipeline.branch} to production, and each ${forge === 'github' ? 'pull' : 'merge'} request to a stage.\n# The runner has no .env: a Compose project keeps the values that serve. A job fails where a terminal would be asked.\n`;
   return head + stringify(document, { lineWidth: 0, aliasDuplicateObjects: false });
 }
 

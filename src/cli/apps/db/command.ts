@@ -63,7 +63,7 @@ function shellCommand(): Command {
     .description('Open a shell with the image and the volume of a database, also if it is down')
     .argument('[name]', oneDatabase)
     .argument('[ARGUMENT...]', 'a program and its arguments, after -- (default: sh)')
-    .option('-y, --yes', 'do not ask on a terminal', false)
+    .option('-y, --yes', 'do not ask; required without a terminal', false)
     .action(() => runProgram(command, (session, words) => openShell(session, words, command.opts())));
   return withNotes(withCluster(command), {
     text: ['If the database is not ready, the app is stopped until the shell ends, so that no server has the files.'],
@@ -127,7 +127,7 @@ function loadCommand(): Command {
   const command: Command = forDatabase('load', 'Replace all data of a database with a dump')
     .argument('[file]', 'the dump, or - for standard input (default: -)')
     .option('--from <url>', 'copy from this running server instead; - reads the URL from standard input')
-    .option('-y, --yes', 'do not ask on a terminal', false)
+    .option('-y, --yes', 'do not ask; required without a terminal', false)
     .action((first: Word, second: Word, options: Options & LoadOptions) =>
       onCluster(nameOf(command), options, (session) => load(session, databaseAndFile(first, second), options)),
     );
@@ -157,7 +157,7 @@ function restoreCommand(): Command {
       parseInstant(text, Date.now()),
     )
     .option('--into <stage>', 'replace the data of this stage instead', stageName)
-    .option('-y, --yes', 'do not ask on a terminal', false)
+    .option('-y, --yes', 'do not ask; required without a terminal', false)
     .action((word: Word, options: RemoteOptions & RestoreOptions) =>
       onCluster(nameOf(command), options, (session) => restore(session, word, options)),
     );
@@ -183,7 +183,7 @@ function convertCommand(): Command {
   const command = new Command('convert')
     .description('Let the hosts keep the log of an older PostgreSQL entry, for "db restore" and faster writes')
     .argument('[name]', oneDatabase)
-    .option('-y, --yes', 'do not ask on a terminal', false)
+    .option('-y, --yes', 'do not ask; required without a terminal', false)
     .action(async (word: Word, options: ConvertOptions) => (await import('./convert.ts')).convert(word, options));
   return withNotes(withIdentity(withRemoteOptions(command)), {
     text: [
@@ -206,7 +206,7 @@ function upgradeCommand(): Command {
     .option('-f, --file <file>', 'use this Compose file; repeat it to merge several', collect)
     .option('--env-file <file>', 'take the variables of the Compose files from this file instead of .env', collect)
     .option('--profile <name>', 'also read the services of this Compose profile', collect)
-    .option('-y, --yes', 'do not ask on a terminal', false)
+    .option('-y, --yes', 'do not ask; required without a terminal', false)
     .action(async (word: Word, options: UpgradeOptions) => (await import('./upgrade.ts')).upgrade(word, options));
   return withNotes(withIdentity(withRemoteOptions(command)), {
     text: [

@@ -3,6 +3,7 @@
 import { locate, unloggableText } from '../../../agent/databases/plan/restore.ts';
 import { converted } from '../../../apps/databases/convert.ts';
 import { type Selected, selectIn } from '../../../apps/databases/select.ts';
+import { replacedIds } from '../../../apps/deployment/candidate.ts';
 import { appsView, appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { send, signerOf } from '../../../apps/deployment/send/send.ts';
 import type { Session } from '../../../apps/deployment/session.ts';
@@ -67,12 +68,7 @@ async function deployMark(session: Session, { app, title, view, release }: Selec
     `${app} r${number}   r${view.release} with the log of ${title}`,
   ]);
   await send(session, await signerOf(session), packed, []);
-  // This release would undo a deployment that has begun during the question or the upload.
-  const now = await appView(session.cluster, app);
-  if (now?.release !== view.release)
-    throw new Error(`r${view.release} of ${app} no longer serves. Repeat the command.`);
-  requireIdle(now);
-  return start(session, marked, packed.id, { skipsTasks: true });
+  return start(session, marked, packed.id, { skipsTasks: true, over: replacedIds(view) });
 }
 
 /** The host moves the log when the database starts. */

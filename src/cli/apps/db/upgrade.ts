@@ -13,6 +13,7 @@ import { type Selected, selectIn } from '../../../apps/databases/select.ts';
 import { upgradeNote } from '../../../apps/databases/upgrade.ts';
 import { needsCopy, renamingRefusal, sharesVolume } from '../../../apps/databases/versions.ts';
 import { buildRelease } from '../../../apps/deployment/build/build-release.ts';
+import { replacedIds } from '../../../apps/deployment/candidate.ts';
 import { appsView } from '../../../apps/deployment/cluster/requests.ts';
 import { openProject } from '../../../apps/deployment/read/open-project.ts';
 import type { ReportEvent } from '../../../apps/deployment/report.ts';
@@ -109,7 +110,7 @@ async function inPlace(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
         `${from.title} cannot be prepared for another sort order, so it will refuse an image with one: ${message}`,
       ),
     );
-  return start(session, release, id, { skipsTasks: true });
+  return start(session, release, id, { skipsTasks: true, over: replacedIds(from.view) });
 }
 
 async function permitRebuild({ session, from, to }: Plan): Promise<void> {

@@ -14,6 +14,7 @@ import { terminalReport } from './terminal-report.ts';
 export interface RollbackOptions extends RemoteOptions {
   readonly yes: boolean;
   readonly withData: boolean;
+  readonly withSecrets: boolean;
 }
 
 function landmarkFor({ landmarks }: VolumesView, app: string, to: number | undefined): Landmark {
@@ -34,7 +35,7 @@ export async function runRollback(
 ): Promise<number> {
   const report = terminalReport(options.json);
   const ofApp = { app, cluster: session.cluster, report, options: { ...options, wait: true } };
-  if (!options.withData) return rollBack(ofApp, to);
+  if (!options.withData) return rollBack(ofApp, to, options.withSecrets);
   const before = await volumesOn(session.cluster, app);
   const landmark = landmarkFor(before, app, to);
   const view = await appView(session.cluster, app, '');
@@ -42,7 +43,7 @@ export async function runRollback(
     readableRelease(ofApp, view),
     storedRelease(ofApp, landmark.release).catch(() => null),
   ]);
-  const code = await rollBackWithData(ofApp, landmark);
+  const code = await rollBackWithData(ofApp, landmark, options.withSecrets);
   const undo = await undoCommand(session, before, app, landmark.volumes);
   const afterwards =
     later && earlier && withKeptDatabases(earlier, later, () => true)

@@ -1,12 +1,20 @@
 import { type Changes, seal } from '../../../apps/deployment/build/release-secrets.ts';
+import { servingIn } from '../../../apps/deployment/candidate.ts';
 import { checkIntent } from '../../../apps/deployment/check/check.ts';
 import { appView } from '../../../apps/deployment/cluster/requests.ts';
 import { changeSecrets } from '../../../apps/deployment/secrets.ts';
-import { type Connections, type Session, secretsOf, servingRelease } from '../../../apps/deployment/session.ts';
+import {
+  type Connections,
+  readableRelease,
+  type Session,
+  secretsOf,
+  servingRelease,
+} from '../../../apps/deployment/session.ts';
 import { adviceNote, inTurn, openSites } from '../../../apps/deployment/sites/site-list.ts';
 import type { SecretsView } from '../../../apps/model/api.ts';
 import { oneSiteText, toEach } from '../../../apps/model/app-sites.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
+import { unappliedSecrets } from '../../../apps/model/secret-release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
 import { type AppIdentity, appIn, appInUnlessBroken } from '../../../apps/project/candidates.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
@@ -177,19 +185,34 @@ async function changesOf(
   return new Map([[name, null]]);
 }
 
-/** A rollback brings back a secret that is no longer stored. */
+/** The release for an earlier removal may have failed. */
 async function hasSecret(session: Session, { secrets }: SecretsView, name: string): Promise<boolean> {
   return Object.hasOwn(secrets, name) || Object.hasOwn((await servingRelease(session))?.secrets ?? {}, name);
 }
 
-function list({ app, report }: Session, { secrets }: SecretsView): number {
-  const all = Object.entries(secrets).sort(([a], [b]) => a.localeCompare(b));
+async function list(session: Session, known: SecretsView): Promise<number> {
+  const { app, cluster, report } = session;
+  const view = await appView(cluster, app);
+  const [serving, release] = [servingIn(view), await readableRelease(session, view)];
+  const unapplied = serving && release ? unappliedSecrets(serving.at, release, known) : [];
+  const all = Object.entries(known.secrets).sort(([a], [b]) => a.localeCompare(b));
   const lines = aligned(
-    all.map(([name, { at, by }]) => [name, timeText(at), by]),
+    all.map(([name, { at, by }]) => [
+      name,
+      timeText(at),
+      by,
+      ...(unapplied.includes(name) ? [`not applied: r${serving?.number} lacks this value`] : []),
+    ]),
     { gap: '   ' },
   );
+  const secrets = all.map(([name, { at, by }]) => ({
+    name,
+    at,
+    by,
+    ...(unapplied.includes(name) && { applied: false }),
+  }));
   report.print(
-    { kind: 'secrets', app, secrets: all.map(([name, { at, by }]) => ({ name, at, by })) },
+    { kind: 'secrets', app, secrets },
     lines.length > 0 ? lines : [`${app} has no secrets. Set one:  stellwerk secrets set ${app} NAME`],
   );
   return exits.fine;

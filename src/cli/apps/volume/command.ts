@@ -27,7 +27,7 @@ function atOption(more = ''): Option {
 }
 
 function asking(command: Command): Command {
-  return withWaiting(command.option('-y, --yes', 'do not ask on a terminal', false));
+  return withWaiting(command.option('-y, --yes', 'do not ask; required without a terminal', false));
 }
 
 function listCommand(): Command {

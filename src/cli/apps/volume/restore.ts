@@ -32,7 +32,7 @@ export interface Promotion {
   readonly snapshot: string;
 }
 
-/** Says what replacing the files means, and asks on a terminal. */
+/** Says what replacing the files means, and asks. */
 export async function announce(session: Session, app: string, names: readonly string[], yes: boolean): Promise<void> {
   const view = await appView(session.cluster, app);
   const stops = usersOf(view, names);

@@ -3,13 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { followBuild } from '../../../apps/builder/client.ts';
 import {
   type OpenedPush,
-  type PushCommands,
   type PushView,
   pushesPath,
   pushPath,
   type RefOutcome,
 } from '../../../apps/builder/git/api.ts';
-import { stageOf } from '../../../apps/model/stages.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { type AgentClient, accepted, type ClientReply, errorOf } from '../../../client/agent.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
@@ -70,7 +68,7 @@ export async function relayPush(cluster: AgentClient, { app, folder }: GitRemote
       return commands.updates.map(({ ref }): Outcome => ({ ref, kind, text: errorText(error) }));
     });
     await close();
-    const statuses = await statusesOf(cluster, commands, outcomes, wire);
+    const statuses = await statusesOf(cluster, outcomes, wire);
     clearInterval(keepAlive);
     wire.report(statuses);
     await Promise.race([sent.catch(() => {}), sleep(discardMs, undefined, { ref: false })]);
@@ -88,7 +86,6 @@ function answered(reply: ClientReply): unknown {
 
 async function statusesOf(
   cluster: AgentClient,
-  { shallow }: PushCommands,
   outcomes: readonly Outcome[],
   wire: GitWire,
 ): Promise<readonly RefStatus[]> {
@@ -107,8 +104,6 @@ async function statusesOf(
       statuses.push({ ref, refusal: outcome.kind === 'done' ? null : 'see the error above' });
       continue;
     }
-    if (shallow.length > 0 && stageOf(outcome.app) === null)
-      wire.say(['note: This clone is shallow, so the cluster may not notice if the push undoes commits.']);
     statuses.push({ ref, refusal: await showBuild(cluster, outcome, wire) });
   }
   return statuses;

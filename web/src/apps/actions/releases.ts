@@ -1,7 +1,6 @@
-import type { AppView, PlanAnswer, ReleaseView, RollbackRelease, SecretsView } from '../../../../src/apps/model/api.ts';
+import type { AppView, KeptPlan, KeptWish, PlanAnswer, ReleaseView } from '../../../../src/apps/model/api.ts';
 import { filledVolumes } from '../../../../src/apps/model/filled-volumes.ts';
 import type { Release } from '../../../../src/apps/model/release.ts';
-import { formerSecrets } from '../../../../src/apps/model/secret-release.ts';
 import { endedRunsLines } from '../../../../src/apps/storage/model/restore-effects.ts';
 import type { Landmark } from '../../../../src/apps/storage/model/view.ts';
 import { type Action, commandLine } from '../../actions/action.ts';
@@ -13,6 +12,8 @@ import { releaseLosses } from './losses.ts';
 import { formerPoint, restore, volumesOf } from './restore.ts';
 import { siteWarnings } from './results.ts';
 
+const presentText = 'It gets the present secrets and restrictions of access.';
+
 /** With a `landmark`, the volumes return too. */
 export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark): Action {
   const [{ name }, { number }] = [app, release];
@@ -20,8 +21,11 @@ export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark
     title: `Roll ${name} back to r${number}${landmark ? ' with its data' : ''}`,
     command: commandLine('rollback', name, `r${number}`, landmark !== undefined && '--with-data'),
     async question() {
-      const [losses, warnings] = await Promise.all([releaseLosses(name), warningsOf(app, release)]);
-      const effect = `r${number} replaces the present release at once.`;
+      const [losses, warnings] = await Promise.all([
+        releaseLosses(name),
+        warningsOf(app, { to: number, withData: landmark !== undefined }),
+      ]);
+      const effect = `The code of r${number} replaces the present release at once. ${presentText}`;
       if (landmark === undefined)
         return {
           verb: 'Roll back',
@@ -40,17 +44,9 @@ export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark
       const before = landmark && (await volumesOf(name));
       if (before && !before.landmarks.some((each) => each.release === number && each.atMs === landmark.atMs))
         throw new Error(`Nothing was changed, because r${number} no longer has the snapshots that you have agreed to.`);
-      const kept = landmark
-        ? {}
-        : await post<RollbackRelease>(`/v1/apps/${name}/rollback-release`, { to: number }).catch(({ message }: Error) =>
-            progress
-              .ask({ verb: 'Roll back anyway', effects: [], warnings: [`The databases cannot be kept: ${message}`] })
-              .then(() => ({})),
-          );
       const action = {
         action: 'rollback',
         to: number,
-        ...kept,
         ...(landmark && { withData: true, token: randomToken() }),
       } as const;
       const result = await rollOut(progress, name, { ...action, careful: true }).catch(async (error: unknown) => {
@@ -78,13 +74,13 @@ export function deploy(app: AppView, release: ReleaseView): Action {
     async question() {
       const [losses, warnings, unused] = await Promise.all([
         releaseLosses(name),
-        warningsOf(app, release),
+        warningsOf(app, { action: 'deploy', to: number }),
         check(app, number),
       ]);
       return {
         verb: 'Deploy',
         losses,
-        effects: [`r${number} goes through all steps and checks of a deployment.`],
+        effects: [`r${number} goes through all steps and checks of a deployment. ${presentText}`],
         warnings: [...(state === 'failed' ? [`r${number} has failed before.`] : []), ...unused, ...warnings],
       };
     },
@@ -95,7 +91,8 @@ export function deploy(app: AppView, release: ReleaseView): Action {
 /** Throws if a database forbids the release. Returns a sentence for each volume that it would leave unused. */
 async function check(app: AppView, number: number): Promise<readonly string[]> {
   const path = `/v1/apps/${app.name}`;
-  const release = await get<Release>(`${path}/releases/${number}`);
+  const plan = await post<Partial<KeptPlan>>(`${path}/rollback-release`, { action: 'deploy', to: number });
+  const release = plan.release ?? (await get<Release>(`${path}/releases/${number}`));
   if (app.release !== null) {
     const { databaseRefusal } = await import('./database-refusal.ts');
     const serving = await get<Release>(`${path}/releases/${app.release}`);
@@ -106,24 +103,10 @@ async function check(app: AppView, number: number): Promise<readonly string[]> {
   return (await post<PlanAnswer>(`${path}/plan`, { release, bytes: 0 })).unused ?? [];
 }
 
-async function warningsOf(app: AppView, kept: ReleaseView): Promise<readonly string[]> {
-  const [path, [update]] = [`/v1/apps/${app.name}`, app.updates];
-  const secrets = await Promise.all([
-    get<Release>(`${path}/releases/${kept.number}`),
-    get<SecretsView>(`${path}/secrets`),
-    app.release === null ? null : get<Release>(`${path}/releases/${app.release}`),
-  ]).then(
-    ([release, known, serving]) => [
-      ...formerSecrets(kept, release, known).map(
-        ({ name, isRemoved }) =>
-          `r${kept.number} brings back ${isRemoved ? 'the removed secret' : 'a former value of the secret'} ${name}. You can apply the change again in the settings.`,
-      ),
-      ...Object.keys(serving?.secrets ?? {})
-        .filter((name) => !Object.hasOwn(release.secrets, name))
-        .map((name) => `r${kept.number} runs without the secret ${name}, which r${app.release} has.`),
-    ],
-    () => [`r${kept.number} may have former values of secrets. The agent could not compare them.`],
-  );
+/** Throws if the release cannot get what it needs. */
+async function warningsOf(app: AppView, wish: KeptWish): Promise<readonly string[]> {
+  const [update] = app.updates;
+  const { doubts = [] } = await post<Partial<KeptPlan>>(`/v1/apps/${app.name}/rollback-release`, wish);
   const cancelled = update?.outcome === 'running' ? [`This cancels the update to r${update.release}.`] : [];
-  return [...cancelled, ...secrets, ...siteWarnings(app)];
+  return [...cancelled, ...doubts, ...siteWarnings(app)];
 }

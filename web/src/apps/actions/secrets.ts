@@ -165,7 +165,13 @@ async function apply(progress: Progress, app: string, change: SecretChange): Pro
     const result = await rollOut(
       progress,
       app,
-      switches ? { action: 'switch', release: id, from } : { action: 'deploy', release: id },
+      switches
+        ? { action: 'switch', release: id, from }
+        : {
+            action: 'deploy',
+            release: id,
+            over: view.releases.flatMap((each) => (each.number === from ? each.id : [])),
+          },
     );
     return result.outcome === 'failed' && !switches ? withdrawn(result) : result;
   } catch (error) {
