@@ -10,7 +10,7 @@ async function crowded(level: number, reason = ''): Promise<Shop> {
   for (const host of shop.hosts.values()) host.more = { level: ownLevel };
   shop.host('h2').drained = reason;
   shop.host('h3').more = { level, refused_images: { 'shop/a': 'image waits: disk' } };
-  await shop.deploy(web('a', {}));
+  await shop.deploy(web('a', { instances: 2 }));
   return shop;
 }
 

@@ -10,7 +10,10 @@ export const ready = { ready: true, port: 3000 } as const;
 export const web = (image: string, more: Partial<ReleaseProcess>) =>
   releaseOf(image, { processes: { web: processOf(image, more) } });
 export const withDb = (image: string, more: Partial<Release> = {}, db = 'pg') =>
-  releaseOf(image, { processes: { web: processOf(image), db: processOf(db, { volumes: ['data'] }) }, ...more });
+  releaseOf(image, {
+    processes: { web: processOf(image, { instances: 2 }), db: processOf(db, { volumes: ['data'] }) },
+    ...more,
+  });
 
 /** A model cluster with the app shop. */
 export class Shop extends ModelCluster {

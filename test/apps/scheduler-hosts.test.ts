@@ -15,7 +15,7 @@ describe('placement of apps', () => {
     const shop = new Shop(4);
     for (const [name, host] of shop.hosts)
       host.labels = { zone: name === 'h4' ? 'b' : 'a', disk: name === 'h1' ? 'hdd' : 'ssd' };
-    await shop.deploy(web('a', { labels: { disk: 'ssd' } }));
+    await shop.deploy(web('a', { instances: 2, labels: { disk: 'ssd' } }));
     expect(shop.hostsOf('web')).toEqual(['h2', 'h4']);
   });
 
@@ -23,7 +23,7 @@ describe('placement of apps', () => {
     const shop = new Shop(3, 2 ** 30);
     shop.host('h2').drained = 'kernel update';
     shop.host('h3').more = { refused_images: { 'shop/a': 'image waits: disk' } };
-    await shop.deploy(web('a', {}));
+    await shop.deploy(web('a', { instances: 2 }));
     expect(shop.view.processes[0]?.unplaced).toEqual({
       h1: '256 MiB free of 768 MiB',
       h2: 'drained: kernel update',

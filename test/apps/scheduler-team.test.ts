@@ -96,7 +96,7 @@ describe('reaches', () => {
     await team.decide('shop', 'blog_pr-1', 'shop/web', true);
     await team.decide('shop', 'blog_', 'shop/web', false);
     await team.send('blog_pr-1', ['shop/web']);
-    expect(JSON.stringify(team.parents[0]?.nodes).match(/app@shop\/web/g)).toHaveLength(2);
+    expect(JSON.stringify(team.parents[0]?.nodes).match(/app@shop\/web/g)).toHaveLength(1);
     await team.act({ role: 'shop', action: 'remove' });
     expect(await team.send('blog_pr-2', ['shop/db'])).toContain('may not reach');
   });

@@ -551,6 +551,7 @@ const app = record<AppState>({
   removing: flag,
   wipe: flag,
   was_wiped: flag,
+  doubled: optional(table(oneOf(true))),
   renamed: optional(table(text)),
   dropped: optional(table(number)),
   removals: optional(table(record<Removal>({ id: text, generation: number }))),

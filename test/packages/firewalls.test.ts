@@ -17,7 +17,7 @@ const timeoutMs = 600_000;
 const manifest = `memory: 32Mi
 update: { watch: 0s }
 processes:
-  web: { environ: { NEEDS: DB } }
+  web: { instances: 2, environ: { NEEDS: DB } }
   db: { http: none, environ: { PORT: "8080" }, publish: ["2432:8080"] }
 `;
 

@@ -215,7 +215,9 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       });
 
       step('follows SECURITY.md after a compromised host, through an interruption', async () => {
-        writeSample(join(web(1).root, 'srv/shop'), { manifest: 'memory: 32Mi\nupdate: { watch: 0s, drain: 0s }' });
+        writeSample(join(web(1).root, 'srv/shop'), {
+          manifest: 'instances: 2\nmemory: 32Mi\nupdate: { watch: 0s, drain: 0s }',
+        });
         const inShop = (script: string) =>
           web(1).must(`set -e; cd /srv/shop; ${script}`, { timeoutMs: commandTimeoutMs });
         const files = ['cluster.key', 'secrets.key', 'deploy.key', 'receive.key', 'tokens', '../lithos/tunnel.key'];

@@ -240,7 +240,7 @@ export interface ReleaseProcess extends Program {
   /** Its id in a release without the container configs of stages, if that differs. An instance of either may stay. */
   readonly plainImage?: string;
   readonly database?: DatabaseFacts;
-  /** Absent: 2 if a route leads to it and there are several hosts, otherwise 1. */
+  /** Absent: 1, unless `doubled` in the state of the app names the process. */
   readonly instances?: number;
   /** With it, `instances` is its minimum, but at least 1. */
   readonly autoscale?: Autoscale;

@@ -213,6 +213,8 @@ export interface AppState {
     readonly manifest?: number;
     readonly range?: string;
   }>;
+  /** The processes that had two instances without the key `instances` in version 0.5.0, and keep them. Absent in its state. */
+  readonly doubled?: Table<true>;
   /** By the name of a process with a range. */
   readonly sizes?: Table<SizeState>;
   /** The last ones, newest first. */

@@ -29,6 +29,7 @@ local tunnels = require 'stellwerk/apps/tunnels'
 local ui = require 'stellwerk/apps/ui'
 local update = require 'stellwerk/apps/update'
 local volumes = require 'stellwerk/apps/volumes'
+local wanted = require 'stellwerk/apps/wanted'
 local apps = {}
 
 --- Returns `{ schedule, actions }`. Buttons of other roles are ignored.
@@ -36,6 +37,7 @@ function apps.schedule(input)
   local round = rounds.begin(input)
   images.begin(round)
   for _, app in pairs(round.apps) do
+    wanted.keep_numbers(round, app)
     volumes.observe(round, app)
     instances.observe(round, app)
     backups.observe(round, app)

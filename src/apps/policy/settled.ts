@@ -29,6 +29,7 @@ const appFields: ReadonlySet<string> = new Set<keyof AppState>([
   ...(['name', 'revision', 'changed', 'numbered', 'runs', 'release', 'previous', 'since', 'paused', 'lock'] as const),
   ...(['history', 'releases', 'specs', 'updates', 'actions', 'instances', 'processes', 'doors', 'side_doors'] as const),
   ...(['scaled', 'adjustments', 'delegated', 'jobs', 'volumes', 'identities', 'sites', 'turn', 'purged'] as const),
+  'doubled',
 ]);
 const instanceFields: ReadonlySet<string> = new Set<keyof InstanceState>([
   ...(['process', 'release', 'index', 'host', 'since', 'reason', 'ready', 'was_ready', 'excused_ends'] as const),

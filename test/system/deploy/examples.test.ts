@@ -352,7 +352,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
         /^/,
         'FROM scratch AS base\nCOPY busybox /bin/\nRUN ["busybox", "--install", "-s", "/bin"]\n',
       );
-      expect(await output(app, 'deploy')).toMatch(/build +\[pages 3\/3\] RUN mkdir.*2 of 2 ready/s);
+      expect(await output(app, 'deploy')).toMatch(/build +\[pages 3\/3\] RUN mkdir.*1 of 1 ready/s);
       await expectGreeting(app, 'Hello');
       edit(app, file, 'Hello', 'Howdy');
       expect(await output(app, 'deploy')).not.toContain('[base');
@@ -392,8 +392,8 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
     // If this test runs alone or first, there is no example yet.
     await staticSite();
     const processes = async (app: string) => (await cluster.app(app)).processes;
-    // Each example has instances on at least two hosts, so these drains affect all.
-    for (const { name } of cluster.hosts.slice(0, -1)) {
+    // An example may have its only instance on any host.
+    for (const { name } of cluster.hosts) {
       const ended = await cluster.run(['drain', name]);
       const all = (await Promise.all(deployed.map(processes))).flat();
       const pinned = all.filter(({ volumes }) => volumes.some(({ host }) => host === name));

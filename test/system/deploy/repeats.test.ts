@@ -49,7 +49,7 @@ describe.skipIf(skipped(obstacle === null, 'repeated requests', obstacle ?? ''))
   beforeAll(async () => {
     cluster = new DeployCluster(2);
     await cluster.start();
-    cluster.sample('shop', { manifest: `http: shop.test\n${common}` });
+    cluster.sample('shop', { manifest: `http: shop.test\ninstances: 2\n${common}` });
     cluster.sample('chat', { manifest: `http: chat.test\nsticky: true\ninstances: 4\n${common}` });
     await Promise.all(['shop', 'chat'].map((app) => succeed(app, 'deploy')));
   }, 300_000);

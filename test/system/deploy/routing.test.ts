@@ -16,7 +16,8 @@ const obstacle = clusterObstacle() ?? missingPrograms('openssl', 'pebble');
 const nginx = 'stellwerk-router/nginx.0';
 /** It never gets a certificate, because DNS points to another server. */
 const plain = 'http://elsewhere.test/';
-const manifestOf = (domains: string) => `http: [${domains}, "*.own.test"]\nmemory: 32Mi\nupdate: { watch: 0s }\n`;
+const manifestOf = (domains: string) =>
+  `http: [${domains}, "*.own.test"]\ninstances: 2\nmemory: 32Mi\nupdate: { watch: 0s }\n`;
 
 let cluster: DeployCluster;
 let pebble: Pebble;

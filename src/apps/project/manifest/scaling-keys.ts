@@ -79,7 +79,7 @@ export const scalingKeys = {
   instances: key({
     type: instances,
     default: null,
-    defaultText: '2 with `http` on several hosts, else 1',
+    defaultText: '`1`',
     description: `The number of instances, at most ${maxInstances}, or a [range that follows the load](deploy-scaling.md) with the keys \`min\`, \`max\`, \`step\`, \`requests\`, \`cpu\`, \`metric\` and \`sleep-after\`.`,
     example: '3',
     show: written,
