@@ -36,3 +36,12 @@ export function parseJson(text: string, max = maxJsonNesting): Json {
   if (isDeeper(value, max)) throw new Error(`nested too deeply; expected at most ${max} levels`);
   return value;
 }
+
+/** For text that may be cut off or damaged, and that the caller can do without. Undefined: `parseJson` refuses it. */
+export function tryParseJson(text: string): Json | undefined {
+  try {
+    return parseJson(text);
+  } catch {
+    return undefined;
+  }
+}

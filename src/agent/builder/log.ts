@@ -1,7 +1,7 @@
 // The log of one running build, with its limits.
 import type { BuildEvent } from '../../apps/builder/api.ts';
 import { outputEvent } from '../../apps/builder/messages.ts';
-import { parseJson } from '../../base/json.ts';
+import { tryParseJson } from '../../base/json.ts';
 import { formatBytes } from '../../base/quantities.ts';
 
 const mebibyte = 1024 * 1024;
@@ -56,6 +56,6 @@ export function pageOf(
 ): { readonly events: readonly BuildEvent[]; readonly next: number; readonly isComplete: boolean } {
   let [next, bytes] = [from, 0];
   for (; next < lines.length && bytes < pageBytes; next++) bytes += lines[next]?.length ?? 0;
-  const events = lines.slice(from, next).map((line) => parseJson(line) ?? outputEvent('[a damaged line]'));
+  const events = lines.slice(from, next).map((line) => tryParseJson(line) ?? outputEvent('[a damaged line]'));
   return { events: events as readonly BuildEvent[], next, isComplete: next >= lines.length };
 }

@@ -2,7 +2,7 @@
 import type { BuildRequest } from '../../apps/builder/api.ts';
 import { idLength, imagePath, releasePath } from '../../apps/model/missing-images.ts';
 import { stageOf } from '../../apps/model/stages.ts';
-import { isObject, parseJson } from '../../base/json.ts';
+import { isObject, tryParseJson } from '../../base/json.ts';
 import { type Grant, mayAct, maySee, refusalFor } from '../../http/access/rights.ts';
 import { type TicketFields, ticketText } from '../../sync/trust/ticket.ts';
 
@@ -28,7 +28,7 @@ export function buildGrant(person: Grant, { app, options }: Pick<BuildRequest, '
 
 /** Why the host does not sign this text for a build of the app. Its key is valid for all apps, and for grants. */
 export function signingRefusal(app: string, text: string, nowMs: number): string | null {
-  const given = parseJson(text);
+  const given = tryParseJson(text);
   if (!isObject(given) || ticketText(given as unknown as TicketFields) !== text) return 'expected a ticket';
   const { path, mode, time, id: content } = given;
   const id = String(path).split('/').at(-1) ?? '';

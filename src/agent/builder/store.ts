@@ -36,7 +36,7 @@ export function expired(builds: readonly BuildSummary[], bytesOf: (id: string) =
 
 /** A disk that is full fails no build. Its log is then incomplete. */
 export function openBuildStore(folder: string, warn: (line: string) => void): BuildStore {
-  const builds = new Map(storedIn(folder).map((build) => [build.id, build]));
+  const builds = new Map(storedIn(folder, warn).map((build) => [build.id, build]));
   const logOf = (id: string): string => join(folder, `${id}.log`);
   const list = (): readonly BuildSummary[] => [...builds.values()].sort((a, b) => b.queuedMs - a.queuedMs);
   let failure: string | null = null;
@@ -60,7 +60,7 @@ export function openBuildStore(folder: string, warn: (line: string) => void): Bu
     list,
     save(build) {
       builds.set(build.id, build);
-      write(() => replaceFile(join(folder, `${build.id}.json`), JSON.stringify(build), { durable: false }));
+      write(() => replaceFile(join(folder, `${build.id}.json`), JSON.stringify(build), { durable: build.exit !== null }));
       if (build.exit !== null)
         expired(list(), (id) => statSync(logOf(id), { throwIfNoEntry: false })?.size ?? 0).map(drop);
     },
@@ -71,10 +71,20 @@ export function openBuildStore(folder: string, warn: (line: string) => void): Bu
   };
 }
 
-function storedIn(folder: string): readonly BuildSummary[] {
+/** A record is only history, so one that is damaged or unreadable must not keep the agent from starting. */
+function storedIn(folder: string, warn: (line: string) => void): readonly BuildSummary[] {
   const names = statSync(folder, { throwIfNoEntry: false }) ? readdirSync(folder) : [];
-  const values = names
+  return names
     .filter((name) => name.endsWith('.json'))
-    .map((name) => parseJson(readFileSync(join(folder, name), 'utf8')));
-  return values.filter(isSummary) as unknown as readonly BuildSummary[];
+    .flatMap((name) => {
+      const file = join(folder, name);
+      try {
+        const value = parseJson(readFileSync(file, 'utf8'));
+        if (!isSummary(value)) throw new Error('it is not the record of a build');
+        return [value as unknown as BuildSummary];
+      } catch (error) {
+        warn(`${file} is skipped, and can be deleted: ${errorText(error)}`);
+        return [];
+      }
+    });
 }

@@ -1,6 +1,6 @@
 // The lines between the agent and the program `deploy`.
 import { fields, oneOf, text } from '../../base/checks.ts';
-import { isObject, parseJson } from '../../base/json.ts';
+import { isObject, tryParseJson } from '../../base/json.ts';
 import type { BuildEvent, BuildQuestion, BuildRequest } from './api.ts';
 
 /** The first line to the program. */
@@ -45,7 +45,7 @@ export function outputEvent(line: string): BuildEvent {
 /** A line that is no message is output. Null: it is empty. */
 export function readMessage(line: string): DeployMessage | null {
   if (line === '') return null;
-  const value = line.startsWith(mark) ? parseJson(line.slice(1)) : null;
+  const value = line.startsWith(mark) ? tryParseJson(line.slice(1)) : null;
   const present = isObject(value) ? Object.entries(shapes).filter(([key]) => key in value) : [];
   return present.length === 1 && present[0]?.[1](value) ? (value as unknown as DeployMessage) : outputEvent(line);
 }

@@ -1,7 +1,7 @@
 // The steps of `stellwerk keys replace`, and the file in which each host keeps its progress.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isObject, parseJson } from '../../base/json.ts';
+import { isObject, tryParseJson } from '../../base/json.ts';
 import { readTextFile } from '../../base/text-file.ts';
 
 /**
@@ -52,7 +52,7 @@ export function keyChangeFile(configDir: string): string {
 export function readKeyChange(configDir: string): KeyChange | null {
   const file = keyChangeFile(configDir);
   if (!existsSync(file)) return null;
-  const value = parseJson(readTextFile(file));
+  const value = tryParseJson(readTextFile(file));
   if (isObject(value) && Array.isArray(value.names) && Array.isArray(value.done) && isObject(value.keys))
     return value as unknown as KeyChange;
   throw new Error(`${file} is damaged. Delete it, and run "stellwerk keys replace HOST…" again`);

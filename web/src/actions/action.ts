@@ -5,6 +5,8 @@ export interface Action {
   readonly title: string;
   /** The command that does the same. */
   readonly command: string;
+  /** Input that neither the title nor the command shows, such as the value of a secret. It is only compared. */
+  readonly input?: string;
   /** Finds out what the action would do. Without it, the action starts at once. It must change nothing. */
   readonly question?: () => Question | Promise<Question>;
   /** Resolves when the effect is visible. Rejects with `Unconfirmed` if the result is unknown. */

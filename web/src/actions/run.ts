@@ -32,14 +32,16 @@ export function dismiss({ id, phase }: Run): void {
   else runs.set(runs.get().filter((run) => run.id !== id));
 }
 
-/** Null: the user has declined, or the action was already under way. */
-export async function perform(action: Action): Promise<Result | null> {
-  const same = runs.get().find((run) => run.action.title === action.title);
-  if (same?.phase.kind === 'ended') dismiss(same);
-  else if (same !== undefined) {
-    show(same.id);
+/** Null: the user has declined, or the same action was already under way. */
+export async function perform(wanted: Action): Promise<Result | null> {
+  const namesakes = runs.get().filter((run) => run.action.title === wanted.title);
+  for (const run of namesakes) if (run.phase.kind === 'ended') dismiss(run);
+  const active = namesakes.find(({ phase }) => phase.kind !== 'ended');
+  if (active?.action.command === wanted.command && active.action.input === wanted.input) {
+    show(active.id);
     return null;
   }
+  const action = active === undefined ? wanted : refused(wanted);
   const id = ++lastId;
   const first = { id, action, steps: new Map(), detail: [], needsPage: false, isShown: true };
   runs.set([...runs.get(), { ...first, phase: { kind: action.question ? 'checking' : 'running' } }]);
@@ -47,6 +49,12 @@ export async function perform(action: Action): Promise<Result | null> {
   const result = await resultOf(action, progressOf(id));
   change(id, ({ detail }) => ({ phase: { kind: 'ended', result }, detail: result.outcome === 'open' ? detail : [] }));
   return exists(id) ? result : null;
+}
+
+/** The dialog of the active one would report a success for input that was never sent. */
+function refused({ title, command }: Action): Action {
+  const text = 'Nothing was changed, because an earlier request with other input is still in progress.';
+  return { title, command, run: async () => ({ outcome: 'failed', text, notes: ['Try again when it has ended.'] }) };
 }
 
 async function resultOf({ question, run }: Action, progress: Progress): Promise<Result> {

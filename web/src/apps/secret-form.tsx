@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import { maxValueBytes } from '../../../src/apps/model/dotenv.ts';
 import { secretNamePattern } from '../../../src/apps/model/names.ts';
@@ -21,13 +21,16 @@ export function SecretForm({ app, names, onStored }: Props) {
   const mistake = mistakeIn(name, value);
   const change = { verb: 'Set', name, value: withoutLastBreak(value) } as const;
 
+  const typed = useRef({ name, value });
+  typed.current = { name, value };
+
   function onEnd(isDone: boolean): void {
     onStored();
     setResult(null);
-    if (!isDone) return;
-    // The user may have hidden the dialog and begun to type the next secret.
-    setName((typed) => (typed === name ? '' : typed));
-    setValue((typed) => (typed === value ? '' : typed));
+    // The user may have hidden the dialog and begun to type the next secret, or a correction of this one.
+    if (!isDone || typed.current.value !== value) return;
+    if (typed.current.name === name) setName('');
+    setValue('');
   }
 
   async function store(): Promise<void> {

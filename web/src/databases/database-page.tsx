@@ -86,7 +86,7 @@ function Content({ app, database, overview, now }: Props) {
   const storage = useStorage(app);
   // The console may have an open transaction, so it outlasts a moment in which the instance is not ready.
   const [consoleCall, setConsoleCall] = useState<Asked | null>(null);
-  const consoleWords = engine.family === 'postgres' ? ['--pset=pager=off'] : [];
+  const consoleWords = engine.family === 'postgres' ? ['--pset=pager=off', '--no-readline'] : [];
   const view = app.processes.find((each) => each.name === name);
   const instance = view?.instances.find(({ state, isAgentDown }) => state === 'ready' && !isAgentDown);
   const server = instance && { ...database, instance };
@@ -138,6 +138,7 @@ function Content({ app, database, overview, now }: Props) {
       {consoleCall && (
         <Shell
           title="Console"
+          isLiteral
           {...consoleCall}
           onAgain={() => server && setConsoleCall(callOf(server, 'console', consoleWords))}
         />

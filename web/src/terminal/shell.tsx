@@ -1,21 +1,26 @@
 import './terminal.css';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type Asked, connect, type RemoteProgram } from './connect.ts';
+import { inPieces } from './input.ts';
 import { shown } from './screen.ts';
 
 /** The page has only an input line and plain text, so request no colours or cursor movement. */
 const terminal = { columns: 100, rows: 30, type: 'dumb' };
+/** With this type, libedit and linenoise leave the editing to the kernel, so a tab completes nothing. */
+const withoutEditor = { ...terminal, type: 'emacs' };
 const interrupt = '\x03';
 const endOfInput = '\x04';
 
 interface ShellProps extends Asked {
   readonly title: string;
+  /** The program gets each line as it was entered. It must not use a line editor of its own. */
+  readonly isLiteral?: boolean;
   /** The program may have to run in another container by then. */
   readonly onAgain?: () => void;
 }
 
 /** An interactive program in a container. */
-export function Shell({ title, name, host, argv, onAgain }: ShellProps) {
+export function Shell({ title, name, host, argv, isLiteral, onAgain }: ShellProps) {
   const [text, setText] = useState('');
   const [ended, setEnded] = useState<string | null>(null);
   const [round, setRound] = useState(0);
@@ -30,7 +35,7 @@ export function Shell({ title, name, host, argv, onAgain }: ShellProps) {
       const more = decoder.decode(bytes, { stream: true });
       setText((before) => shown(before, more));
     };
-    const mine = connect({ name, host, argv, terminal }, { output, ended: (why) => setEnded(why) });
+    const mine = connect({ name, host, argv, terminal: isLiteral ? withoutEditor : terminal }, { output, ended: (why) => setEnded(why) });
     remote.current = mine;
     return () => mine.close();
   }, [name, host, round]);
@@ -43,7 +48,8 @@ export function Shell({ title, name, host, argv, onAgain }: ShellProps) {
 
   const enter = (event: Event): void => {
     event.preventDefault();
-    remote.current?.type(line.replace(/\n?$/, '\n'));
+    const lines = line.replace(/\n?$/, '\n');
+    for (const piece of isLiteral ? inPieces(lines) : [lines]) remote.current?.type(piece);
     setLine('');
   };
   return (

@@ -2,7 +2,7 @@
 import { commitPattern } from '../../../apps/builder/git/api.ts';
 import type { GitAnswer, GitOrder } from '../../../apps/builder/git/messages.ts';
 import { fields, list, oneOf, text } from '../../../base/checks.ts';
-import { parseJson } from '../../../base/json.ts';
+import { tryParseJson } from '../../../base/json.ts';
 import { shortened } from '../../../base/shortened.ts';
 import type { Builder } from '../ports.ts';
 
@@ -58,11 +58,7 @@ export function startGitTask(builder: Builder, app: string, reaches: readonly st
 }
 
 function answerIn(line: string): GitAnswer {
-  try {
-    const value = parseJson(line);
-    if (answerChecks.some((check) => check(value))) return value as GitAnswer;
-  } catch {
-    // The answer below covers it.
-  }
+  const value = tryParseJson(line);
+  if (answerChecks.some((check) => check(value))) return value as GitAnswer;
   return { kind: 'failed', text: "the builder's task for git has sent an invalid answer" };
 }

@@ -1,7 +1,7 @@
 // Verifies the request of a forge, and finds the one thing in it that counts: the name of a branch.
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import { branchOf, isBranchName } from '../../../apps/builder/git/branches.ts';
-import { objectOf, parseJson } from '../../../base/json.ts';
+import { objectOf, tryParseJson } from '../../../base/json.ts';
 import type { RawDelivery } from '../../../http/webhook.ts';
 
 export type ForgeEvent =
@@ -60,9 +60,5 @@ function payloadOf(delivery: RawDelivery): string {
 }
 
 function fieldsOf(payload: string): ReturnType<typeof objectOf> {
-  try {
-    return objectOf(parseJson(payload));
-  } catch {
-    return {};
-  }
+  return objectOf(tryParseJson(payload));
 }

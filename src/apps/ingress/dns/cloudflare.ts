@@ -1,5 +1,5 @@
 // Version 4 of Cloudflare's API. The variables are those of lego, so one file serves `acme dns` too.
-import { isObject, parseJson } from '../../../base/json.ts';
+import { isObject, tryParseJson } from '../../../base/json.ts';
 import { version } from '../../../base/version.ts';
 import { plainIp } from '../../../cluster/wire/ips.ts';
 import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
@@ -110,7 +110,7 @@ function recordOf({ id, content, ttl, proxied }: Listed): DnsRecord {
 }
 
 function resultOf(status: number, text: string): unknown {
-  const body = text.startsWith('{') ? parseJson(text) : null;
+  const body = tryParseJson(text);
   const { result, errors } = isObject(body) ? body : {};
   if (status < 300 && result !== undefined && result !== null) return result;
   const reasons = (Array.isArray(errors) ? errors : []).flatMap((each) =>

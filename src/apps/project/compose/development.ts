@@ -1,6 +1,6 @@
 // Warns of a service that starts a development server.
 import { posix } from 'node:path';
-import { isObject, parseJson } from '../../../base/json.ts';
+import { isObject, tryParseJson } from '../../../base/json.ts';
 import { developmentServerIn } from '../development-servers.ts';
 
 /** Returns the text of a file of the service. Relative paths start in its working folder. */
@@ -18,7 +18,7 @@ export function developmentWarnings(
   environ: ReadonlyMap<string, string | null>,
   read: ReadFile,
 ): readonly string[] {
-  const json = parseJson(read('package.json') ?? '{}');
+  const json = tryParseJson(read('package.json') ?? '{}');
   const scripts = isObject(json) && isObject(json.scripts) ? json.scripts : {};
   const variables = environ.get('RAILS_ENV') === 'development' ? ['RAILS_ENV=development'] : [];
   const line = [...variables, ...words.map((word) => `'${word.replaceAll("'", "'\\''")}'`)].join(' ');

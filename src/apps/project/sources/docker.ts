@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { isObject, parseJson } from '../../../base/json.ts';
+import { isObject, tryParseJson } from '../../../base/json.ts';
 import { masker } from '../../../vagga/dockerfile/build/mask.ts';
 import type { BuildRequest } from '../../../vagga/dockerfile/request.ts';
 import { type ImageOrigin, originOf } from './image-origin.ts';
@@ -88,7 +88,7 @@ export function localImage(name: string): LocalImage | null {
       encoding: 'utf8',
       timeout: inspectMs,
     });
-    const all = status === 0 ? parseJson(stdout) : null;
+    const all = status === 0 ? tryParseJson(stdout) : null;
     const found = Array.isArray(all) ? all[0] : null;
     if (!isObject(found) || typeof found.Id !== 'string') continue;
     const architecture = (typeof found.Architecture === 'string' && found.Architecture) || undefined;

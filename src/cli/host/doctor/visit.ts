@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { scopeOf } from '../../../apps/certificates/check-rules.ts';
 import { routerHeader } from '../../../apps/router/readiness.ts';
 import { joinAddr } from '../../../base/address.ts';
-import { isObject, parseJson } from '../../../base/json.ts';
+import { isObject, tryParseJson } from '../../../base/json.ts';
 import { type ShortAnswer, shortRequest } from '../../../http/short-request.ts';
 import type { Visit } from './proxy-findings.ts';
 
@@ -51,7 +51,7 @@ function visitOf(
 ): Visit | null {
   const hash = answer.headers[routerHeader];
   if (answer.status !== 200 || hash === undefined || hash !== (version ?? hash)) return null;
-  const body = parseJson(answer.text);
+  const body = tryParseJson(answer.text);
   const { client, claimed, trusted, scheme, redirects } = isObject(body) ? body : {};
   // The address becomes part of a command in the advice.
   if (typeof client !== 'string' || isIP(client) === 0 || client.includes('%')) return null;

@@ -1,6 +1,6 @@
 // Fetches the present list of Cloudflare's addresses.
 import { type CloudflareList, isCloudflareList, isEdgeNetwork } from '../../../apps/setup/cloudflare.ts';
-import { isObject, parseJson } from '../../../base/json.ts';
+import { isObject, tryParseJson } from '../../../base/json.ts';
 import { shortened } from '../../../base/shortened.ts';
 import { version } from '../../../base/version.ts';
 import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
@@ -28,7 +28,7 @@ export async function fetchCloudflareList(
 }
 
 function listIn(text: string, now: Date): CloudflareList {
-  const body = text.trimStart().startsWith('{') ? parseJson(text) : null;
+  const body = tryParseJson(text);
   const { ipv4_cidrs, ipv6_cidrs } = isObject(body) && isObject(body.result) ? body.result : {};
   const networks = [ipv4_cidrs, ipv6_cidrs].flatMap((family) => {
     if (!Array.isArray(family) || family.length === 0) throw new Error('the answer lacks the networks of IPv4 or IPv6');
