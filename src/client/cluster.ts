@@ -1,10 +1,11 @@
 import { userInfo } from 'node:os';
 import type { AgentClient } from './agent.ts';
+import { clearTextRefusal, mayGetToken, withoutToken } from './clear-text.ts';
 import type { Clocked } from './clock.ts';
 import { AgentUnreachable } from './exits.ts';
 import { type Link, openLink } from './link.ts';
 import type { Observed } from './observer.ts';
-import { localAgent } from './target.ts';
+import { isSshTarget, localAgent, urlOf } from './target.ts';
 import { hostTokens, readableTokens, secretFor, type TokenOptions } from './tokens.ts';
 import { type Failure, unreachableText } from './unreachable.ts';
 
@@ -12,6 +13,8 @@ export interface ClusterOptions extends TokenOptions, Clocked {
   readonly to?: string;
   /** A private key for ssh. */
   readonly identity?: string;
+  /** The targets that may get a token without encryption. */
+  readonly clearTextTargets?: readonly string[];
 }
 
 /** If an agent stops answering, that request fails with AgentUnreachable and the next one tries the other targets. */
@@ -60,7 +63,7 @@ export async function connectCluster(
   };
   const logIn = async (target: string): Promise<Link> => {
     requireOpen();
-    const opened = await openLink(target, () => secretTo(target, options), options.identity);
+    const opened = await linkTo(target, options);
     current = opened;
     requireOpen();
     const { status, value } = await opened.get('/v1/session', probeMs);
@@ -135,6 +138,14 @@ export async function liveLink(cluster: Cluster): Promise<Link> {
   // The failure of a request makes the cluster drop the link.
   await cluster.get('/v1/session').catch(() => {});
   return cluster.link();
+}
+
+async function linkTo(target: string, options: ClusterOptions): Promise<Link> {
+  if (isSshTarget(target)) return openLink(target, () => null, options.identity);
+  const [url, secret] = [urlOf(target), secretTo(target, options)];
+  if (secret === null || mayGetToken(url, options.clearTextTargets)) return openLink(target, () => secret);
+  if ((options.tokenFile ?? options.as) !== undefined) throw clearTextRefusal(url);
+  return withoutToken(await openLink(target, () => null), url);
 }
 
 /** A file in the working directory must not be able to send the administrator's token of this host elsewhere. */

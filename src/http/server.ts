@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isWildcard, joinAddr, localIpOf } from '../base/address.ts';
 import { type AccessOptions, accessControl, type OpenReaders } from './access/access.ts';
+import { type Admission, admissionBatches } from './access/admissions.ts';
 import { appCheckRoute } from './access/app-check.ts';
 import { appLoginPath, appVisitOf } from './access/app-visit.ts';
 import type { Audit } from './access/audit.ts';
@@ -67,6 +68,8 @@ export interface HttpOptions extends Pick<AccessOptions, 'sessionRules' | 'onSes
   readonly turn?: (asked: Pick<Incoming, 'path' | 'authorization' | 'cookie' | 'proof'>) => Promise<void> | null;
   /** Called for each request that changed something or was refused; default: none. */
   readonly audit?: Audit | undefined;
+  /** Called with the connections that the router has recently been told to admit; default: none. */
+  readonly onAdmissions?: ((admissions: readonly Admission[]) => void) | undefined;
   /** Called when a handler throws; default: none. */
   readonly report?: (what: string, error: unknown) => void;
 }
@@ -136,7 +139,8 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
     sessionRules: options.sessionRules,
     onSession: options.onSession,
   });
-  const all = [...sessionRoutes(access), appCheckRoute(access.appVisitor), ...options.routes];
+  const admissions = admissionBatches((batch) => options.onAdmissions?.(batch));
+  const all = [...sessionRoutes(access), appCheckRoute(access.appVisitor, admissions.note), ...options.routes];
   const routes = router([indexRoute(all, [...streams, ...peerStreams]), ...all]);
   const recent = recentAnswers(access);
   const answer = answerer({ access, router: routes, files: filesOf(options), audit, recent });
@@ -304,6 +308,7 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
         await sleep(lookAgainMs);
       }
       closeAll();
+      admissions.flush();
     },
   };
 }

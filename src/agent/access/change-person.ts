@@ -10,8 +10,9 @@ import { parseSigningKey, storedKey } from '../../ssh/signing-key.ts';
 import { type Grant, grantText, readGrant } from '../../sync/trust/grant.ts';
 import { keyTypeProblem, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
 import type { Changes, RecordStore } from '../records/store.ts';
+import { holdersByKey, revocations } from './key-owners.ts';
 import { type Lockout, lossOf } from './lockout.ts';
-import { type ChangeAnswer, maxKeys, type Rights, uploadPaths } from './people-api.ts';
+import { type ChangeAnswer, maxKeys, type Rights, sharedKeyText, uploadPaths } from './people-api.ts';
 import {
   formerKeysKind,
   grantRecord,
@@ -42,11 +43,33 @@ type Fields = Readonly<Record<string, unknown>>;
 const expected =
   'the body is {"name": …, "role": "view", "act" or "admin", "digest": SHA-256 of the token in hex}, or {"name": …, "remove": true}';
 
+interface Outcome {
+  readonly changes: Changes;
+  readonly answer: Omit<ChangeAnswer, 'untold'>;
+  readonly loss: Lockout | null;
+}
+
 /** Throws a RequestFailure. */
-export function changePerson(
+export function changePerson(body: unknown, given: Circumstances): Outcome {
+  const { name, lost, ...outcome } = changeOne(body, given);
+  const { records } = given;
+  const holders = holdersByKey((kind) => records.all(kind));
+  const others = [...new Set(lost.flatMap((key) => holders.get(key) ?? []))].filter((each) => each !== name);
+  if (others.length > 0 && !(isObject(body) && body.endSharedKeys === true))
+    throw new RequestFailure(409, `${sharedKeyText(name, others)} To confirm that, send "endSharedKeys": true`);
+  // Otherwise the key would continue to log in, under another name.
+  const ofOthers = others.map((other) => {
+    const keys = keysOf(records.all(grantsKind), other).filter((key) => !lost.includes(key));
+    return changeOne({ ...readPerson(records.get(`people/${other}`)), digest: undefined, name: other, keys }, given);
+  });
+  return { ...outcome, changes: Object.assign({}, ...ofOthers.map(({ changes }) => changes), outcome.changes) };
+}
+
+/** `lost` are the keys that the person no longer has. */
+function changeOne(
   body: unknown,
   given: Circumstances,
-): { readonly changes: Changes; readonly answer: Omit<ChangeAnswer, 'untold'>; readonly loss: Lockout | null } {
+): Outcome & { readonly name: string; readonly lost: readonly string[] } {
   if (!isObject(body)) throw new RequestFailure(400, expected);
   const { name } = body;
   if (typeof name !== 'string' || !isValidName(name))
@@ -68,7 +91,7 @@ export function changePerson(
   const stored = records.all(grantsKind);
   const [before, hadKeys] = [grantsOf(stored, name), former === null ? [] : keysOf(stored, name)];
   const ofClient = grantsIn(body, name, before);
-  const keys = person === null ? [] : keysIn(body, ofClient, hadKeys, given);
+  const keys = person === null ? [] : keysIn(body, name, ofClient, hadKeys, given);
   if (person?.expires !== undefined || person?.sees !== undefined) requireLimits(person, former, given);
   if (person !== null) requireOwnLogins(name, person, former, given);
 
@@ -96,6 +119,8 @@ export function changePerson(
     grants[at] ?? null,
   ]);
   return {
+    name,
+    lost: hadKeys.filter((key) => !kept.includes(key)),
     changes: {
       ...Object.fromEntries(ofGrants),
       ...formerKeys(records, name, hadKeys, kept),
@@ -180,6 +205,7 @@ function storedForm(key: unknown): unknown {
 
 function keysIn(
   body: Fields,
+  name: string,
   ofClient: readonly Grant[],
   had: readonly string[],
   { cluster, members, records }: Circumstances,
@@ -193,14 +219,23 @@ function keysIn(
   if (keys.length > maxKeys) throw new RequestFailure(400, `a person has at most ${maxKeys} keys`);
   if (signed.some((key) => !keys.includes(key))) throw new RequestFailure(400, 'a grant is for a key that keys lacks');
   const keyTypes = verifiableKeyTypes(members.map(({ version }) => version));
+  const all = (kind: string) => records.all(kind);
+  const [holders, isRevoked] = [holdersByKey(all), revocations(all)];
   for (const key of keys.filter((each) => !had.includes(each))) {
+    const [owner] = holders.get(key) ?? [];
+    if (owner !== undefined)
+      throw new RequestFailure(
+        409,
+        `the key ${fingerprintOf(key)} belongs to ${owner}. Give each person a different key; ssh-keygen creates one`,
+      );
     const victim = records.get(stolenRecord(fingerprintOf(key)));
     if (victim !== null)
       throw new RequestFailure(409, `the key ${fingerprintOf(key)} was stolen from ${victim}; create a new one`);
     const problem = keyTypeProblem(key, { cluster, keyTypes });
     if (problem !== null) throw new RequestFailure(409, problem);
   }
-  return [...new Set<string>(keys)];
+  // A new grant would make a revoked key valid again.
+  return [...new Set<string>(keys)].filter((key) => !had.includes(key) || !isRevoked(name, key));
 }
 
 /** An older host would ignore a new limit. */

@@ -38,6 +38,8 @@ export interface PersonChange extends Partial<Rights>, Logins {
   readonly remove?: true;
   /** The only administrator may end her own access. */
   readonly allowLockout?: true;
+  /** A key that the person loses may also be taken from the others who have it. */
+  readonly endSharedKeys?: true;
   /** SHA-256 of a new token, in hex. Absent: the person keeps the token. */
   readonly digest?: string;
   /** In the stored form, or as lines of .pub files. Absent: the key of `uploadGrant`, or else those that the person has. */
@@ -82,6 +84,17 @@ export interface SignedRelease {
   readonly number: number;
   readonly at: number;
   readonly isServing: boolean;
+}
+
+/** The other people who have one of these keys. Only earlier versions have stored a key twice. */
+export function othersWith(people: readonly PersonView[], name: string, keys: readonly string[]): readonly string[] {
+  return people.flatMap((each) =>
+    each.name !== name && each.keys?.some((key) => keys.includes(key)) ? each.name : [],
+  );
+}
+
+export function sharedKeyText(name: string, others: readonly string[]): string {
+  return `${name} shares a key with ${others.join(', ')}, who will lose it too.`;
 }
 
 /** The paths to which a person with these rights may upload. */

@@ -106,7 +106,7 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
     },
     post(
       peoplePath,
-      '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest", "keys"?, "logs"?, "sees"?, "expires"?} or {"name", "remove": true}; both take "allowLockout"',
+      '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest", "keys"?, "logs"?, "sees"?, "expires"?} or {"name", "remove": true}; both take "allowLockout" and "endSharedKeys"',
       change,
     ),
     post(

@@ -7,7 +7,7 @@ import { storedKey } from '../../ssh/signing-key.ts';
 import type { AgentOptions } from '../options/agent.ts';
 import type { SharedRecord } from '../records/merge.ts';
 import type { RecordStore } from '../records/store.ts';
-import { grantsKind, keysOf } from './person.ts';
+import { keyOwners, type RecordsOfKind } from './key-owners.ts';
 
 /** RuntimeDirectory= of the unit. */
 export const loginsFolder = '/run/stellwerk-agent';
@@ -20,16 +20,17 @@ export interface SshLogin {
 
 /** Each key of each person. The records are not trusted to be well-formed. */
 export function sshLogins(records: readonly Pick<SharedRecord, 'key' | 'value'>[]): readonly SshLogin[] {
-  const ofKind = (kind: string) =>
-    new Map(
-      records.flatMap(({ key, value }) => (key.startsWith(`${kind}/`) ? [[key.slice(kind.length + 1), value]] : [])),
-    );
-  const grants = ofKind(grantsKind);
-  return [...ofKind('people')].flatMap(([name, person]) =>
-    (person && isValidName(name) ? keysOf(grants, name) : []).map((holder) => ({
-      name,
-      key: `${storedKey(holder)?.type} ${blobOf(holder).toString('base64')}`,
-    })),
+  return loginsIn(
+    (kind) =>
+      new Map(
+        records.flatMap(({ key, value }) => (key.startsWith(`${kind}/`) ? [[key.slice(kind.length + 1), value]] : [])),
+      ),
+  );
+}
+
+function loginsIn(all: RecordsOfKind): readonly SshLogin[] {
+  return [...keyOwners(all)].flatMap(([holder, name]) =>
+    isValidName(name) ? { name, key: `${storedKey(holder)?.type} ${blobOf(holder).toString('base64')}` } : [],
   );
 }
 
@@ -54,10 +55,7 @@ export function listSshLogins(
   const file = join(folder, 'ssh-logins');
   let written: string | null = null;
   const write = (): void => {
-    const all = ['people', grantsKind].flatMap((kind) =>
-      [...records.all(kind)].map(([name, value]) => ({ key: `${kind}/${name}`, value })),
-    );
-    const text = sshLogins(all)
+    const text = loginsIn((kind) => records.all(kind))
       .map(({ name, key }) => `${name} ${key}\n`)
       .join('');
     if (text === written) return;

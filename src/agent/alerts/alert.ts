@@ -23,6 +23,7 @@ export function shortId(...parts: readonly unknown[]): string {
 
 /** Applications choose labels, and agents exchange alerts in messages of a limited size. */
 const max = { text: 500, labels: 12, label: 120, lines: 10, line: 200 } as const;
+export const longestLine = max.line;
 
 /** `key` identifies the problem. Another severity makes another alert, so that receivers learn of it. */
 export function alertOf(key: string, problem: Problem, labels: Alert['labels'], origin: string | null): Alert {

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { drillOf } from '../../apps/model/drill.ts';
 import type { PublishedUi } from '../../apps/model/published-ui.ts';
+import { storedSecrets } from '../../apps/model/stored-secrets.ts';
 import { keyChangeFile } from '../../apps/setup/key-change.ts';
 import { isObject } from '../../base/json.ts';
 import { keptFilesIn } from '../../base/stored-file.ts';
@@ -13,6 +14,7 @@ import { type ProblemWatch, type WatchOptions, watchProblems } from '../problems
 import type { RecordStore } from '../records/store.ts';
 import { type Alert, isAlert, redactedAlert } from './alert.ts';
 import { storedKeyOf } from './api.ts';
+import { maskedAlert, secretsOfApp } from './app-secrets.ts';
 import { firingIn, type Notification } from './decide.ts';
 import { recentDeployments, testAlert } from './events.ts';
 import { openLedger } from './ledger.ts';
@@ -86,8 +88,20 @@ export function startAlerting(
       ...notifier.failures(),
     ]);
   const links = () => linksOf(records.get(linkKey), cluster?.self.addr ?? null, ui?.());
+  const masked = ({ alert, ...notification }: Notification): Notification => {
+    const app = alert.app ?? alert.labels.app;
+    if (app === undefined) return { ...notification, alert };
+    const sealed = Object.values(storedSecrets(records, app)).map((each) => each.sealed);
+    const secrets = secretsOfApp(node.apps?.().held ?? null, app, sealed, secretsKeyFile);
+    return { ...notification, alert: maskedAlert(alert, secrets) };
+  };
   const send = (receiver: Receiver, notifications: readonly Notification[]) =>
-    sendOnce(receiver, notifications, { cluster: clusterName, links: links(), nowMs: nowMs() }, stopped.signal);
+    sendOnce(
+      receiver,
+      notifications.map(masked),
+      { cluster: clusterName, links: links(), nowMs: nowMs() },
+      stopped.signal,
+    );
 
   const problems = watchProblems({
     ...node,

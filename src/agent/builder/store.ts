@@ -60,7 +60,9 @@ export function openBuildStore(folder: string, warn: (line: string) => void): Bu
     list,
     save(build) {
       builds.set(build.id, build);
-      write(() => replaceFile(join(folder, `${build.id}.json`), JSON.stringify(build), { durable: build.exit !== null }));
+      write(() =>
+        replaceFile(join(folder, `${build.id}.json`), JSON.stringify(build), { durable: build.exit !== null }),
+      );
       if (build.exit !== null)
         expired(list(), (id) => statSync(logOf(id), { throwIfNoEntry: false })?.size ?? 0).map(drop);
     },

@@ -43,7 +43,10 @@ type Place = 'control' | 'reader';
 
 /** Start data of the thread that owns the sockets. */
 export interface FrontData {
-  readonly options: Omit<HttpOptions, 'routes' | 'streams' | 'peerStreams' | 'audit' | 'report' | 'onSession'>;
+  readonly options: Omit<
+    HttpOptions,
+    'routes' | 'streams' | 'peerStreams' | 'audit' | 'report' | 'onSession' | 'onAdmissions'
+  >;
   readonly routes: readonly {
     readonly facts: RouteFacts;
     readonly owner: Place;
@@ -115,6 +118,7 @@ export async function startFront(options: FrontOptions): Promise<Front> {
       audit,
       report,
       onSession: options.onSession,
+      onAdmissions: options.onAdmissions,
       data: { ...data, options: { ...data.options, port, tokens, sessionRules } },
       counted(now, tls) {
         counts = now;
@@ -215,7 +219,7 @@ interface Running {
   stop(graceMs?: number): Promise<void>;
 }
 
-interface ThreadOptions extends Pick<HttpOptions, 'onSession'> {
+interface ThreadOptions extends Pick<HttpOptions, 'onSession' | 'onAdmissions'> {
   readonly program: string;
   readonly data: FrontData;
   readonly owned: Parameters<typeof owner>[0];
@@ -233,6 +237,7 @@ function startThread({
   audit,
   report,
   onSession,
+  onAdmissions,
   counted,
   ended,
 }: ThreadOptions): Promise<Running> {
@@ -287,6 +292,9 @@ function startThread({
         case 'session':
           onSession?.(message.event);
           break;
+        case 'admissions':
+          onAdmissions?.(message.admissions);
+          break;
         case 'report':
           report(message.what, message.error);
           break;
@@ -330,6 +338,7 @@ function frontData(options: FrontOptions): FrontData {
     report: _report,
     onChange: _onChange,
     onSession: _onSession,
+    onAdmissions: _onAdmissions,
     workerUrl: _url,
     ...plain
   } = rest;

@@ -1,4 +1,5 @@
 import type { MessagePort, Worker } from 'node:worker_threads';
+import type { Admission } from '../../http/access/admissions.ts';
 import type { AuditEntry } from '../../http/access/audit.ts';
 import type { SessionEvent, SessionRules } from '../../http/access/browser-sessions.ts';
 import type { Grant } from '../../http/access/rights.ts';
@@ -86,6 +87,7 @@ export type ToControl =
   | { readonly kind: 'refused'; readonly error: ListenFailure }
   | { readonly kind: 'audit'; readonly entry: AuditEntry }
   | { readonly kind: 'session'; readonly event: SessionEvent }
+  | { readonly kind: 'admissions'; readonly admissions: readonly Admission[] }
   | { readonly kind: 'report'; readonly what: string; readonly error: unknown }
   | { readonly kind: 'counts'; readonly counts: FrontCounts; readonly peerTls: PeerTlsPort | null }
   | { readonly kind: 'stopped' };

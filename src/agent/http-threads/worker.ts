@@ -160,6 +160,7 @@ async function serve(): Promise<void> {
       report,
       turn: turns(data.routes.filter(({ told }) => told).map(({ facts }) => facts.path)),
       onSession: (event) => tell({ kind: 'session', event }),
+      onAdmissions: (admissions) => tell({ kind: 'admissions', admissions }),
       audit: (entry) => tell({ kind: 'audit', entry }),
     });
     look();

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { type Choices, choicesIn, readChoices } from '../../apps/setup/choices.ts';
+import { readHostSettings } from '../../apps/setup/host-files.ts';
 import { type AppKeys, keyNames, readAppKeys } from '../../apps/setup/keys.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import { hasOwnScheduler } from '../apps/first-scheduler.ts';
@@ -22,6 +23,8 @@ export interface Welcome {
   readonly hosts: readonly string[];
   /** The responding host does not use the included scheduler, so the new one needs a copy of its files. */
   readonly ownScheduler: boolean;
+  /** The responding host runs apps, and their connections to other hosts are not encrypted. */
+  readonly lacksTunnel?: boolean;
   /** Null: the responding host is not set up for apps. */
   readonly apps: AppsOffer | null;
 }
@@ -33,9 +36,14 @@ export type AppsOffer = {
 };
 
 /** The part of a welcome that comes from the config folder. */
-export function configWelcome(configDir: string): Pick<Welcome, 'ownScheduler' | 'apps'> {
+export function configWelcome(configDir: string): Pick<Welcome, 'ownScheduler' | 'lacksTunnel' | 'apps'> {
   const choices = readChoices(configDir);
-  return { ownScheduler: hasOwnScheduler(configDir), apps: choices && { keys: readAppKeys(configDir), choices } };
+  const settings = readHostSettings(configDir);
+  return {
+    ownScheduler: hasOwnScheduler(configDir),
+    ...(settings !== null && !settings.tunnel && { lacksTunnel: true }),
+    apps: choices && { keys: readAppKeys(configDir), choices },
+  };
 }
 
 /** Returns null if the value is invalid. */
@@ -50,7 +58,8 @@ export function readWelcome(value: Json): Welcome | null {
     isBehindNat: value.isBehindNat === true,
     seenAs: typeof value.seenAs === 'string' && isIP(value.seenAs) !== 0 ? value.seenAs : null,
   };
-  return { keys, options, join, ...seen, hosts, ownScheduler, apps: isObject(apps) ? readOffer(apps) : null };
+  const lack = value.lacksTunnel === true && { lacksTunnel: true };
+  return { keys, options, join, ...seen, ...lack, hosts, ownScheduler, apps: isObject(apps) ? readOffer(apps) : null };
 }
 
 function readOffer({ keys, choices }: JsonObject): AppsOffer {

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { publicationOf, type UiView } from '../../apps/model/published-ui.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
@@ -11,6 +12,7 @@ import { startSessions } from '../access/sessions/start.ts';
 import { peopleOf } from '../access/token-holders.ts';
 import type { Apps } from '../apps/start.ts';
 import { bootWaitOf } from '../containers/boot-wait.ts';
+import { treeOf } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import { forwardStream } from '../forward/stream.ts';
 import type { MoreToServe } from './cantal/options.ts';
@@ -62,6 +64,7 @@ export function servePeople(
   { stops, warn }: Stops,
 ): Required<Pick<MoreToServe, 'people' | 'startSessions'>> {
   const people = doubtedAtBoot(peopleOf(records, keys), records, bootWaitOf(options.lithosMaster), { stops });
+  const tree = treeOf(options.lithosMaster);
   return {
     people,
     startSessions: (tokens) =>
@@ -70,6 +73,10 @@ export function servePeople(
         people: people.now,
         ui: apps.ui,
         sites: apps.sites,
+        connections: {
+          file: join(options.storageDir, 'app-connections.json'),
+          sweep: async (ended, kept) => tree.client().sweepConnections({ ended, kept }),
+        },
         provider: { records, outages, keyFile: keyFileOf(options.configDir, 'secrets') },
         publication: () => publicationOf(appsStateOf(verwalter.schedule()?.data)),
         onSchedule: verwalter.onChange,

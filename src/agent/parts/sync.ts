@@ -6,6 +6,7 @@ import { Sync } from '../../sync/shell.ts';
 import { acceptanceText } from '../../sync/trust/acceptance.ts';
 import { type Greeting, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
 import { deployKeys } from '../access/deploy-key.ts';
+import { keyOwners } from '../access/key-owners.ts';
 import { grantsKind, grantsOf, keysOf } from '../access/person.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from './node.ts';
@@ -30,7 +31,11 @@ export function startSync({ options, hostname, keys, cluster, records }: AgentNo
     cluster,
     grants() {
       const stored = records.all(grantsKind);
-      const grants = [...stored.keys()].flatMap((name) => grantsOf(stored, name).map(({ signed }) => signed));
+      const owners = keyOwners((kind) => records.all(kind));
+      const grants = [...stored.keys()]
+        .flatMap((name) => grantsOf(stored, name))
+        // A grant without a holder revokes the earlier ones.
+        .flatMap(({ name, holder, signed }) => (holder === '' || owners.get(holder) === name ? signed : []));
       const acceptance = acceptanceText(options.clusterName);
       return [...grants, ...deployKeys(options.configDir).map((key) => signText(acceptance, key))];
     },

@@ -1,4 +1,4 @@
-// The router of this host serves files that were probably not meant for visitors.
+// The router of this host withholds files that were probably not meant for visitors, and may have been public.
 import { posix } from 'node:path';
 import { listText } from '../../apps/changes/settings.ts';
 import { specOf } from '../../apps/model/state.ts';
@@ -19,23 +19,17 @@ export function exposureFindings({ apps, startedAtMs = 0, peers }: Facts): reado
     const app = apps?.held?.apps[name];
     const spec = app && specOf(app, app.release);
     if (app === undefined || spec === undefined) return [];
-    const open = all.filter(({ path }) => !spec.publicFolders?.includes(path));
-    const own = open.filter(({ image }) => image === spec.image);
-    // `deploy` judges a release that does not serve yet.
-    const shown = own.length > 0 ? own : open.filter(({ image }) => image === app.old_files?.image);
+    // `deploy` judges a release that does not serve yet, and a former release has been corrected.
+    const shown = all.filter(({ image }) => image === spec.image);
     if (shown.length === 0) return [];
     const paths = shown.flatMap(({ path, files }) => files.map((file) => shortened(posix.join(path, file), maxLength)));
-    const isFormer = own.length === 0;
-    const what = isFormer
-      ? 'still publishes source or private files of its former release'
-      : 'publishes source or private files';
     return [
       {
-        ...declared('private-files-served', { app: name, isFormer, isInherited: (app.since ?? 0) < startedAtMs }),
+        ...declared('private-files-served', { app: name, isInherited: (app.since ?? 0) < startedAtMs }),
         role: name,
         app: name,
         subject: name,
-        message: `${name} ${what}: ${listText(paths, paths.length, maxNames)}`,
+        message: `${name} has source or private files, which the router withholds: ${listText(paths, paths.length, maxNames)}`,
       },
     ];
   });

@@ -61,7 +61,7 @@ export interface ReleaseUpload extends Pick<BuiltRelease, 'sign' | 'passwords'> 
 }
 
 export interface ProjectBuild
-  extends Pick<BuiltRelease, 'built' | 'context' | 'refusal'>,
+  extends Pick<BuiltRelease, 'built' | 'context' | 'refusal' | 'doubts'>,
     Omit<OpenedProject, 'session'> {
   readonly settings: Settings;
   readonly startMs: number;

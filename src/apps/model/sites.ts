@@ -15,7 +15,7 @@ export interface RouterRole {
   readonly files: Readonly<Record<string, readonly ServedFiles[]>>;
 }
 
-export interface ServedFiles extends Pick<Release, 'image' | 'static'> {
+export interface ServedFiles extends Pick<Release, 'image' | 'static' | 'confirmedFolders'> {
   /** A router that lacks this image must not continue with the files of a former release. */
   readonly purged?: true;
 }

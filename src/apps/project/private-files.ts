@@ -5,16 +5,16 @@ import { bundle, programParts, programSigns, serverParts } from './program-signs
 import { type Files, listedFiles } from './starter/files.ts';
 
 /**
- * Those of the files in a folder of the image that are new to visitors, or have changed. Null: the app does not serve that
- * folder. An app that is public already must stay deployable, but must not publish more: any of these files may get a password.
- * Those in `editable` count only if they are new.
+ * Those of the files in a folder of the image that the user has not agreed to publish at `urlPath`. A changed file needs new
+ * consent, because it may have got a password. Those in `editable` count only if they are new.
  */
 export type Unpublished = (
+  urlPath: string,
   folder: string,
   paths: readonly string[],
   itemAt: (path: string) => Item | undefined,
   editable: readonly string[],
-) => Promise<readonly string[] | null>;
+) => Promise<readonly string[]>;
 
 /** The image of a generated site has its files here. */
 export const siteFolder = '/site';
@@ -101,14 +101,13 @@ export function editableAmong(files: Files, found: readonly string[]): readonly 
 
 /**
  * For a folder whose content is not at hand. Certificates and textures have some of these names too, and plain sites have
- * package lists. `isJudged`: a deployment has read the content, so such names count only beside a program.
+ * package lists.
  */
-export function probablyPrivate(paths: readonly string[], isJudged = false): readonly string[] {
+export function probablyPrivate(paths: readonly string[]): readonly string[] {
   const files = listedFiles(paths, () => '');
   const searched = pathsIn(files);
   const signs = [...programSigns(files), ...searched.filter((path) => serverName.test(path))];
   const found = privateBeside(files, signs);
-  if (isJudged && signs.length === 0) return found;
   const named = paths.filter((path) => secretTexts.some(([name]) => name.test(path)));
   const hasPackages = files.list('.').some((name) => packageList.test(name));
   return [...new Set([...named, ...found, ...(hasPackages ? searched.filter(isSuspect) : [])])];

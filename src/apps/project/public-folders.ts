@@ -1,4 +1,4 @@
-// Records that the user has chosen to serve a folder with private files, so that the hosts do not report it.
+// Finds the served folders that have private files. The user must agree to publish them.
 import { posix } from 'node:path';
 import { fromBytes } from '../../base/byte-text.ts';
 import type { Release } from '../model/release.ts';
@@ -11,13 +11,13 @@ import { type Files, listedFiles } from './starter/files.ts';
 
 const maxTextBytes = 256 * 1024;
 
-/** A release without such a folder lacks the field, and so stays the same as in version 0.4.0. */
-export async function publicFoldersOf(
-  { project: { starter, manifest }, warn, unpublished }: BuildContext,
+/** The release is sent only if the user accepts each doubt, so it can state their consent. */
+export async function confirmedFoldersOf(
+  { project: { starter, manifest }, warn, doubt = warn, unpublished }: BuildContext,
   tree: Tree,
   folders: Release['static'],
-): Promise<Pick<Release, 'publicFolders'>> {
-  const publicFolders: string[] = [];
+): Promise<Pick<Release, 'confirmedFolders'>> {
+  const confirmedFolders: string[] = [];
   const listed = Object.entries(folders).filter(([path]) => manifest.keys.static?.has(path));
   const ofNginx =
     starter?.isSite && !listed.some(([, folder]) => folder === siteFolder) ? ([[null, siteFolder]] as const) : [];
@@ -27,20 +27,20 @@ export async function publicFoldersOf(
     if (found.length === 0) continue;
     if (path === null || (starter?.isSite && manifest.originOf(`static.${path}`) === starter.title)) {
       // Nobody has chosen this folder.
-      const itemAt = (each: string) => tree.find(posix.join(folder, each));
-      const added = (await unpublished?.(folder, found, itemAt, editableAmong(files, found))) ?? found;
-      const text = `The built site contains source or private files: ${someOf(added.length > 0 ? added : found)}. Remove them from its output. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path ?? '/'}: ${folder}}`;
-      if (added.length > 0) throw new Error(`${text}\nNothing was sent.`);
-      warn(text);
-      continue;
+      throw new Error(
+        `The built site contains source or private files: ${someOf(found)}. Remove them from its output. If it is a server, name its command with run in ${manifestFile}. To publish them on purpose, write there:  static: {${path ?? '/'}: ${folder}}\nNothing was sent.`,
+      );
     }
-    warn(
-      `static.${path} publishes source or private files: ${someOf(found)}. ` +
-        'If visitors must not read them, move them out of that folder.',
-    );
-    publicFolders.push(path);
+    const itemAt = (each: string) => tree.find(posix.join(folder, each));
+    const added = (await unpublished?.(path, folder, found, itemAt, editableAmong(files, found))) ?? found;
+    if (added.length > 0)
+      doubt(
+        `static.${path} publishes source or private files: ${someOf(added)}. ` +
+          'If visitors must not read them, move them out of that folder.',
+      );
+    confirmedFolders.push(path);
   }
-  return publicFolders.length === 0 ? {} : { publicFolders };
+  return confirmedFolders.length === 0 ? {} : { confirmedFolders };
 }
 
 function filesOf(tree: Tree, folder: string): Files {

@@ -10,12 +10,15 @@ import { type Declared, routesOf } from './manifest/manifest.ts';
 import { routeText } from './manifest/values.ts';
 import { siteFolder } from './private-files.ts';
 import { usualRoutes } from './program/exposed.ts';
-import { publicFoldersOf } from './public-folders.ts';
+import { confirmedFoldersOf } from './public-folders.ts';
 import { routerOptionsOf } from './router-options.ts';
 import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
 
-export type Routing = Pick<Release, 'routes' | 'redirects' | 'static' | 'publicFolders' | 'limits' | 'tls' | 'router'>;
+export type Routing = Pick<
+  Release,
+  'routes' | 'redirects' | 'static' | 'confirmedFolders' | 'limits' | 'tls' | 'router'
+>;
 
 /** The part of a release that concerns the router. `site` is `web` if it consists of static files. */
 export async function routingOf(
@@ -60,7 +63,7 @@ export async function routingOf(
     routes,
     redirects,
     static: files,
-    ...(await publicFoldersOf(context, main.tree, files)),
+    ...(await confirmedFoldersOf(context, main.tree, files)),
     limits: { bodyBytes: choose('limits.body'), timeMs: choose('limits.time') },
     tls: choose('tls'),
     ...routerOptionsOf(context, main.tree, { routes, static: files }, settings),

@@ -5,7 +5,7 @@ import { someOf } from './image/incomplete.ts';
 import type { Item } from './image/tree.ts';
 import { matchesIn } from './kind-rules.ts';
 import { type Manifest, manifestFile } from './manifest/manifest.ts';
-import { editableAmong, privateFiles, type Unpublished } from './private-files.ts';
+import { privateFiles } from './private-files.ts';
 import { hasBuildScript, programSigns } from './program-signs.ts';
 import { type Files, filesIn } from './starter/files.ts';
 
@@ -27,19 +27,20 @@ export interface SiteFacts {
   sentAs(path: string): Item | undefined;
 }
 
-export async function judgeUnbuiltSite(
+/** Null: the site may be published. That an earlier release has published the same files is no reason. */
+export async function unbuiltSiteRefusal(
   { folder, manifest, sentAs }: SiteFacts,
   release: Served,
-  unpublished: Unpublished,
-): Promise<{ readonly refusal?: string; readonly warning?: string }> {
+  serving: Served | null | undefined,
+): Promise<string | null> {
   const listed = manifest.keys.static;
   const path = Object.keys(release.static).find((each) => release.static[each] === projectRoot && !listed?.has(each));
-  if (path === undefined) return {};
+  if (path === undefined) return null;
   const files = filesIn(folder);
   const signs = programSigns(files);
   const sent = privateFiles(files).filter(sentAs);
   // With `files`, the user may have left out the program and its settings. Otherwise, a file that git ignores shows it too.
-  if (sent.length === 0 && (signs.length === 0 || manifest.keys.files !== null)) return {};
+  if (sent.length === 0 && (signs.length === 0 || manifest.keys.files !== null)) return null;
   const leftOut = [...(manifest.keys.files ?? []), ...sent.slice(0, maxNamed).map((each) => `!${each}`)];
   // No search finds all files of a program, so a list of them would promise too much.
   const orWithout = signs.length > 0 || sent.length > maxNamed ? '' : `   or   files: ${JSON.stringify(leftOut)}`;
@@ -49,16 +50,17 @@ export async function judgeUnbuiltSite(
       : signs[0] === 'package.json' && hasBuildScript(files)
         ? 'package.json has a build script, but this project is deployed without a build.'
         : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
-  const added = await unpublished(projectRoot, sent, sentAs, editableAmong(files, sent));
+  const isServed = servesFolder(serving);
   const advice = [
-    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs, added !== null).catch(errorText)]),
+    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs, isServed).catch(errorText)]),
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');
-  if (added === null) return { refusal: `${reason} The whole folder would be public, with its sources.\n${advice}` };
-  return added.length === 0
-    ? { warning: `${reason} The whole folder is public, with its sources.\n${advice}` }
-    : { refusal: `${reason} This deployment would publish ${someOf(added)}.\n${advice}` };
+  const effect =
+    isServed && sent.length > 0
+      ? `This deployment would publish ${someOf(sent)}.`
+      : 'The whole folder would be public, with its sources.';
+  return `${reason} ${effect}\n${advice}`;
 }
 
 async function howToRun(

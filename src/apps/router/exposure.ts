@@ -1,10 +1,11 @@
-// Searches each folder that this router serves for private files, once.
+// Searches each folder that this router serves for private files, once, and has nginx withhold them.
 import { errorText } from '../../base/error-text.ts';
 import { privateFiles } from '../project/private-files.ts';
 import { servedFiles } from './served-files.ts';
 import type { LinkedFolder } from './static-files.ts';
+import { writeWithheld } from './withheld.ts';
 
-export interface Exposure extends Omit<LinkedFolder, 'folder'> {
+export interface Exposure extends Pick<LinkedFolder, 'app' | 'image' | 'path'> {
   /** Paths within the folder. */
   readonly files: readonly string[];
 }
@@ -17,13 +18,22 @@ export interface ExposureWatch {
 /** After its start, an agent has all sites to search, and its control loop must run in between. */
 const pauseMs = 20;
 
-export function exposureWatch(log: (line: string) => void): ExposureWatch {
+export function exposureWatch(marks: string, log: (line: string) => void): ExposureWatch {
   let folders: readonly LinkedFolder[] = [];
   /** By folder, whose path contains the id of the image. */
   const found = new Map<string, readonly string[]>();
   let timer: NodeJS.Timeout | undefined;
 
+  function withhold(): void {
+    try {
+      writeWithheld(marks, folders, found);
+    } catch (error) {
+      log(`router: cannot withhold private files: ${errorText(error)}`);
+    }
+  }
+
   function searchNext(): void {
+    withhold();
     clearTimeout(timer);
     const next = folders.find(({ folder }) => !found.has(folder));
     if (next === undefined) return;
@@ -46,9 +56,9 @@ export function exposureWatch(log: (line: string) => void): ExposureWatch {
       searchNext();
     },
     current: () =>
-      folders.flatMap(({ folder, ...place }) => {
+      folders.flatMap(({ folder, app, image, path, isConfirmed }) => {
         const files = found.get(folder) ?? [];
-        return files.length === 0 ? [] : { ...place, files };
+        return files.length === 0 || isConfirmed ? [] : { app, image, path, files };
       }),
   };
 }

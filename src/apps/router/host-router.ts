@@ -64,7 +64,7 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
   const control = nginxControl(settings, router, options);
   const { resources = hostResources() } = options;
   const overload = overloadWatch();
-  const exposures = exposureWatch(options.log);
+  const exposures = exposureWatch(routerPath(settings, 'withheld'), options.log);
   const logs = requestLogs(settings, overload.note);
   const loop = repeater(step, (problem) => options.log(`router: ${problem}`));
   let limits = routerLimits(resources, 0, 0);

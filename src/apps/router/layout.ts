@@ -15,6 +15,7 @@ export const routerFolders = [
   'run',
   'samples',
   'tmp',
+  'withheld',
 ] as const;
 
 /**

@@ -29,6 +29,10 @@ export interface LinkedFolder {
   readonly path: string;
   /** On the host. */
   readonly folder: string;
+  /** Of its location. The folders of a location are listed in the order in which nginx tries them. */
+  readonly id: string;
+  /** The user has agreed to publish its private files. */
+  readonly isConfirmed: boolean;
 }
 
 export type FileGuard = Pick<ImageGuard, 'mayServe' | 'isDamaged'>;
@@ -60,7 +64,7 @@ export function linkStaticFiles(
       if (guard === undefined || `${first}/`.startsWith(`${join(inContainer.images, app, image)}/`)) return true;
       return index === 0 ? guard.mayServe(app, image) : !guard.isDamaged(app, image);
     };
-    const targets = releases.flatMap(({ image, static: folders }, index) => {
+    const targets = releases.flatMap(({ image, static: folders, confirmedFolders }, index) => {
       const root = join(settings.images, app, image);
       if (!existsSync(root) || !isUsable(image, index)) {
         missing.push({ app, image, folder: root, isCurrent: index === 0 });
@@ -68,7 +72,8 @@ export function linkStaticFiles(
       }
       const inner = folderIn(root, folders?.[path]);
       if (inner === null) return inContainer.empty;
-      linked.push({ app, image, path, folder: join(root, inner) });
+      const isConfirmed = Array.isArray(confirmedFolders) && confirmedFolders.includes(path);
+      linked.push({ app, image, path, folder: join(root, inner), id, isConfirmed });
       return join(inContainer.images, app, image, inner);
     });
     for (const number of linkNumbers) {
@@ -96,6 +101,9 @@ export function unlinkOthers(settings: HostSettings, locations: readonly Locatio
     locations.flatMap(({ id, door }) => (door === null ? linkNumbers.map((n) => `${id}.${n}`) : [])),
   );
   for (const name of readdirSync(folder)) if (!used.has(name)) rmSync(join(folder, name), { force: true });
+  const marks = routerPath(settings, 'withheld');
+  for (const id of existsSync(marks) ? readdirSync(marks) : [])
+    if (!used.has(`${id}.0`)) rmSync(join(marks, id), { recursive: true });
 }
 
 /** Links on the way to the folder are resolved within the image. nginx refuses those below it. */

@@ -6,7 +6,7 @@ import { hasLocalAgent } from '../../client/local-agent.ts';
 import type { Observer } from '../../client/observer.ts';
 import { localAgent } from '../../client/target.ts';
 import { tell } from '../../terminal/tell.ts';
-import { changeKnown } from './clusters/file.ts';
+import { changeKnown, clearTextTargets } from './clusters/file.ts';
 import { afterContact, type KnownCluster, standingOf, type View } from './clusters/known.ts';
 import { inSteps, sayOnInterrupt } from './interrupt.ts';
 import type { Destination } from './targets.ts';
@@ -29,7 +29,7 @@ export async function connectTo(
   const { targets, known, isEvident, detour } = destination;
   const { to: _to, ...others } = options;
   const cluster = await connectCluster(
-    targets.length > 0 ? others : options,
+    { ...(targets.length > 0 ? others : options), clearTextTargets: clearTextTargets() },
     targets,
     known && judgeOf(known, destination),
   ).catch(async (error: unknown) => {

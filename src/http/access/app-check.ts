@@ -12,7 +12,7 @@ import {
   isNavigation,
 } from './app-visit.ts';
 import { maySee } from './rights.ts';
-import { expiryText } from './token.ts';
+import { expiryText, type KeptToken } from './token.ts';
 
 /** The time for a login at the web UI or its provider. */
 const bindingMs = 60 * 60_000;
@@ -46,7 +46,10 @@ export function appVerdict(
 }
 
 /** It runs where the sockets are, so that the visitors of apps cause no work for the control loop. */
-export function appCheckRoute(visitorOf: (visit: AppVisit, nowMs: number) => AppVisitor): Route {
+export function appCheckRoute(
+  visitorOf: (visit: AppVisit, nowMs: number) => AppVisitor,
+  admitted: (visit: AppVisit, token: KeptToken) => void,
+): Route {
   return {
     method: 'GET',
     path: `${appLoginPath}/check`,
@@ -54,7 +57,9 @@ export function appCheckRoute(visitorOf: (visit: AppVisit, nowMs: number) => App
     summary: 'whether a request may reach an app with a login, for the router',
     handle({ visit }): HttpReply {
       const nowMs = Date.now();
-      const verdict = visit && appVerdict(visit, visitorOf(visit, nowMs), nowMs, () => randomBytes(16).toString('hex'));
+      const visitor = visit && visitorOf(visit, nowMs);
+      const verdict = visitor && appVerdict(visit, visitor, nowMs, () => randomBytes(16).toString('hex'));
+      if (visit && visitor?.token && verdict?.status === 200) admitted(visit, visitor.token);
       // nginx reads no body, and can keep the connection only if there is none.
       return { status: 401, ...verdict, text: '', contentType: 'text/plain' };
     },

@@ -26,6 +26,8 @@ const headers = {
   fetchDest: 'sec-fetch-dest',
   /** The address of the client. */
   visitor: 'stellwerk-visitor',
+  /** The port of the router, and the address and the port of its peer, separated by spaces. */
+  connection: 'stellwerk-connection',
 } as const;
 
 export type AppVisit = Readonly<Record<keyof typeof headers, string>>;

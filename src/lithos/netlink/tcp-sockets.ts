@@ -1,5 +1,6 @@
 // Lists TCP and UDP sockets, and resets TCP sockets (sock_diag(7)). Each read of /proc/PID/net/tcp would walk all
 // connections of the machine.
+import { endianness } from 'node:os';
 import { type Addr, addressText } from '../../base/address.ts';
 import {
   addressBytes,
@@ -36,6 +37,7 @@ const masks = {
 /** TCP_CLOSE, which is the state of a UDP socket without a peer. */
 const unconnectedMask = 1 << 7;
 const idBytes = 48;
+const ownerAt = 64;
 const answerBytes = 72;
 const ipv6OnlyAttribute = 11;
 const filterAttribute = 1;
@@ -87,6 +89,11 @@ function hostAt(raw: Buffer, at: number): string {
 /** Whether it waits for the answer to its SYN. */
 export function isConnecting({ raw }: TcpSocket): boolean {
   return raw[1] === states.synSent;
+}
+
+/** The user id of its process. */
+export function ownerOf({ raw }: TcpSocket): number {
+  return endianness() === 'LE' ? raw.readUInt32LE(ownerAt) : raw.readUInt32BE(ownerAt);
 }
 
 /** The owner gets ECONNABORTED, and the peer a reset. */

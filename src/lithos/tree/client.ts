@@ -9,6 +9,7 @@ import type { FloatingStatus, FloatingTable, VrrpCount, VrrpProbe } from '../flo
 import type { LocalBlockage } from '../paths/api.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
 import type { Confirmation } from './boot-wait.ts';
+import type { ConnectionSweep } from './connections.ts';
 import type { LeaseEnds } from './leases.ts';
 import type { HostFault, RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
 
@@ -62,6 +63,8 @@ export interface TreeClient {
   probeVrrp(probe: VrrpProbe): Promise<VrrpCount>;
   /** Tests the paths of containers now, which can take several seconds. Version 0.2.0 refuses this. */
   testPaths(): Promise<LocalBlockage | null>;
+  /** Resets TCP connections of the control users, and returns those of `kept` that are open. */
+  sweepConnections(sweep: ConnectionSweep): Promise<readonly string[]>;
   /** Requests that all containers and the tree stop. Does not wait. */
   shutdown(): Promise<void>;
 }
@@ -138,6 +141,8 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     putFloating: async (table) => void (await ask('PUT', '/v1/floating', table)),
     probeVrrp: async (probe) => (await ask('POST', '/v1/vrrp', probe)) as VrrpCount,
     testPaths: async () => ((await ask('POST', '/v1/paths')) as { readonly blocked: LocalBlockage | null }).blocked,
+    sweepConnections: async (sweep) =>
+      ((await ask('POST', '/v1/connections', sweep)) as { readonly open: readonly string[] }).open,
     shutdown: async () => {
       await ask('POST', '/v1/shutdown').catch((error: NodeJS.ErrnoException) => {
         // A tree with nothing to stop can exit before it has answered.

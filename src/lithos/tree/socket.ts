@@ -14,6 +14,7 @@ import { BadRequest } from './bad-request.ts';
 import { type Confirmation, parseConfirmation } from './boot-wait.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import { parseCheckProblem } from './check-log.ts';
+import { type ConnectionSweep, parseSweep } from './connections.ts';
 import { parseFaults } from './host-faults.ts';
 import { type LeaseEnds, parseLeaseEnds } from './leases.ts';
 import type { HostFault } from './status.ts';
@@ -40,6 +41,7 @@ export interface SocketHandlers {
   putFloating(table: FloatingTable): void;
   probeVrrp(probe: VrrpProbe): unknown;
   testPaths(): unknown;
+  sweepConnections(sweep: ConnectionSweep): readonly string[];
   shutdown(): unknown;
   /** Null: there is no such instance. */
   restart(name: string, by: string): unknown;
@@ -141,6 +143,7 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
     '/v1/faults': { PUT: (body) => handlers.putFaults(parseFaults(jsonOf(body))) },
     '/v1/floating': { GET: handlers.floating, PUT: (body) => handlers.putFloating(parseFloatingTable(jsonOf(body))) },
     '/v1/vrrp': { POST: (body) => handlers.probeVrrp(parseVrrpProbe(jsonOf(body))) },
+    '/v1/connections': { POST: (body) => ({ open: handlers.sweepConnections(parseSweep(jsonOf(body))) }) },
     '/v1/paths': { POST: handlers.testPaths },
     '/v1/copies': { GET: handlers.copies },
   };

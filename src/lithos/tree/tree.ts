@@ -25,6 +25,7 @@ import { presentMachine } from '../machine/present.ts';
 import { readMachineRecord } from '../machine/record.ts';
 import { type Supervisor, supervisor } from '../supervise/supervisor.ts';
 import { changeFeed } from './change-feed.ts';
+import { sweepConnections } from './connections.ts';
 import { readJournal } from './journal.ts';
 import { metricsFile } from './metrics.ts';
 import { programChanged, startAgain, watchCrashes } from './same-process.ts';
@@ -152,6 +153,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
       floating: floating.status,
       putFloating: floating.put,
       probeVrrp: floating.probe,
+      sweepConnections: (sweep) => sweepConnections(sweep, master.controlUsers),
       changes,
       exec: programs.open,
     });

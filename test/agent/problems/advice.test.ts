@@ -73,7 +73,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'app-stopped': [app],
   'app-degraded': [{ ...app, ready: 0 }],
   'app-regression': [app],
-  'private-files-served': [true, false].map((isFormer) => ({ ...app, isFormer })),
+  'private-files-served': [app],
   'job-failing': [
     { ...app, job: 'report' },
     { ...app, job: 'report', cause: { run: 17 } },

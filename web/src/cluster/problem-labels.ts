@@ -68,7 +68,7 @@ export const problemLabels: Readonly<Record<ProblemKind | 'app-errors' | 'app-sl
   'app-stopped': 'stopped because of a stolen key',
   'app-degraded': 'instances not ready',
   'app-regression': 'more errors since an update',
-  'private-files-served': 'publishes private files',
+  'private-files-served': 'has private files',
   'job-failing': 'job fails',
   'job-missed': 'job missed a start',
   'job-skipped': 'job overruns its schedule',

@@ -8,6 +8,7 @@ import {
   type PersonView,
   peoplePath,
   type SignedView,
+  sharedKeyText,
 } from '../../../src/agent/access/people-api.ts';
 import { type RightsOptions, wishedRights } from '../../../src/agent/access/wished-rights.ts';
 import { rightsText } from '../../../src/http/access/rights.ts';
@@ -22,18 +23,6 @@ export interface NewPerson extends Pick<RightsOptions, 'role' | 'apps' | 'seeOnl
 
 function untoldNotes({ untold }: ChangeAnswer): readonly string[] {
   return untold.length === 0 ? [] : [`These hosts do not know it yet: ${untold.join(', ')}`];
-}
-
-/** The stored form is the end of the wire format that a .pub file has, in base64url. */
-function isSameKey(line: string, stored: string): boolean {
-  const [first = '', encoded = first] = line.trim().split(/\s+/);
-  const bytesOf = (text: string): string => atob(text.replaceAll('-', '+').replaceAll('_', '/'));
-  try {
-    return bytesOf(encoded).endsWith(bytesOf(stored));
-  } catch {
-    // The agent says what is wrong with the key.
-    return false;
-  }
 }
 
 export function addPerson({ name, key, ...options }: NewPerson, onDone: () => void): Action {
@@ -55,9 +44,6 @@ export function addPerson({ name, key, ...options }: NewPerson, onDone: () => vo
       const { people } = await get<PeopleView>(peoplePath);
       if (people.some((each) => each.name === name))
         throw new Error(`${name} may already use the cluster. Choose another name.`);
-      // sshd takes the first line with a key, so one of the two could not log in.
-      const owner = people.find(({ keys = [] }) => keys.some((each) => isSameKey(key, each)));
-      if (owner !== undefined) throw new Error(`${owner.name} has this SSH key. Give each person a different key.`);
       // Only its digest leaves the browser.
       const token = bytesToHex(randomBytes(20));
       const digest = bytesToHex(sha256(utf8ToBytes(token)));
@@ -77,15 +63,21 @@ export function addPerson({ name, key, ...options }: NewPerson, onDone: () => vo
 export interface Removal extends PersonView {
   readonly isSelf: boolean;
   readonly isLastAdmin: boolean;
+  /** The other people who have one of its keys. */
+  readonly sharers: readonly string[];
 }
 
-export function removePerson({ name, keys = [], isSelf, isLastAdmin }: Removal, onDone: () => void): Action {
+export function removePerson({ name, keys = [], isSelf, isLastAdmin, sharers }: Removal, onDone: () => void): Action {
+  const isShared = sharers.length > 0;
   return {
     title: `Remove ${name}`,
     command: commandLine('users', 'remove', name),
     question: () => ({
       verb: 'Remove',
-      losses: [`The token, the SSH keys and the sessions of ${name}.`],
+      losses: [
+        `The token, the SSH keys and the sessions of ${name}.`,
+        ...(isShared ? [sharedKeyText(name, sharers)] : []),
+      ],
       effects: ['The apps keep running.'],
       warnings: [
         ...(isSelf ? ['This ends your own access.'] : []),
@@ -93,7 +85,8 @@ export function removePerson({ name, keys = [], isSelf, isLastAdmin }: Removal, 
       ],
     }),
     async run() {
-      const answer = await post<ChangeAnswer>(peoplePath, { name, remove: true } satisfies PersonChange);
+      const change: PersonChange = { name, remove: true, ...(isShared && { endSharedKeys: true }) };
+      const answer = await post<ChangeAnswer>(peoplePath, change);
       onDone();
       const signed = isSelf || keys.length === 0 ? [] : await signedNotes(name);
       return {

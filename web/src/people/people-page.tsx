@@ -1,7 +1,7 @@
 import '../common/list.css';
 import { useState } from 'preact/hooks';
 import { isLastAdmin } from '../../../src/agent/access/lockout.ts';
-import { type PeopleView, type PersonView, peoplePath } from '../../../src/agent/access/people-api.ts';
+import { othersWith, type PeopleView, type PersonView, peoplePath } from '../../../src/agent/access/people-api.ts';
 import { rightsText } from '../../../src/http/access/rights.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { Table } from '../apps/table.tsx';
@@ -54,6 +54,7 @@ function Team({ people, self, onRemoved }: PeopleView & { readonly self: string;
   const rows = people.map((person) => ({
     ...person,
     isSelf: person.name === self,
+    sharers: othersWith(people, person.name, person.keys ?? []),
     isLastAdmin: isLastAdmin(people, person.name, Date.now()),
   }));
   const removal = (person: Removal) => (

@@ -35,7 +35,10 @@ export function Shell({ title, name, host, argv, isLiteral, onAgain }: ShellProp
       const more = decoder.decode(bytes, { stream: true });
       setText((before) => shown(before, more));
     };
-    const mine = connect({ name, host, argv, terminal: isLiteral ? withoutEditor : terminal }, { output, ended: (why) => setEnded(why) });
+    const mine = connect(
+      { name, host, argv, terminal: isLiteral ? withoutEditor : terminal },
+      { output, ended: (why) => setEnded(why) },
+    );
     remote.current = mine;
     return () => mine.close();
   }, [name, host, round]);

@@ -7,6 +7,7 @@ import { lifetimeOf } from '../../../http/access/session.ts';
 import { tokenRing } from '../../../http/access/token.ts';
 import type { Route } from '../../../http/route.ts';
 import { type ProviderOptions, providerRoutes } from '../provider/routes.ts';
+import { type AppConnections, appConnections, type ConnectionsOptions } from './app-connections.ts';
 import { type AppLoginOptions, appLoginRoutes } from './app-login.ts';
 import { browserName } from './browser-name.ts';
 import { type Entry, endingOf } from './ledger.ts';
@@ -19,6 +20,7 @@ export interface SessionsOptions
     Omit<LinkOptions, 'store' | 'startSession'>,
     Pick<AppLoginOptions, 'sites'> {
   readonly provider: Pick<ProviderOptions, 'records' | 'keyFile' | 'outages'>;
+  readonly connections: ConnectionsOptions;
   readonly keys: readonly Uint8Array[];
   /** Cheaper than `ui`. */
   readonly publication: () => Publication | null;
@@ -28,6 +30,7 @@ export interface SessionsOptions
 
 export interface Sessions {
   readonly routes: readonly Route[];
+  readonly connections: Pick<AppConnections, 'add' | 'check'>;
   rules(): SessionRules;
   /** Calls the listener with the rules, now and after each change. */
   follow(listener: (rules: SessionRules) => void): void;
@@ -46,6 +49,8 @@ export function startSessions(options: SessionsOptions): Sessions {
     publication: publication(),
     endings: new Map(store.names().map((name) => [name, store.of(name)])),
   });
+
+  const connections = appConnections(options.connections, { tokens, rules, nowMs, warn: options.warn });
 
   function note({ kind, session, digest, address, userAgent }: SessionEvent): void {
     const { name, sinceMs, renewedMs: usedMs, audience } = session;
@@ -95,15 +100,20 @@ export function startSessions(options: SessionsOptions): Sessions {
       ...appLoginRoutes({ ...options, cookies }),
       ...providerRoutes({ ...options, ...options.provider, startSession }),
     ],
+    connections,
     rules,
     follow(listener) {
-      tell = () => listener(rules());
+      tell = () => {
+        listener(rules());
+        connections.check();
+      };
       tell();
     },
     note,
     stop() {
       unsubscribe();
       store.stop();
+      connections.stop();
     },
   };
 }

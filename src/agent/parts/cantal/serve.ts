@@ -85,6 +85,7 @@ export async function serve(
     tokens: holders.now(),
     sessionRules: sessions?.rules(),
     onSession: sessions?.note,
+    onAdmissions: sessions?.connections.add,
     openTo: options.openTo,
     clusterKeys: keys,
     peerTls: cluster === null ? 'off' : options.peerTls,
@@ -124,7 +125,10 @@ export async function serve(
     },
   });
   stops.push(() => server.stop());
-  const follow = () => server.setTokens([...holders.now(), ...(more.builds?.now() ?? [])]);
+  const follow = (): void => {
+    server.setTokens([...holders.now(), ...(more.builds?.now() ?? [])]);
+    sessions?.connections.check();
+  };
   stops.push(holders.onChange(follow), more.builds?.onChange(follow) ?? (() => {}));
   // They may have changed while the server started.
   follow();

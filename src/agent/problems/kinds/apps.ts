@@ -75,7 +75,7 @@ export const appKinds = {
     advice: seeApp,
     manual: 'the errors of an app have [risen after an update](deploy-scaling.md#errors-after-an-update)',
   }),
-  'private-files-served': kind<OfApp & { readonly isFormer: boolean; readonly isInherited?: boolean }>({
+  'private-files-served': kind<OfApp & { readonly isInherited?: boolean }>({
     severity: 'error',
     // `upgrade` of version 0.4.0 fails on any new problem, and watches the last host for up to 135 seconds.
     except: {
@@ -84,12 +84,8 @@ export const appKinds = {
       manual: 'after the start of an agent',
     },
     page: 'app',
-    advice({ app, isFormer }) {
-      const purge = stellwerk('apps', 'purge', app);
-      return isFormer
-        ? advice`Change the passwords and keys in these files. They stay for an hour after the deployment. To end that now: ${purge}`
-        : advice`If the files are meant to be public, write "static: {/: .}" into stellwerk.yaml. Otherwise, write "build: ." there for a program, or remove them from a site. Revoke the passwords and keys in them, but write no new ones into a file that stays public. Deploy with version 0.5.0 or newer. Then run: ${purge}`;
-    },
+    advice: () =>
+      advice`Earlier versions have served these files, so revoke the passwords and keys in them. Remove them from a site, or write "build: ." into stellwerk.yaml for a program. If they are meant to be public, name their folder there, as in "static: {/: .}". Then run in the project: ${stellwerk('deploy')}`,
     manual: 'the [static files](deploy-routing.md#private-files) of an app include the source of a program, or keys',
   }),
   'job-failing': kind<OfJob>({

@@ -40,6 +40,8 @@ export interface BuildWish extends Pick<BuildContext, 'upgraded'> {
 }
 
 export interface BuiltRelease {
+  /** About private files that it publishes. */
+  readonly doubts: readonly string[];
   readonly release: Release;
   readonly built: Built;
   readonly context: BuildContext;
@@ -76,10 +78,12 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const refusal = ofSecrets ?? lackingValues(app, project);
   if (!isPlan) requireSecrets(session, refusal);
 
+  const doubts = new Set<string>();
   const context: BuildContext = {
     ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },
     tell: (text) => report.progress('build', text),
     warn: (text) => report.warn(adviceInStage(text, stageOf(app)?.stage)),
+    doubt: (text) => void doubts.add(text),
     remark: (text) => report.output(text),
     unpublished: unpublishedIn(session, hosts.serving),
     secretNames: Object.keys(sealed),
@@ -100,7 +104,15 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
     : buildProject(context, settings));
   const made: Release = { ...built.content, app, by: cluster.user, ...lastCommit(project.folder), secrets: sealed };
   const release = withSourceEnv(marked(session, made, project, built, hosts.serving), wish.compose?.env, hosts.serving);
-  return { release: orSameConversion(release, hosts.serving), built, context, sign, passwords, refusal };
+  return {
+    release: orSameConversion(release, hosts.serving),
+    built,
+    context,
+    sign,
+    passwords,
+    refusal,
+    doubts: [...doubts],
+  };
 }
 
 /** Null also if the user may not read production. The stage then gets the present image of the tag. */

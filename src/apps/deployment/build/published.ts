@@ -1,19 +1,18 @@
-// Asks the cluster which files visitors can already read.
+// Asks the cluster which private files the user has already agreed to publish.
 import { posix } from 'node:path';
 import { toBytes } from '../../../base/byte-text.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
 import type { Release } from '../../model/release.ts';
-import { siteFolder, type Unpublished } from '../../project/private-files.ts';
+import type { Unpublished } from '../../project/private-files.ts';
 import { imageReader } from '../cluster/image-reader.ts';
 import { appView } from '../cluster/requests.ts';
 import type { Session } from '../session.ts';
 
 export function unpublishedIn({ cluster, app }: Session, serving: Release | undefined): Unpublished {
-  return async (folder, paths, itemAt, editable) => {
-    // The nginx of a generated site serves its folder without `static`.
-    if (serving === undefined || ![siteFolder, ...Object.values(serving.static)].includes(folder)) return null;
+  return async (urlPath, folder, paths, itemAt, editable) => {
+    if (!serving?.confirmedFolders?.includes(urlPath) || serving.static[urlPath] !== folder) return paths;
     const number = (await appView(cluster, app, ''))?.release;
-    if (number == null) return null;
+    if (number == null) return paths;
     const images = await imageReader(cluster, { number, release: serving }, [], [serving.image]);
     // Without evidence, no file counts as public.
     const before = contentsIn(await images.index(serving.image));

@@ -13,8 +13,6 @@ interface Numbered {
   readonly release: Release;
   /** Its images, if the cluster does not have the release yet. */
   readonly images?: readonly PackedImage[];
-  /** The deployment to a stage has judged the content of its files. */
-  readonly isJudged?: boolean;
 }
 
 type Client = Pick<Cluster, 'get'>;
@@ -22,7 +20,7 @@ type Client = Pick<Cluster, 'get'>;
 /** The paths in URLs that look private, and that `other` does not serve. */
 export async function privateUrls(cluster: Client, one: Numbered, other: Numbered | null): Promise<readonly string[]> {
   const found = (await servedBy(cluster, one)).flatMap(({ path, files }) =>
-    urlsOf({ path, files: probablyPrivate(files, one.isJudged) }),
+    urlsOf({ path, files: probablyPrivate(files) }),
   );
   if (found.length === 0 || other === null) return found;
   const served = new Set((await servedBy(cluster, other)).flatMap(urlsOf));

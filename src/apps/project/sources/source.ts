@@ -64,6 +64,8 @@ export interface BuildContext {
   tell(text: string): void;
   /** Takes a complete sentence. */
   warn(text: string): void;
+  /** Takes a sentence about private files that need the user's consent. Absent: the result is not deployed. */
+  doubt?(text: string): void;
 }
 
 export type Ids = readonly [uid: number, gid: number];

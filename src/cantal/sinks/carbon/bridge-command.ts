@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-
+import { clearTextVariable, isTrustedPath } from '../../../http/clear-text.ts';
 import { compileRegex } from '../../query/regex.ts';
 import { runBridge } from './bridge.ts';
 
@@ -25,6 +25,14 @@ export async function bridge(hosts: readonly string[], words: BridgeWords): Prom
       log(`--token-file: ${(error as Error).message}`);
       return usageError;
     }
+  }
+  const exposed =
+    token === null ? [] : hosts.filter((host) => !URL.canParse(`http://${host}`) || !isTrustedPath(`http://${host}`));
+  if (exposed.length > 0) {
+    log(
+      `--token-file: ${exposed.join(', ')} would get the token in clear text. If nobody else can read this network, name it or these hosts in ${clearTextVariable}`,
+    );
+    return usageError;
   }
   const stop = new AbortController();
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stop.abort());

@@ -5,11 +5,12 @@ import { hostname } from 'node:os';
 import { lossOf, wayBack } from '../../../agent/access/lockout.ts';
 import {
   type ChangeAnswer,
+  othersWith,
   type PeopleView,
   type PersonChange,
-  type PersonView,
   peoplePath,
   type Rights,
+  sharedKeyText,
 } from '../../../agent/access/people-api.ts';
 import { type ProviderView, providerPath } from '../../../agent/access/provider/api.ts';
 import { type RightsOptions, wishedRights } from '../../../agent/access/wished-rights.ts';
@@ -105,15 +106,21 @@ export async function change(
   const logins = changesLogins(options) ? (offered(await cluster.get(providerPath), 'login') as ProviderView) : null;
   const rights = wishedRights(former, options, Date.now());
   const keys = remove ? [] : wishedKeys(former ?? {}, keyFile, options);
-  const lost = (former?.keys ?? []).filter((key) => !keys.includes(key)).map(fingerprintOf);
+  const dropped = (former?.keys ?? []).filter((key) => !keys.includes(key));
+  const lost = dropped.map(fingerprintOf);
   if (view.signs === undefined) refuseOlderAgent(rights, keys, options);
   if (removeKey !== undefined && lost.length === 0 && !stolen)
     throw new Error(`${name} has no such key. To list the keys:  stellwerk users list`);
-  warnOfSharedKeys(
-    view.people,
-    name,
-    keys.filter((key) => !former?.keys?.includes(key)),
-  );
+  const sharers = othersWith(view.people, name, dropped);
+  if (sharers.length > 0) {
+    tell(
+      sharedKeyText(name, sharers),
+      ...sharers.map(
+        (other) => `To give ${other} another one first:  stellwerk users change ${other} --add-key KEY.pub`,
+      ),
+    );
+    if (!options.yes) await confirm('Take the key from all of them?');
+  }
 
   const suspects = removeKey === undefined ? lost : fingerprintsIn(removeKey);
   // Without keys, the agent takes those that were lost last, so the same command continues after an interruption.
@@ -150,7 +157,11 @@ export async function change(
   const keepsToken = staysUnlessNamed && !stolen && !options.newToken;
   const fresh = remove || keepsToken || isGone ? null : newToken();
   const changesKeys = (keyFile ?? addKey ?? removeKey) !== undefined;
-  const subject = { name, ...(loss !== null && { allowLockout: true as const }) };
+  const subject = {
+    name,
+    ...(loss !== null && { allowLockout: true as const }),
+    ...(sharers.length > 0 && { endSharedKeys: true as const }),
+  };
   const body = remove
     ? { ...subject, remove }
     : {
@@ -242,17 +253,6 @@ function refuseOlderAgent({ role, logs, sees, expires }: Rights, keys: readonly 
     throw new Error(
       'the agent is too old for these options; upgrade it to 0.4.0 or newer, or ask another host with --to',
     );
-}
-
-/** sshd takes the first line with a key, so the other person could not log in. */
-function warnOfSharedKeys(people: readonly PersonView[], name: string, added: readonly string[]): void {
-  for (const key of added) {
-    const other = people.find((each) => each.name !== name && each.keys?.includes(key));
-    if (other !== undefined)
-      tell(
-        `warning: ${other.name} has the key ${fingerprintOf(key)} too, and a login with it acts as ${other.name < name ? other.name : name}. Give each person a different key.`,
-      );
-  }
 }
 
 /** The key of this host signs only for its own agent. A project cannot ask for it by naming another local port. */

@@ -1,9 +1,11 @@
 import type { AgentClient } from '../../../client/agent.ts';
+import { clearTextRefusal, mayGetToken } from '../../../client/clear-text.ts';
 import type { ClusterOptions } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { singleAgent } from '../../../client/single-agent.ts';
 import { agentUrl, localAgent } from '../../../client/target.ts';
 import { secretOf } from '../../../client/tokens.ts';
+import { clearTextTargets } from '../../remote/clusters/file.ts';
 import { connectTo } from '../../remote/connect.ts';
 import type { Preference } from '../../remote/options.ts';
 import { destinationOf } from '../../remote/targets.ts';
@@ -32,6 +34,7 @@ export async function withAgent<T>(
   if (destination === null || (to === undefined && destination.targets.length === 0)) {
     const target = url === undefined ? agentUrl(localAgent) : checkedUrl(url);
     const secret = options.secret ?? (tokenFile === undefined ? null : secretOf(tokenFile, options.as));
+    if (secret !== null && !mayGetToken(target, clearTextTargets())) throw clearTextRefusal(target);
     return run({ ...singleAgent(target, secret), target });
   }
   const cluster = await connectTo(options, destination, preference === 'this-host');

@@ -33,7 +33,7 @@ export function withAppOptions(command: Command): Command {
     )
     .option('--ca-file, --acme-roots <file>', 'PEM certificates with which to verify the server of --acme', roots)
     .option('--tunnel', 'encrypt the connections of apps between hosts with WireGuard (default in a new cluster)')
-    .option('--no-tunnel', 'undo --tunnel; open connections to other hosts break')
+    .option('--no-tunnel', 'join or continue without it, in clear text; open connections to other hosts break')
     .option(
       '--image-mode',
       'let apps run with a writable root, and as root of their own ids (default in a new cluster)',

@@ -11,6 +11,7 @@ import { builderPath } from '../../../apps/builder/api.ts';
 import { type Choices, choicesIn, readChoices } from '../../../apps/setup/choices.ts';
 import { readHostSettings } from '../../../apps/setup/host-files.ts';
 import { isWildcard } from '../../../base/address.ts';
+import { stellwerk } from '../../../base/advice.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { shortHostname } from '../../../base/short-hostname.ts';
 import { readTextFile } from '../../../base/text-file.ts';
@@ -19,6 +20,7 @@ import { exits } from '../../../client/exits.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
 import { hasAddress } from '../../../lithos/machine/present.ts';
 import { appFindings, treeFaults } from '../doctor/apps.ts';
+import { tunnelObstacle } from '../doctor/tunnel.ts';
 import { candidates } from './addresses.ts';
 import { type AgentConfig, localAgent, readAgentConfig } from './agent-config.ts';
 import type { PeerOffer } from './app-keys.ts';
@@ -37,7 +39,7 @@ import { reach, requestWelcome } from './reach.ts';
 import { fetchCloudflareList } from './refresh-cloudflare.ts';
 import { ensureAdminToken, existingKeys, letAgentRead, newKey, writeKeys } from './secrets.ts';
 import { agentOwner, ensureService, isCurrent, restart } from './service.ts';
-import { awaitTunnel } from './tunnel.ts';
+import { awaitTunnel, lackOfMember, requireTunnel } from './tunnel.ts';
 import { configuredPlacement, missingOptions } from './wanted-options.ts';
 import { writtenOptions } from './written-options.ts';
 
@@ -76,6 +78,10 @@ export async function runSetup({
   mergeChoices(given, readChoices(config.options.configDir));
   const keyFile = config.options.clusterKeyFile ?? writtenOptions['cluster-key-file'];
   const keys = existingKeys(keyFile);
+  // Neither another host nor an earlier run as a single host can choose clear text for a host that joins.
+  const isMember = keys !== null && readChoices(config.options.configDir) !== null;
+  const needsConsent = named !== undefined && !isMember && given.tunnel !== false;
+  if (needsConsent) requireTunnel(tunnelObstacle(stellwerk('setup', '--join', named)));
   const copy = await examineCopy(config, { given: as, address, join: named }, say);
   const hasMoved =
     isIP(config.options.host) !== 0 && !isWildcard(config.options.host) && !hasAddress(config.options.host);
@@ -86,6 +92,7 @@ export async function runSetup({
   }
   const host = copy === null || copy.role === 'same' ? named : copy.member;
   const joined = host === undefined ? null : await joinCluster(host, config, keys, keyFile);
+  if (needsConsent && given.tunnel === undefined && joined?.welcome.lacksTunnel) requireTunnel(lackOfMember(named));
   const placement = await findPlacement(address, hasMoved ? null : configuredPlacement(config), joined?.path ?? null);
   announce(placement, config, joined);
   const chosen = placement.advertise ?? placement.host;
@@ -101,7 +108,7 @@ export async function runSetup({
   const changes = [
     isNew,
     await setUpApps(options, {
-      given,
+      given: needsConsent ? { ...given, tunnel: true } : given,
       pool: rest,
       joined: joined === null ? undefined : offersOf(joined.welcome)[0],
       askPeers: () => askPeers(agent, options, keyFile),

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ensureFile } from '../../../apps/setup/files.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { treeAt } from '../doctor/apps.ts';
-import { doorTable, tunnelObstacle, withoutHandshake } from '../doctor/tunnel.ts';
+import { doorTable, type TunnelObstacle, tunnelObstacle, withoutHandshake } from '../doctor/tunnel.ts';
 import { run } from './programs.ts';
 
 /** It runs only where the kernel has no WireGuard. */
@@ -14,7 +14,25 @@ export interface TunnelSetup {
   readonly isChanged: boolean;
 }
 
-/** A host that cannot have a tunnel joins without one, and the findings that setup prints say why. */
+const consent = 'To join anyway, in a network that nobody else can read, add --no-tunnel.';
+
+/** Call it before a host joins, unless the user has given --no-tunnel. */
+export function requireTunnel(obstacle: TunnelObstacle | null): void {
+  if (obstacle !== null)
+    throw new Error(
+      `this host has not joined, because its apps would talk to other hosts in clear text: ${obstacle.reason}\nfix: ${obstacle.fix}\n${consent}`,
+    );
+}
+
+/** A tunnel needs both ends. */
+export function lackOfMember(member: string): TunnelObstacle {
+  return {
+    reason: `${member} has no tunnel`,
+    fix: 'run "stellwerk setup --tunnel" on each host of the cluster, and then this command again',
+  };
+}
+
+/** A single host needs no tunnel. If it cannot have one, the findings that setup prints say why. */
 export function setUpTunnel(lithosMaster: string, isWanted: boolean): TunnelSetup {
   const file = tunnelKeyFile(lithosMaster);
   const hadKey = existsSync(file);

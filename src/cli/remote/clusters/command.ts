@@ -3,11 +3,11 @@ import type { Overview } from '../../../agent/overview/api.ts';
 import { plainNamePattern } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { accepted } from '../../../client/agent.ts';
-import { connectCluster } from '../../../client/cluster.ts';
+import { type ClusterOptions, connectCluster } from '../../../client/cluster.ts';
 import { attempt, exits, UsageError } from '../../../client/exits.ts';
 import { hasLocalAgent } from '../../../client/local-agent.ts';
-import type { TokenOptions } from '../../../client/tokens.ts';
 import { suggestion } from '../../../config/suggest.ts';
+import { clearTextVariable } from '../../../http/clear-text.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { nameOf, noun } from '../../program/noun.ts';
@@ -35,6 +35,10 @@ export function clustersCommand(): Command {
   const verbs = [
     verb('list', 'List the clusters with their hosts', list).option('--json', 'print one JSON object', false),
     withToken(verb('add', 'Remember a cluster, or replace the hosts of a known one', add))
+      .option(
+        '--allow-clear-text',
+        'send the token to its hosts without ssh://, although others on the network can read it',
+      )
       .argument('<name>', 'its name on this computer', clusterName)
       .argument('<host...>', 'ssh://deploy@HOST or HOST:PORT of each host that commands may use'),
     verb('use', 'Use this cluster where neither --to nor stellwerk.yaml names one', use).argument('<name>', 'its name'),
@@ -50,7 +54,10 @@ export function clustersCommand(): Command {
     text: [
       '"stellwerk setup HOST…" remembers its cluster. Commands use the other hosts if one is down. A name can stand in --to, and in "cluster" of stellwerk.yaml or of one of its stages.',
     ],
-    environment: [['STELLWERK_CLUSTERS_FILE', 'the file with the list (default: ~/.config/stellwerk/clusters.json)']],
+    environment: [
+      ['STELLWERK_CLUSTERS_FILE', 'the file with the list (default: ~/.config/stellwerk/clusters.json)'],
+      [clearTextVariable, 'further hosts and networks that may get a token in clear text, separated by commas'],
+    ],
     examples: [
       [
         'stellwerk clusters add prod ssh://deploy@web1 ssh://deploy@web2',
@@ -69,10 +76,10 @@ async function list(command: Command): Promise<readonly string[]> {
     ];
   if (known.clusters.length === 0)
     return ['This computer knows no cluster. To add one:  stellwerk clusters add NAME ssh://deploy@HOST'];
-  const rows = known.clusters.map(({ name, hosts }) => [
+  const rows = known.clusters.map(({ name, hosts, allowsClearText }) => [
     name,
     name === known.current ? 'current' : '',
-    hosts.join(' '),
+    hosts.join(' ') + (allowsClearText ? ' (tokens in clear text)' : ''),
   ]);
   return [...aligned(rows), '', await currentText(known)];
 }
@@ -97,9 +104,11 @@ function existing(known: Known, name: string): Known {
 async function add(command: Command): Promise<readonly string[]> {
   const [name = '', ...given] = command.args;
   const hosts = [...new Set(given)];
+  const allowsClearText = command.opts().allowClearText === true;
+  const options = { ...command.opts(), clearTextTargets: allowsClearText ? hosts : [] };
   const views: Overview[] = [];
   // One after the other, because ssh may ask about each.
-  for (const host of hosts) views.push(await overviewAt(host, command.opts()));
+  for (const host of hosts) views.push(await overviewAt(host, options));
   const nodes = views[0]?.nodes ?? [];
   const stranger = hosts.find((_, at) => !nodes.some(({ id }) => id === views[at]?.self));
   if (stranger !== undefined) throw new Error(`${stranger} is not in the cluster of ${hosts[0]}; nothing was changed`);
@@ -114,7 +123,10 @@ async function add(command: Command): Promise<readonly string[]> {
         `To change its name:  stellwerk clusters rename ${same.name} ${name}\n` +
         `To change its hosts:  stellwerk clusters add ${same.name} HOST…`,
     );
-  const known = changeKnown((now) => withCluster(now, { name, hosts, members: nodes.map(({ id }) => id).sort() }));
+  const members = nodes.map(({ id }) => id).sort();
+  const known = changeKnown((now) =>
+    withCluster(now, { name, hosts, members, ...(allowsClearText && { allowsClearText }) }),
+  );
   const lacking = nodes.filter(({ id }) => !views.some(({ self }) => self === id)).map(({ hostname }) => hostname);
   return [
     `This computer knows the cluster ${name}: ${hosts.join(', ')}`,
@@ -128,9 +140,9 @@ async function add(command: Command): Promise<readonly string[]> {
   ];
 }
 
-async function overviewAt(to: string, token: TokenOptions): Promise<Overview> {
+async function overviewAt(to: string, options: ClusterOptions): Promise<Overview> {
   if (/^[^/]*@/.test(to)) throw new UsageError(`${to}: expected ssh://${to}`);
-  const cluster = await connectCluster({ ...token, to }, []);
+  const cluster = await connectCluster({ ...options, to }, []);
   try {
     return accepted(await cluster.get('/v1/overview?brief')) as Overview;
   } finally {

@@ -41,10 +41,19 @@ export function readKnown(): Known {
 }
 
 function clusterIn(value: unknown): KnownCluster {
-  const { name, hosts, members = [] } = isObject(value) ? value : {};
+  const { name, hosts, members = [], allowsClearText } = isObject(value) ? value : {};
   if (typeof name !== 'string' || !isTexts(hosts) || hosts.length === 0 || !isTexts(members))
     throw new Error('each cluster needs a "name" and a list "hosts"');
-  return { name, hosts, members };
+  return { name, hosts, members, ...(allowsClearText === true && { allowsClearText }) };
+}
+
+/** The targets that may get a token without encryption. A file that cannot be used allows none. */
+export function clearTextTargets(): readonly string[] {
+  try {
+    return readKnown().clusters.flatMap(({ hosts, allowsClearText }) => (allowsClearText ? hosts : []));
+  } catch {
+    return [];
+  }
 }
 
 function isTexts(value: unknown): value is readonly string[] {

@@ -7,6 +7,8 @@ export interface KnownCluster {
   readonly hosts: readonly string[];
   /** The machine ids of all its hosts at the last contact. */
   readonly members: readonly string[];
+  /** Its hosts without ssh:// get the token although the connection is not encrypted. */
+  readonly allowsClearText?: true;
 }
 
 export interface Known {
@@ -65,6 +67,7 @@ export function afterSetup(known: Known, { hosts, former, name }: Formed): reado
     name: isFree ? name : (before?.name ?? freeName(known)),
     hosts: [...new Set([...hosts, ...(extended?.hosts ?? [])])],
     members: [],
+    ...(extended?.allowsClearText && { allowsClearText: true as const }),
   };
   return [withCluster(before ? renamed(known, before.name, cluster.name) : known, cluster), cluster];
 }

@@ -1,0 +1,57 @@
+// A key belongs to one person. Earlier versions have stored one key for several, and this decides what such a key may do.
+import type { Json } from '../../base/json.ts';
+import { type Grant, mayAct, mayReadOutput, maySee } from '../../http/access/rights.ts';
+import { fingerprintOf } from '../../ssh/public-key.ts';
+import { formerKeysKind, grantsKind, grantsOf, keysOf, readPerson, stolenKind, stolenRecord } from './person.ts';
+
+/** The shared records of a kind, by the rest of their keys. */
+export type RecordsOfKind = (kind: string) => ReadonlyMap<string, Json>;
+
+/** By key: the people for whom it is stored, in the order of their names. */
+export function holdersByKey(all: RecordsOfKind): ReadonlyMap<string, readonly string[]> {
+  const grants = all(grantsKind);
+  const holders = new Map<string, readonly string[]>();
+  for (const [name, person] of [...all('people')].sort(([a], [b]) => (a < b ? -1 : 1)))
+    for (const key of person ? keysOf(grants, name) : []) holders.set(key, [...(holders.get(key) ?? []), name]);
+  return holders;
+}
+
+/** Returns whether a key of a person is stolen, or somebody who had it at the same time has been removed. */
+export function revocations(all: RecordsOfKind): (name: string, key: string) => boolean {
+  const [grants, people, stolen] = [all(grantsKind), all('people'), all(stolenKind)];
+  const timeOf = (name: string): number => grantsOf(grants, name)[0]?.time ?? 0;
+  const removals = [...all(formerKeysKind)].flatMap(([name, lost]) =>
+    !people.get(name) && Array.isArray(lost) ? { lost, time: timeOf(name) } : [],
+  );
+  return (name, key) => {
+    const fingerprint = fingerprintOf(key);
+    if (stolen.get(stolenRecord(fingerprint).slice(stolenKind.length + 1))) return true;
+    return removals.some(({ lost, time }) => lost.includes(fingerprint) && timeOf(name) < time);
+  };
+}
+
+type Limited = Grant & { readonly expires?: number };
+
+/** Whether `other` may do all that `one` may, for at least as long. */
+function isWithin(one: Limited | null, other: Limited | null): boolean {
+  if (one === null || other === null) return false;
+  if (one.role === 'admin' && other.role !== 'admin') return false;
+  if ((one.expires ?? Number.POSITIVE_INFINITY) > (other.expires ?? Number.POSITIVE_INFINITY)) return false;
+  // Null stands for all apps that are not named.
+  const apps = [null, ...[one.schedulerRoles, one.sees, one.logs].flatMap((list) => (Array.isArray(list) ? list : []))];
+  return [mayAct, mayReadOutput, maySee].every((may) => apps.every((app) => !may(one, app) || may(other, app)));
+}
+
+/** By key: as whom it acts. That is the holder whose rights all its holders have. Without one, the key is missing. */
+export function keyOwners(all: RecordsOfKind): ReadonlyMap<string, string> {
+  const [people, isRevoked] = [all('people'), revocations(all)];
+  const rightsOf = (name: string): Limited | null => readPerson(people.get(name));
+  return new Map(
+    [...holdersByKey(all)].flatMap(([key, names]) => {
+      const owner = names.find((name) =>
+        names.every((other) => other === name || isWithin(rightsOf(name), rightsOf(other))),
+      );
+      return owner === undefined || names.some((name) => isRevoked(name, key)) ? [] : [[key, owner] as const];
+    }),
+  );
+}
