@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { withKeptDatabases } from '../databases/own-release.ts';
 import type { KeptPlan, KeptWish, SecretsView } from '../model/api.ts';
+import { credentialNamePattern } from '../model/names.ts';
 import type { Release } from '../model/release.ts';
 import { removedRestrictions, withRestrictionsOf } from '../model/restrictions.ts';
 import { hashOf } from '../model/secret-release.ts';
@@ -15,9 +16,6 @@ export interface KeptFacts {
   readonly release: (number: number | undefined) => Release | undefined;
   readonly stored: SecretsView['secrets'];
 }
-
-/** The names of variables that usually have a credential. */
-const credentialPattern = /KEY|TOKEN|SECRET|PASS|PWD|CREDENTIAL|AUTH|DSN|_UR[LI]$/i;
 
 /** Null: the scheduler refuses the request in any case. A text is a refusal. */
 export function keptPlan(facts: KeptFacts, wish: KeptWish): KeptPlan | string | null {
@@ -114,7 +112,7 @@ function doubtsOf(app: string, number: number, own: Release, release: Release, s
     Object.entries(sealed).flatMap(([name, value]) => {
       const now = present.get(program);
       const isFormer = now !== undefined && hashOf(now.sealed?.[name] ?? '') !== hashOf(value);
-      return isFormer && credentialPattern.test(name) && !Object.hasOwn(release.secrets, name) ? name : [];
+      return isFormer && (credentialNamePattern.test(name) || /_UR[LI]$/.test(name)) && !Object.hasOwn(release.secrets, name) ? name : [];
     }),
   );
   return [

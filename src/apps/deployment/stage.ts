@@ -60,7 +60,7 @@ export async function buildStage(context: BuildContext, base: Project, settings:
   const keys = [...new Set([anyStage, ...(base.manifest.keys.stages?.keys() ?? [])])];
   // Production comes first, so that its configs have their usual names.
   const projects = [[production, base] as const, ...keys.map((key) => [key, stagedProject(base, key)] as const)];
-  const others = projects.map(([, project]) => ({ project, settings: new Settings(), seal: () => '', warn() {} }));
+  const others = projects.map(([, project]) => ({ project, settings: new Settings(), seal: () => '', warn() {}, doubt() {} }));
   const all = await buildVariants(context, settings, [...others, { settings }]);
   const variants = projects.map(([key, project], index): [string, Variant] => {
     const { manifest, stage: traits } = withDatabases(project);

@@ -638,6 +638,8 @@ export interface PlanAnswer {
     readonly most?: number;
   })[];
   readonly warnings: readonly string[];
+  /** Each needs the user's consent. */
+  readonly doubts?: readonly string[];
   /** The processes whose instances it ends. Version 0.3.0 omits it. */
   readonly replaces?: readonly string[];
   /** The app from which it takes each address. */

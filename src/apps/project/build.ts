@@ -61,7 +61,7 @@ interface Workshop {
 type Finish = () => Pick<Built, 'content' | 'files'>;
 
 /** One way to run the images of a project. */
-export interface BuildVariant extends Partial<Pick<BuildContext, 'project' | 'seal' | 'warn'>> {
+export interface BuildVariant extends Partial<Pick<BuildContext, 'project' | 'seal' | 'warn' | 'doubt'>> {
   readonly settings: Settings;
 }
 

@@ -56,7 +56,7 @@ export async function routingOf(
   const servesOutput =
     context.project.starter?.isSite && (folders.size === 0 || Object.values(files).includes(siteFolder));
   if (servesOutput && main.tree.find(`${siteFolder}/index.html`) === undefined)
-    context.warn(
+    (context.doubt ?? context.warn)(
       `The built site has no index.html at its top, so its address answers 404. Let the build write that page, or name the folder that has it:  static: {/: ${siteFolder}/FOLDER}`,
     );
   return {

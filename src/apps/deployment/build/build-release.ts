@@ -40,7 +40,7 @@ export interface BuildWish extends Pick<BuildContext, 'upgraded'> {
 }
 
 export interface BuiltRelease {
-  /** About private files that it publishes. */
+  /** Each needs the user's consent. */
   readonly doubts: readonly string[];
   readonly release: Release;
   readonly built: Built;
@@ -78,12 +78,12 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const refusal = ofSecrets ?? lackingValues(app, project);
   if (!isPlan) requireSecrets(session, refusal);
 
-  const doubts = new Set<string>();
+  const doubts = new Set(project.starter?.doubts);
   const context: BuildContext = {
     ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },
     tell: (text) => report.progress('build', text),
     warn: (text) => report.warn(adviceInStage(text, stageOf(app)?.stage)),
-    doubt: (text) => void doubts.add(text),
+    doubt: (text) => void doubts.add(adviceInStage(text, stageOf(app)?.stage)),
     remark: (text) => report.output(text),
     unpublished: unpublishedIn(session, hosts.serving),
     secretNames: Object.keys(sealed),

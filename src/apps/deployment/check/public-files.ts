@@ -14,7 +14,7 @@ export async function unbuiltSite({ release, old, build }: Candidate): Promise<F
   if (!build) return [];
   const sentAs = (path: string) => build.built.files.find(([each]) => each === toBytes(`/${path}`))?.[1];
   const refusal = await unbuiltSiteRefusal({ ...build.project, sentAs }, release, old);
-  return [...findings('refusal', 'source-public', refusal), ...findings('doubt', 'private-files', build.doubts)];
+  return [...findings('refusal', 'source-public', refusal), ...findings('doubt', 'build-doubt', build.doubts)];
 }
 
 /** The routers withhold the private files of all other folders. */

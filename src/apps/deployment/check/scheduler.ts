@@ -30,7 +30,7 @@ export async function heldApp({ session, view }: Intent): Promise<Findings> {
 }
 
 export function schedulerObjections({ kind, session, view, kept, plan }: Candidate): Findings {
-  const { warnings = [], unused = [], refusal, retry } = plan ?? {};
+  const { warnings = [], unused = [], doubts, refusal, retry } = plan ?? {};
   const last = view?.updates[0];
   const isRepetition = kind === 'kept' && last?.release === kept && !last?.failure;
   // The action waits for longer than the plan, and a lock does not hold a repetition.
@@ -39,6 +39,7 @@ export function schedulerObjections({ kind, session, view, kept, plan }: Candida
     ...warnings.flatMap((text) =>
       unused.includes(text) ? findings('doubt', 'volume-unused', text) : findings('warning', 'scheduler-warning', text),
     ),
+    ...findings('doubt', 'scheduler-doubt', doubts),
     ...findings('refusal', 'scheduler-refusal', isLeftToAction ? null : refusal),
   ];
 }

@@ -321,6 +321,7 @@ end
 ---@field refusal? string
 ---@field takes table<string, string> The app from which the release takes each address.
 ---@field warnings string[]
+---@field doubts? string[] Each needs the user's consent.
 
 --- Decides whether the release gets its addresses.
 ---@param round Round
@@ -364,7 +365,8 @@ function domains.admit(round, app, spec, sender)
   end
   for address, giver in pairs(result.takes) do
     if spec.tls == 'off' and (releases.spec(round.apps[giver], round.apps[giver].release) or spec).tls ~= 'off' and not address:find '/' then
-      result.warnings[#result.warnings + 1] = ('%s loses https, because this app has tls: off.'):format(address)
+      result.doubts = result.doubts or {}
+      table.insert(result.doubts, ('%s loses https, because this app has tls: off.'):format(address))
     end
   end
   return result

@@ -161,6 +161,7 @@ function plan.of(round, app, spec, bytes, sender)
     spec = variables.planned(round, app, spec)
     local addresses = domains.admit(round, app, spec, sender)
     for _, text in ipairs(addresses.warnings) do table.insert(result.warnings, text) end
+    result.doubts = addresses.doubts
     result.takes = next(addresses.takes) and addresses.takes or nil
     result.urls = json.array(router.urls(round, app, spec, addresses.takes))
     result.unused = json.array(leftovers.unused(app, spec))

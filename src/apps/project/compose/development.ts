@@ -1,7 +1,7 @@
 // Warns of a service that starts a development server.
 import { posix } from 'node:path';
 import { isObject, tryParseJson } from '../../../base/json.ts';
-import { developmentServerIn } from '../development-servers.ts';
+import { developmentServerOf } from '../development-servers.ts';
 
 /** Returns the text of a file of the service. Relative paths start in its working folder. */
 export type ReadFile = (path: string) => string | undefined;
@@ -17,19 +17,17 @@ export function developmentWarnings(
   words: readonly string[],
   environ: ReadonlyMap<string, string | null>,
   read: ReadFile,
-): readonly string[] {
+): readonly { readonly text: string; readonly isLeak: boolean }[] {
   const json = tryParseJson(read('package.json') ?? '{}');
   const scripts = isObject(json) && isObject(json.scripts) ? json.scripts : {};
   const variables = environ.get('RAILS_ENV') === 'development' ? ['RAILS_ENV=development'] : [];
   const line = [...variables, ...words.map((word) => `'${word.replaceAll("'", "'\\''")}'`)].join(' ');
   const files = words.slice(0, 2).filter((word) => word.includes('/') || posix.extname(word) === '.sh');
   const server = [line, ...files.map((file) => straightScript(read(file)))]
-    .map((each) => developmentServerIn(each, scripts))
-    .find((name) => name !== undefined);
+    .map((each) => developmentServerOf(each, scripts))
+    .find((each) => each !== undefined);
   return server === undefined
     ? []
-    : [
-        `${process} starts a development server (${server}). Such a server is slow, and may show source code and settings to visitors. ` +
-          'Change the command or the build target of the service, or select a Compose file for production with -f.',
-      ];
+    : [{ text: `${process} starts a development server (${server.name}). Such a server is slow, and may show source code and settings to visitors. ` +
+          'Change the command or the build target of the service, or select a Compose file for production with -f.', isLeak: server.kind !== 'watcher' }];
 }

@@ -1,4 +1,5 @@
 // Finds signs that a deployment lacks an option or a file which the release that serves had.
+import { credentialNamePattern } from '../../model/names.ts';
 import type { Release } from '../../model/release.ts';
 import type { Project } from '../locate.ts';
 import { processNameOf } from './convert/conversion.ts';
@@ -11,7 +12,13 @@ export function doubtsOf(
   release: Release,
   old: Release | undefined,
 ): readonly string[] {
-  return [...otherSelection(loaded, old), ...lostVariables(release, old), ...partlyOverridden(project, release)];
+  return [...otherSelection(loaded, old), ...lostVariables(release, old), ...partlyOverridden(project, release), ...emptyCredentials(loaded, release)];
+}
+
+/** Compose makes an unset variable empty, and many programs then admit everybody. */
+function emptyCredentials({ trace }: LoadedCompose, { secrets }: Release): readonly string[] {
+  const names = [...trace.lacking].filter((name) => credentialNamePattern.test(name) && !Object.hasOwn(secrets, name));
+  return names.map((name) => `${name} is empty. Set it in .env or as a secret. If it may be empty, write:  \${${name}:-}`);
 }
 
 /** A forgotten option would deploy the files for development, or remove services. */

@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { dirname, join, relative, withSlashes } from '../../../base/local-path.ts';
 import { isBelow } from '../../../config/paths.ts';
+import type { BuildContext } from '../sources/source.ts';
 
 /** The sizes of a pointer file of Git LFS. */
 const pointerBytes = { min: 126, max: 1023 };
@@ -23,7 +24,7 @@ export function someOf(names: readonly string[]): string {
  * `paths` are the files,
  * links and folders that are sent. Each begins with a slash, is relative to `folder`, and has one character per byte.
  */
-export function warnOfIncompleteFiles(folder: string, paths: readonly string[], warn: (text: string) => void): void {
+export function warnOfIncompleteFiles(folder: string, paths: readonly string[], { warn, doubt = warn }: Pick<BuildContext, 'warn' | 'doubt'>): void {
   const top = withSlashes(realpathSync(folder));
   const submodules = submodulesOf(top);
   const empty: string[] = [];
@@ -46,9 +47,9 @@ export function warnOfIncompleteFiles(folder: string, paths: readonly string[], 
     }
   }
   if (empty.length > 0)
-    warn(`Submodules without content: ${someOf(empty)}. Fetch them:  git submodule update --init --recursive`);
+    doubt(`Submodules without content: ${someOf(empty)}. Fetch them:  git submodule update --init --recursive`);
   if (pointers.length > 0)
-    warn(`Pointers of Git LFS instead of the files: ${someOf(pointers)}. Fetch the files:  git lfs pull`);
+    doubt(`Pointers of Git LFS instead of the files: ${someOf(pointers)}. Fetch the files:  git lfs pull`);
   if (links.length > 0)
     warn(`Links whose target is not deployed: ${someOf(links)}. Replace each with a copy, or deploy its target, too.`);
   if (scripts.length > 0)

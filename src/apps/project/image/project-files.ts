@@ -47,7 +47,7 @@ export function projectFiles(
   const checked = (items: Items): Items => {
     // The sources of a build command were checked before it ran.
     if (buildOutput !== undefined) return items;
-    warnOfIncompleteFiles(folder, pathsOf(items), context.warn);
+    warnOfIncompleteFiles(folder, pathsOf(items), context);
     return withGitModes(folder, items);
   };
   if (included.length === 0) {
@@ -78,7 +78,7 @@ export function buildInputs(context: BuildContext): Pick<BuildOutput, 'withheld'
     wants: (path, isFolder) => !isToolFile(path) && (only.length > 0 || !isFolder || !isHidden(path)),
     ...(only.length > 0 && { only }),
   });
-  warnOfIncompleteFiles(folder, pathsOf(items), context.warn);
+  warnOfIncompleteFiles(folder, pathsOf(items), context);
   return {
     items: withGitModes(folder, items),
     withheld: new Set(only.length > 0 ? [] : pathsOf(items).filter(isHidden)),

@@ -239,7 +239,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
 
 /** The command of a ready image is the choice of its makers. */
 function warnOfDevelopment(
-  { declared: { name, keys }, project, tree, warn }: ProgramDraft,
+  { declared: { name, keys }, project, tree, warn, doubt = warn }: ProgramDraft,
   words: readonly string[],
   environ: ReadonlyMap<string, string>,
   { workdir }: ProgramPlace,
@@ -251,7 +251,8 @@ function warnOfDevelopment(
       ? tree.read(posix.resolve(workdir, path))?.toString()
       : undefined;
   };
-  for (const text of developmentWarnings(name, words, environ, read)) warn(text);
+  for (const { text, isLeak } of developmentWarnings(name, words, environ, read))
+    (isLeak && keys.http?.length ? doubt : warn)(text);
 }
 
 function placeOf({ declared, tree, own, source }: ProgramDraft, environ: ReadonlyMap<string, string>): ProgramPlace {

@@ -1,4 +1,5 @@
 // Finds the values of `environ` that refer to secrets.
+import { credentialNamePattern } from '../../model/names.ts';
 import { referencesIn } from '../../../lithos/secrets/references.ts';
 import { appVariables } from '../../model/app-variables.ts';
 import type { Project } from '../locate.ts';
@@ -27,7 +28,7 @@ export function referencesOf(
   input: ProgramDraft,
   environ: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, readonly string[]> {
-  const { declared, project, secretNames = [], earlierHosts = [], warn } = input;
+  const { declared, project, secretNames = [], earlierHosts = [], warn, doubt = warn } = input;
   const { manifest } = project;
   const passwords = manifest.processes.flatMap(({ database }) => database?.password ?? []);
   const secrets = [...secretNames, ...passwords, ...(manifest.keys.secrets ?? [])];
@@ -39,7 +40,8 @@ export function referencesOf(
     for (const name of names.filter(
       (each) => /^[A-Z_][A-Z\d_]*$/.test(each) && !secrets.includes(each) && !replaced.includes(each),
     ))
-      warn(
+      // Everybody who has the project would know such a password.
+      (credentialNamePattern.test(name) ? doubt : warn)(
         `\${${name}} stays as it is in ${variable}, because no secret or address has this name. For a secret, run "stellwerk secrets set ${name}", and deploy again.`,
       );
     const known = names.filter((each) => secrets.includes(each));

@@ -98,7 +98,7 @@ async function byVagga(context: BuildContext, request: DockerfileRequest): Promi
     progress.end();
     // Also after a failure, which a missing file may have caused.
     context.onRead?.(read.flat().map((path) => toBytes(request.context) + path));
-    warnOfIncompleteFiles(request.context, read.flat(), context.warn);
+    warnOfIncompleteFiles(request.context, read.flat(), context);
   }
 }
 

@@ -64,7 +64,7 @@ export interface BuildContext {
   tell(text: string): void;
   /** Takes a complete sentence. */
   warn(text: string): void;
-  /** Takes a sentence about private files that need the user's consent. Absent: the result is not deployed. */
+  /** Like `warn`, for a leak or a wrong result, which needs the user's consent. Absent: the result is not deployed. */
   doubt?(text: string): void;
 }
 

@@ -7,6 +7,7 @@ export interface PythonProgram {
   readonly title: string;
   readonly start: string;
   readonly notes?: Lines;
+  readonly doubts?: Lines;
 }
 
 export const entryFiles = [
@@ -157,12 +158,14 @@ function streamlit(files: Files, path: string): PythonProgram | undefined {
 
 function plainScript(files: Files, path: string): PythonProgram {
   const [place] = placesOf(files, path, /^[^#]*\.run(?:_server)?\(.*\b(?:debug|reload) *= *True/);
+  const [debugged] = placesOf(files, path, /^[^#]*\.run(?:_server)?\(.*\bdebug *= *True/);
   const [ofFlask] = /flask/i.test(codeOf(files, path) + files.text('requirements.txt'))
     ? placesOf(files, path, /^[^#]*\bapp\.run\(/)
     : [];
   return {
     title: 'Python',
     start: `python ${path}`,
+    doubts: [debugged !== undefined && `${debugged} starts a debugger, which shows source code to visitors. Remove debug=True there.`],
     notes: [
       place !== undefined && `${place} starts a development server. Remove debug=True and reload=True there.`,
       ofFlask !== undefined &&

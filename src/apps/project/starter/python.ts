@@ -90,6 +90,7 @@ export function python(files: Files, procfile: Procfile): Recipe | Gap | null {
   ];
   return {
     ...framework?.recipe,
+    doubts: (!framework && command === undefined && app && 'doubts' in app && app.doubts) || [],
     notes: [...developmentNotes(procfile, app?.start), ...notes],
     isTentative: command === undefined && !(framework ? site === '.' : usualProgramOf(files, uses)),
     title: `${app?.title ?? 'Python'} with ${installer.name}`,

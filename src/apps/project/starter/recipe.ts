@@ -17,6 +17,8 @@ export interface Recipe {
   /** In addition to the patterns that all languages have. */
   readonly ignore: Lines;
   readonly notes?: Lines;
+  /** Each needs the user's consent. */
+  readonly doubts?: Lines;
   /** The `release` line of a Procfile replaces it. */
   readonly prepare?: string | undefined;
   readonly check?: string | undefined;

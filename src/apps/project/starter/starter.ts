@@ -39,6 +39,7 @@ export interface Starter {
   readonly manifest: string;
   /** Sentences for the user. */
   readonly notes: readonly string[];
+  readonly doubts: readonly string[];
 }
 
 /**
@@ -86,6 +87,7 @@ export function starterOf(files: Files, chosen: ChosenRecipe, form: DatabaseForm
     ignore: textOf([...neverCopied, ...(recipe.site ? ['**/.env*.local'] : envFiles), ...recipe.ignore]),
     ownIgnore: ownRules && textOf([ownRules, ...namedInputs(present(recipe.dockerfile)).map((path) => `!${path}`)]),
     manifest: manifestText(manifestValues(recipe, procfileOf(files), database, wishes)),
+    doubts: wishes.run ? [] : present(recipe.doubts ?? []),
     notes: present([
       ...(recipe.notes ?? []).filter((note) => note !== postgresNote || !wishes.hasDatabase),
       ...runNotes(recipe, wishes),

@@ -20,7 +20,7 @@ function git(cwd: string, ...words: readonly string[]): void {
 
 function warningsOf(...paths: readonly string[]): readonly string[] {
   const warnings: string[] = [];
-  warnOfIncompleteFiles(folder, paths.map(toBytes), (text) => warnings.push(text));
+  warnOfIncompleteFiles(folder, paths.map(toBytes), { warn: (text) => warnings.push(text) });
   return warnings;
 }
 
