@@ -24,7 +24,7 @@ const env = {
   // A command without --to must not reach a cluster that the developer uses.
   STELLWERK_CLUSTERS_FILE: '/nonexistent/clusters.json',
   // The private networks of test/support/network.ts.
-  STELLWERK_CLEAR_TEXT_HOSTS: '198.18.0.0/15,fd19::/16',
+  STELLWERK_CLEAR_TEXT_HOSTS: '198.19.0.0/16,fd19::/16',
   // npm would write its cache and logs into the home folder.
   npm_config_cache: join(import.meta.dirname, 'build', 'test-npm-cache'),
 };

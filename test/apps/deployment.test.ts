@@ -55,4 +55,6 @@ it.each(['secrets', 'rollback'] as const)('%s finds a secret that hides the URL 
   const release = releaseOf('a', { processes, secrets: { DATABASE_URL: 'sealed', DB_PASSWORD: 'sealed' } });
   const found = await candidateFindings({ kind, session: answering({}), view: null, old: release, release });
   expect(found).toMatchObject([{ code: 'database-url-hidden', severity: 'warning' }]);
+  const first = await candidateFindings({ kind, session: answering({}), view: null, old: null, release });
+  expect(first).toMatchObject([{ code: 'database-url-hidden', severity: 'doubt' }]);
 });

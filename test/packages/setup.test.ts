@@ -49,6 +49,12 @@ describe.skipIf(skipped(reason === null, 'three hosts with stellwerk setup', rea
       joinCommand = /next host +(.+?) {2}/.exec(first)?.[1] ?? '';
       expect(joinCommand).toBe('stellwerk setup --join 10.78.0.1');
       const invitation = await one().must('stellwerk hosts invite --hosts 2 2> /dev/null');
+      await two().must('mv /usr/bin/wg /root/wg');
+      expect(await two().run(joinCommand, { timeoutMs, input: invitation })).toMatchObject({
+        code: 1,
+        output: expect.stringMatching(/clear text: wireguard-tools is not installed.*--no-tunnel/s),
+      });
+      await two().must('test ! -e /etc/verwalter/cluster.key && mv /root/wg /usr/bin/wg');
       const joined = await Promise.all(
         [two(), three()].map((machine) => machine.must(joinCommand, { timeoutMs, input: invitation })),
       );

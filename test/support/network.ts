@@ -1,6 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 
+/** Lets commands send their tokens to the hosts of these networks. */
+export const clearTextEnv = { STELLWERK_CLEAR_TEXT_HOSTS: '198.19.0.0/16,fd19::/16' } as const;
+
 export interface NetworkOptions {
   /** Limits each link. */
   readonly mbit?: number | undefined;

@@ -44,6 +44,8 @@ export interface SiteLocation {
   readonly router?: Release['router'];
   /** The process may sleep, so requests wait for its start. */
   readonly wakes?: true;
+  /** The path at which the program offers its metrics on the port of this door. Visitors do not get it. */
+  readonly metrics?: string;
   /** The routers of the other site of a pair. */
   readonly forward?: Omit<SiteRouters, 'domain'>;
 }

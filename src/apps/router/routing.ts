@@ -29,6 +29,8 @@ export type Location = {
   readonly wake?: { readonly all_ms: number; readonly attempt_ms: number };
   /** Present if the app can run in another site. */
   readonly forward?: Forward;
+  /** A regular expression for the path of the program's metrics, which answers 404. */
+  readonly hidden?: string;
   readonly options: Options;
 };
 
@@ -117,11 +119,19 @@ function locationProblem(path: string, location: SiteLocation): string | null {
   return door !== undefined && door === within(door, 1, 65_535) ? null : 'the process has no port';
 }
 
+/** Frameworks also accept a final slash. At the root, the metrics are the app. */
+function hiddenOf(metrics: unknown): Pick<Location, 'hidden'> {
+  const [, path] = (typeof metrics === 'string' && /^(\/[^?]*[^?/])\/*(?:\?|$)/.exec(metrics)) || [];
+  const escaped = (letter: string): string => `\\x${letter.charCodeAt(0).toString(16).padStart(2, '0')}`;
+  return path === undefined ? {} : { hidden: `^${path.replace(/[^\w/-]/g, escaped)}/?$` };
+}
+
 function locationOf(path: string, location: SiteLocation): Location {
   const { app, process, door, limits = location.restricted_limits, router: { basicAuth, ...options } = {} } = location;
   const forward = forwardOf(location.forward);
   return {
     ...(forward && { forward }),
+    ...hiddenOf(location.metrics),
     id: `${app}-${hashText(path).slice(0, 16)}`,
     app,
     process: process ?? staticProcess,

@@ -42,13 +42,22 @@ describe('the private files of a folder', () => {
   });
 
   it('are searched once', async () => {
-    const linked = { app: 'chat', image: 'a', path: '/', folder: folderWith({ 'server.js': server }) };
-    const watch = exposureWatch(expect.fail);
+    const linked = {
+      app: 'chat',
+      image: 'a',
+      path: '/',
+      folder: folderWith({ 'server.js': server }),
+      id: 'chat',
+      isConfirmed: false,
+    };
+    const watch = exposureWatch(folderWith({}), expect.fail);
     watch.follow([linked]);
     await until(() => watch.current().length > 0);
     rmSync(join(linked.folder, 'server.js'));
     watch.follow([{ ...linked }]);
     expect(watch.current()).toEqual([{ app: 'chat', image: 'a', path: '/', files: ['server.js'] }]);
+    watch.follow([{ ...linked, isConfirmed: true }]);
+    expect(watch.current()).toEqual([]);
     watch.follow([]);
     expect(watch.current()).toEqual([]);
   });
@@ -64,7 +73,10 @@ describe('the problem', () => {
 
   it('names the files by their URL path', () => {
     expect(findings('now')).toMatchObject([
-      { app: 'chat', message: 'chat publishes source or private files: /docs/config.json, /docs/server.js' },
+      {
+        app: 'chat',
+        message: 'chat has source or private files, which the router withholds: /docs/config.json, /docs/server.js',
+      },
     ]);
   });
 
@@ -75,11 +87,11 @@ describe('the problem', () => {
     expect(delays).toEqual([0, 180_000]);
   });
 
-  it('lasts while the former release serves them', () => {
-    expect(findings('old')[0]?.advice).toMatch(/To end that now: stellwerk apps purge chat$/);
+  it('includes a folder that version 0.5.0 has published after a warning', () => {
+    expect(findings('now', { publicFolders: ['/docs'] })).toHaveLength(1);
   });
 
-  it('spares a folder that the manifest names, and a release that does not serve yet', () => {
-    expect([...findings('now', { publicFolders: ['/docs'] }), ...findings('coming')]).toEqual([]);
+  it('spares a former release, and one that does not serve yet', () => {
+    expect([...findings('old'), ...findings('coming')]).toEqual([]);
   });
 });

@@ -67,6 +67,7 @@ export async function twoHosts(atEnd: (stop: () => Promise<void>) => void = onTe
       ...{ ...common, records, tokens, warn() {}, audit() {} },
       ...{ people: () => world.people, ui: () => world.ui, publication: () => world.ui },
       ...{ sites: () => world.sites, provider: { records, keyFile: '', outages: { note() {} } } },
+      connections: { file: null, sweep: async () => [] },
       onSchedule(listener) {
         listeners.push(listener);
         return () => {};

@@ -6,7 +6,7 @@ import { projectAt } from '../../../src/apps/project/locate.ts';
 import { editableAmong, privateFiles, probablyPrivate } from '../../../src/apps/project/private-files.ts';
 import { programSigns } from '../../../src/apps/project/program-signs.ts';
 import { nothingToDeploy } from '../../../src/apps/project/sources/sources.ts';
-import { judgeUnbuiltSite } from '../../../src/apps/project/unbuilt-site.ts';
+import { unbuiltSiteRefusal } from '../../../src/apps/project/unbuilt-site.ts';
 import { secretWarning, variableWarnings } from '../../../src/apps/project/unused-variables.ts';
 import { folder, useProjectFolder, write } from './project-folder.ts';
 import { filesOf } from './starter/project.ts';
@@ -26,10 +26,10 @@ function opened(files: Record<string, string>, facts = newApp) {
 }
 
 const judged = (serving?: typeof whole) =>
-  judgeUnbuiltSite(
+  unbuiltSiteRefusal(
     { ...projectAt(folder), sentAs: (path) => (path === 'index.html' ? { kind: 'folder' } : undefined) },
     whole,
-    async () => (serving ? [] : null),
+    serving,
   );
 
 describe('a folder with index.html', () => {
@@ -70,7 +70,7 @@ describe('a folder with index.html', () => {
     ['Procfile', 'web: ./shop'],
   ])('is refused if %s shows a program that cannot be built', async (name, text) => {
     expect((await opened({ ...page, [name]: text })).kind).toBe('static');
-    expect((await judged()).refusal).toMatch(new RegExp(`^${name} shows a program.*static: \\{/: \\.\\}`, 's'));
+    expect(await judged()).toMatch(new RegExp(`^${name} shows a program.*static: \\{/: \\.\\}`, 's'));
   });
 
   it('is refused while files leaves out the program, but not its settings', async () => {
@@ -79,18 +79,14 @@ describe('a folder with index.html', () => {
       ...projectAt(folder),
       sentAs: (path: string) => (path === 'server.js' ? undefined : ({ kind: 'folder' } as const)),
     };
-    const { refusal } = await judgeUnbuiltSite(facts, whole, async () => null);
+    const refusal = await unbuiltSiteRefusal(facts, whole, null);
     expect(refusal).toContain('server.js shows a program');
     expect(refusal).not.toContain('files:');
   });
 
   it.each(['id_rsa', 'prod.env'])('is refused with %s, also without a program', async (name) => {
     write({ ...page, [name]: '# Mail\nKEY=a', 'example.env': 'KEY=', 'studio.env': '\u0086\u0016{}' });
-    const { refusal } = await judgeUnbuiltSite(
-      { ...projectAt(folder), sentAs: () => ({ kind: 'folder' }) },
-      whole,
-      async () => null,
-    );
+    const refusal = await unbuiltSiteRefusal({ ...projectAt(folder), sentAs: () => ({ kind: 'folder' }) }, whole, null);
     expect(refusal).toMatch(
       new RegExp(`^The site contains private files: ${name}\\.\\s.*files: \\["!${name}"\\]`, 's'),
     );
@@ -98,7 +94,7 @@ describe('a folder with index.html', () => {
 
   it('is published if files leaves out the program', async () => {
     write({ ...page, 'contact.php': '', 'stellwerk.yaml': 'files: ["!contact.php"]' });
-    expect(await judged()).toEqual({});
+    expect(await judged()).toBeNull();
   });
 
   it.each([
@@ -115,10 +111,10 @@ describe('a folder with index.html', () => {
   });
 
   it.each([greeter, { ...page, Dockerfile: 'FROM scratch' }])(
-    'stays public if it is so already, until the line that its warning names is written (%#)',
+    'is refused although it is public already, until the line that the refusal names is written (%#)',
     async (files) => {
       expect((await opened(files, publishing)).kind).toBe('static');
-      const line = /run it, write into stellwerk.yaml: {2}(.*)/.exec((await judged(whole)).warning ?? '')?.[1];
+      const line = /run it, write into stellwerk.yaml: {2}(.*)/.exec((await judged(whole)) ?? '')?.[1];
       expect((await opened({ 'stellwerk.yaml': line ?? '' }, publishing)).kind).toMatch(/starter|dockerfile/);
     },
   );
@@ -191,25 +187,25 @@ it.each([
   [
     ['package.json', 'server.js', 'config.json'],
     ['config.json', 'server.js'],
-    ['config.json', 'server.js'],
   ],
   [
     ['app.py', 'key.pem'],
     ['key.pem', 'app.py'],
-    ['key.pem', 'app.py'],
   ],
-  [['package.json', 'app.js', 'config.json'], ['config.json'], []],
-  [['ca.pem', 'studio.env', '.env'], ['ca.pem', 'studio.env', '.env'], ['.env']],
-  [['lib/slider/package.json', 'app.js', 'config.json'], [], []],
-])('of the names %j, %j look private, and %j after a deployment has read them', (paths, unread, judged) => {
-  expect(probablyPrivate(paths).toSorted()).toEqual(unread.toSorted());
-  expect(probablyPrivate(paths, true).toSorted()).toEqual(judged.toSorted());
+  [['package.json', 'app.js', 'config.json'], ['config.json']],
+  [
+    ['ca.pem', 'studio.env', '.env'],
+    ['ca.pem', 'studio.env', '.env'],
+  ],
+  [['lib/slider/package.json', 'app.js', 'config.json'], []],
+])('of the names %j, %j look private', (paths, expected) => {
+  expect(probablyPrivate(paths).toSorted()).toEqual(expected.toSorted());
 });
 
 it('an app that publishes a bare server is told both steps', async () => {
   write({ ...page, 'server.js': nodeServer });
-  expect((await judged(whole)).warning).toMatch(/npm init -y\n.*build: \.\n/);
-  expect((await judged()).refusal).not.toContain('build: .');
+  expect(await judged(whole)).toMatch(/npm init -y\n.*build: \.\n/);
+  expect(await judged()).not.toContain('build: .');
 });
 
 describe('the decision', () => {

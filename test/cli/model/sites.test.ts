@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
 import { modelCommands } from '../../support/model-commands.ts';
 
-async function site(files: Readonly<Record<string, string>>) {
+async function site(files: Readonly<Record<string, string>>, line = 'deploy') {
   const commands = await modelCommands();
   const cwd = commands.folder('site', { 'index.html': 'one', ...files });
-  const output = await commands.exits(0, 'deploy', { cwd });
+  const output = await commands.exits(0, line, { cwd });
   const role = () => (commands.model.parents[0] as unknown as { roles: { router: RouterRole } }).roles.router;
   return {
     ...commands,
@@ -72,12 +72,16 @@ it.each([
   expect(model.state.apps.site?.specs.r1?.router?.errorPages).toEqual(pages);
 });
 
-it('a folder with private files is accepted with a warning if the manifest names it', async () => {
-  const { output, model, deploy } = await site({ 'a/index.php': '', 'stellwerk.yaml': 'static: {/: a}\n' });
-  expect(output).toContain('warning: static./ publishes source or private files: index.php.');
-  expect(model.state.apps.site?.specs.r1?.publicFolders).toEqual(['/']);
+it('private files in a folder that the manifest names are a question, which is asked once', async () => {
+  const { model, deploy, exits, cwd, role } = await site({ 'a/index.html': '', 'stellwerk.yaml': 'static: {/: a}\n' });
+  await expect(deploy({ 'a/backup.sql': '' })).rejects.toThrow(
+    /static.\/ publishes source or private files: backup.sql.*--yes/s,
+  );
+  await exits(0, 'deploy --yes', { cwd });
+  expect(role().files.site?.[0]?.confirmedFolders).toEqual(['/']);
+  expect(await deploy({ 'a/index.html': 'two' })).not.toContain('warning');
   expect(await deploy({ 'b/page.html': '', 'stellwerk.yaml': 'static: {/: b}\n' })).not.toContain('warning');
-  expect(model.state.apps.site?.specs.r2).not.toHaveProperty('publicFolders');
+  expect(model.state.apps.site?.specs.r4).not.toHaveProperty('confirmedFolders');
 });
 
 describe('an app that serves its folder', () => {
@@ -87,24 +91,18 @@ describe('an app that serves its folder', () => {
     expect(model.state.apps.site?.release).toBe(1);
   });
 
-  it('stays deployable with the private files that are public, but gets no further ones', async () => {
-    const { deploy } = await site({ 'büro.php': '', 'stellwerk.yaml': 'static: {/: .}\n' });
-    expect(await deploy({ 'stellwerk.yaml': '' })).toContain('The whole folder is public');
-    await expect(deploy({ 'config.json': '' })).rejects.toThrow('This deployment would publish config.json.');
+  it('is refused for private files that are public already', async () => {
+    const { deploy } = await site({ 'büro.php': '', 'stellwerk.yaml': 'static: {/: .}\n' }, 'deploy --yes');
+    await expect(deploy({ 'stellwerk.yaml': '' })).rejects.toThrow('This deployment would publish büro.php.');
   });
 });
 
-it.each(['config.json', 'conn.php', 'db.js'])(
-  'an app that publishes %s gets no new password, and stops a strict deployment',
-  async (name) => {
-    const files = { 'a.php': '', [name]: 'module.exports = 1', 'stellwerk.yaml': 'static: {/: .}\n' };
-    const { deploy, exits, folder, cwd } = await site(files);
-    folder('site', { 'stellwerk.yaml': '', 'index.html': 'edited' });
-    expect(await exits(1, 'deploy --strict', { cwd })).toMatch(/whole folder is public.*--strict stops/s);
-    await deploy({});
-    await expect(deploy({ [name]: 'module.exports = 2' })).rejects.toThrow(`This deployment would publish ${name}.`);
-  },
-);
+it.each(['config.json', 'conn.php', 'db.js'])('an app that publishes %s gets no new password unasked', async (name) => {
+  const files = { 'a.php': '', [name]: 'module.exports = 1', 'stellwerk.yaml': 'static: {/: .}\n' };
+  const { deploy } = await site(files, 'deploy --yes');
+  await deploy({ 'index.html': 'edited' });
+  await expect(deploy({ [name]: 'module.exports = 2' })).rejects.toThrow(`private files: ${name}.`);
+});
 
 it('a rollback names the release that serves', async () => {
   const { deploy, exits } = await site({});
@@ -113,15 +111,18 @@ it('a rollback names the release that serves', async () => {
 });
 
 it('a rollback names the private files that it publishes again', async () => {
-  const { deploy, exits, cwd } = await site({
-    'a/prod.env': 'KEY=a',
-    'old.html': '',
-    'stellwerk.yaml': 'static: {/: .}\n',
-  });
+  const { deploy, exits, cwd } = await site(
+    {
+      'a/prod.env': 'KEY=a',
+      'old.html': '',
+      'stellwerk.yaml': 'static: {/: .}\n',
+    },
+    'deploy --yes',
+  );
   for (const name of ['a/prod.env', 'old.html']) rmSync(join(cwd, name));
   expect(await deploy({})).toMatch(/2 removed files .* \/a\/prod.env looks private\. To end/);
   expect(await exits(1, 'deploy --release r1 --strict', { cwd })).toMatch(/look private.*prod.env.*--strict stops/s);
-  expect(await exits(0, 'rollback site')).toContain(
+  expect(await exits(0, 'rollback site --yes')).toContain(
     'warning: r1 publishes files that look private, and that r2 does not publish: /a/prod.env.',
   );
   expect(await exits(0, 'rollback site r2')).not.toContain('warning');
@@ -130,10 +131,7 @@ it('a rollback names the private files that it publishes again', async () => {
 it('a promotion names the private files that only the stage publishes', async () => {
   const { exits, folder, cwd } = await site({});
   folder('site', { 'conn.php': '', 'stellwerk.yaml': 'static: {/: .}\n' });
-  await exits(0, 'deploy --stage test', { cwd });
-  expect(await exits(0, 'releases promote test production --strict --plan', { cwd })).not.toContain('look private');
-  folder('site', { 'stellwerk.yaml': '' });
-  await exits(0, 'deploy --stage test', { cwd });
+  await exits(0, 'deploy --stage test --yes', { cwd });
   expect(await exits(1, 'releases promote test production --strict', { cwd })).toMatch(
     /look private.*conn.php.*--strict stops/s,
   );
@@ -141,10 +139,10 @@ it('a promotion names the private files that only the stage publishes', async ()
 
 it('an app that publishes its package list and a tool script may change them', async () => {
   const list = (version: string) => JSON.stringify({ dependencies: { express: version } });
-  const { deploy } = await site({ 'package.json': list('4'), 'deploy.sh': 'a', 'stellwerk.yaml': 'static: {/: .}\n' });
-  const output = await deploy({ 'package.json': list('5'), 'deploy.sh': 'b', 'stellwerk.yaml': '' });
-  expect(output).toContain('The whole folder is public');
-  await expect(deploy({ 'backup.sh': '' })).rejects.toThrow('This deployment would publish backup.sh.');
+  const files = { 'package.json': list('4'), 'deploy.sh': 'a', 'stellwerk.yaml': 'static: {/: .}\n' };
+  const { deploy } = await site(files, 'deploy --yes');
+  expect(await deploy({ 'package.json': list('5'), 'deploy.sh': 'b' })).not.toContain('warning');
+  await expect(deploy({ 'backup.sh': '' })).rejects.toThrow('private files: backup.sh.');
 });
 
 it('a strict promotion accepts the files that the deployment has found harmless', async () => {

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import type { NetworkKind } from '../../../src/cluster/network-timing.ts';
-import { Network, type NetworkOptions } from '../network.ts';
+import { clearTextEnv, Network, type NetworkOptions } from '../network.ts';
 import { follow, type Running } from '../running.ts';
 import { type Medium, type Scratch, scratchFolder } from '../scratch.ts';
 import { missingPrograms, type Program } from '../skipped.ts';
@@ -118,7 +118,10 @@ export class Cluster<Member extends Host = Host> {
   /** Runs a program as the user. It ends with the cluster at the latest. */
   exec(words: readonly string[], { cwd = this.home, env, input, on = 0 }: ExecOptions = {}): Running {
     const [program = '', ...rest] = [...this.network.within(on), ...words];
-    const child = spawn(program, rest, { cwd, env: { PATH: process.env.PATH, HOME: this.home, USER: 'anna', ...env } });
+    const child = spawn(program, rest, {
+      cwd,
+      env: { PATH: process.env.PATH, HOME: this.home, USER: 'anna', ...clearTextEnv, ...env },
+    });
     this.#commands.push(child);
     return follow(child, input);
   }

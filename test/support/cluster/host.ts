@@ -12,6 +12,7 @@ import type { NetworkKind } from '../../../src/cluster/network-timing.ts';
 import { type TreeClient, treeClient } from '../../../src/lithos/tree/client.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import type { Network } from '../network.ts';
+import { clearTextEnv } from '../network.ts';
 import { node } from '../node.ts';
 import { childrenOf, preferSession } from '../proc.ts';
 import { follow, type Running, succeed } from '../running.ts';
@@ -58,7 +59,7 @@ export class Host {
   readonly api: AgentClient;
   readonly tree: TreeClient;
   /** For the daemons. */
-  readonly env: NodeJS.ProcessEnv = { PATH: process.env.PATH };
+  readonly env: NodeJS.ProcessEnv = { PATH: process.env.PATH, ...clearTextEnv };
   /** More words for the next start of the agent. */
   agentOptions: readonly string[] = [];
   protected readonly cluster: Common;

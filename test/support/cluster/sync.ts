@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { agentClient } from '../../../src/client/agent.ts';
 import type { NetworkKind } from '../../../src/cluster/network-timing.ts';
-import type { Network } from '../network.ts';
+import { clearTextEnv, type Network } from '../network.ts';
 import { networkFor } from '../timing.ts';
 import { stellwerk } from './host.ts';
 
@@ -94,7 +94,7 @@ export class SyncCluster {
       uid,
       gid: uid,
       cwd: this.dir,
-      env: { PATH: process.env.PATH, HOME: this.dir, ...env },
+      env: { PATH: process.env.PATH, HOME: this.dir, ...clearTextEnv, ...env },
     });
   }
 

@@ -81,7 +81,7 @@ describe.skipIf(cannotRun)('a vagga project of an ordinary user', () => {
   step('deploys the output of its build command, and no old output or other ignored file', async () => {
     write({ 'vagga.yaml': vaggaFile(''), 'stellwerk.yaml': `${manifest}build-command: build`, 'dist/old.js': '' });
     write({ 'page.txt': 'two' });
-    expect((await succeed(deploy())).output.match(/warning.*/g)).toEqual([
+    expect((await succeed(deploy('--yes'))).output.match(/warning.*/g)).toEqual([
       expect.stringContaining('static./files publishes source or private files: vagga.yaml.'),
     ]);
     expect(await cluster.entry.http('http://site.apps.test/')).toMatchObject({ status: 200, body: 'two' });

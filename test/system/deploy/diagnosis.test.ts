@@ -204,6 +204,9 @@ processes: {}
     await page.getByLabel('Input').fill('SELECT sum(id) -- pasted lines stay apart\nFROM orders;');
     await page.keyboard.press('Enter');
     await shows(section('Console'), '5000050000');
+    await page.getByLabel('Input').fill(`SELECT\n\tencode('a\tb', 'hex') || ':' ||\n\tlength('${'é'.repeat(5_000)}');`);
+    await page.keyboard.press('Enter');
+    await shows(section('Console'), '610962:5000');
     await press(page, 'Count connections again');
     await shows(section('Server'), '1 of 100');
     await inspect('database');

@@ -341,6 +341,23 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     expect(await set('VERSION', 'from-a-secret', 'done')).not.toContain('from-a-secret');
     await serves('from-a-secret');
     expect((await cluster.app('shop')).releases[0]).toMatchObject({ by: 'ben', note: 'secret VERSION (web UI)' });
+
+    // A correction during the deployment must not be shown as its success.
+    const form = page.getByRole('form', { name: 'Set a secret' });
+    await form.getByLabel('Name').fill('VERSION');
+    await form.getByLabel('Value').fill('typo');
+    await press(form, 'Set and apply');
+    await press(page.getByRole('dialog'), 'Set and apply');
+    await press(page, 'Hide');
+    await form.getByLabel('Value').fill('correct');
+    await press(form, 'Set and apply');
+    await inspect('refused-secret');
+    expect(await finish(page, 'failed')).toContain('Nothing was changed');
+    await shows(page.getByLabel('Your actions'), 'done');
+    expect(await form.getByLabel('Value').inputValue()).toBe('correct');
+    await confirm(form, 'Set and apply', 'done');
+    await serves('correct');
+
     expect(await set('EXIT', '7', 'failed')).toContain('The change of EXIT is withdrawn');
     expect(Object.keys((await cluster.entry.get<SecretsView>('/v1/apps/shop/secrets')).secrets)).toEqual(['VERSION']);
     await openTab(page, 'Releases');

@@ -106,25 +106,24 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     await succeed(cluster.as('ada', 'users list', []));
   });
 
-  step('reports a site that publishes a key, until the former release is purged', async () => {
+  step('publishes a key only with consent, and only until a release removes it', async () => {
     const problems = async () => (await cluster.run(['status', 'leak', '--app-only'])).output;
     const files = { 'index.html': 'site', '404.html': 'not here', id_rsa: 'key' };
     for (const [name, text] of Object.entries(files)) ensureText(cluster.at(`leak/${name}`), text);
     expect(await cluster.run(['deploy'], inFolder('leak'))).toMatchObject({ code: 1 });
-    // Without the manifest, only a key that is public already may be sent.
     ensureText(cluster.at('leak/stellwerk.yaml'), 'static: {/: .}\n');
-    await succeed(cluster.run(['deploy'], inFolder('leak')));
-    rmSync(cluster.at('leak/stellwerk.yaml'));
-    await succeed(cluster.run(['deploy'], inFolder('leak')));
-    await expect.poll(problems, { timeout: 60_000 }).toContain('leak publishes source or private files: /id_rsa');
-    rmSync(cluster.at('leak/id_rsa'));
-    expect((await succeed(cluster.run(['deploy'], inFolder('leak')))).output).toContain('for an hour');
+    expect(await cluster.run(['deploy'], inFolder('leak'))).toMatchObject({ code: 1 });
+    await succeed(cluster.run(['deploy', '--yes'], inFolder('leak')));
     expect(await page('leak', '/id_rsa')).toBe('key');
-    await expect.poll(problems, { timeout: 60_000 }).toContain('To end that now: stellwerk apps purge leak');
-    await succeed(cluster.run(['apps', 'purge', 'leak']));
+    rmSync(cluster.at('leak/stellwerk.yaml'));
+    expect(await cluster.run(['deploy'], inFolder('leak'))).toMatchObject({ code: 1 });
+    rmSync(cluster.at('leak/id_rsa'));
+    await succeed(cluster.run(['deploy'], inFolder('leak')));
     for (const host of cluster.hosts)
-      expect(await host.http('http://leak.apps.test/id_rsa')).toMatchObject({ status: 404, body: 'not here' });
-    await expect.poll(problems, { timeout: 60_000 }).not.toContain('private files');
+      await expect
+        .poll(() => host.http('http://leak.apps.test/id_rsa'), { timeout: 60_000 })
+        .toMatchObject({ status: 404, body: 'not here' });
+    expect(await problems()).not.toContain('private files');
     expect((await cluster.run(['logs', 'leak'])).output).toContain('stellwerk logs leak --requests');
     expect((await cluster.run(['logs', 'leek'])).output).toContain('there is no app "leek"; did you mean leak?');
     await succeed(cluster.run(['apps', 'remove', 'leak']));

@@ -45,7 +45,15 @@ export function staleDatabaseImages({ session: { app, options }, old, release, p
   return findings('error', 'database-image', unsent(text));
 }
 
-export function hiddenDatabaseUrls({ session: { app }, release: { processes, jobs, secrets } }: Candidate): Findings {
+/** An imported URL would make the new app migrate the old database, so the first such release needs consent. */
+export function hiddenDatabaseUrls({ session: { app }, release, old }: Candidate): Findings {
+  const before = old ? hiddenUrlTexts(app, old) : [];
+  return hiddenUrlTexts(app, release).flatMap((text) =>
+    findings(before.includes(text) ? 'warning' : 'doubt', 'database-url-hidden', text),
+  );
+}
+
+function hiddenUrlTexts(app: string, { processes, jobs, secrets }: Candidate['release']): readonly string[] {
   const references = Object.values({ ...processes, ...jobs })
     .flatMap((each) => ('database' in each ? [] : Object.entries(each.references ?? {})))
     .filter(([variable]) => Object.hasOwn(secrets, variable));
@@ -57,7 +65,7 @@ export function hiddenDatabaseUrls({ session: { app }, release: { processes, job
           `The secret ${variable} replaces the URL of ${name}. To use ${name}, run:  stellwerk secrets remove ${app} ${variable}`,
       ),
   );
-  return findings('warning', 'database-url-hidden', [...new Set(texts)]);
+  return [...new Set(texts)];
 }
 
 export function ambiguousLogins({ build }: Candidate): Findings {

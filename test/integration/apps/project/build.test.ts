@@ -3,7 +3,7 @@ import { chmodSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { projectAt, projectIn } from '../../../../src/apps/project/locate.ts';
-import { judgeUnbuiltSite } from '../../../../src/apps/project/unbuilt-site.ts';
+import { unbuiltSiteRefusal } from '../../../../src/apps/project/unbuilt-site.ts';
 import type { ImageConfig } from '../../../../src/oci/layout.ts';
 import { writeArchive } from '../../../apps/project/oci-archive.ts';
 import { build, folder, lithosImage, top, useProjectFolder, write } from '../../../apps/project/project-folder.ts';
@@ -277,26 +277,25 @@ describe('a front end with a build script', () => {
     write({ 'stellwerk.yaml': manifest });
     // As if no Dockerfile could be generated for it.
     const { content } = await build(manifest, [], [], { project: { ...projectAt(folder), kind: 'static' } });
-    return judgeUnbuiltSite({ ...projectAt(folder), sentAs: () => ({ kind: 'folder' }) }, content, async (folder) =>
-      folder === served ? [] : null,
-    );
+    const serving = served === undefined ? null : { static: { '/': served } };
+    return unbuiltSiteRefusal({ ...projectAt(folder), sentAs: () => ({ kind: 'folder' }) }, content, serving);
   }
 
-  it('is refused unless its folder is public already', async () => {
-    const refused = { refusal: expect.stringMatching(/would be public.*static: \{\/: dist\}/s) };
+  it('is refused, also if its folder is public already', async () => {
+    const refused = expect.stringMatching(/would be public.*static: \{\/: dist\}/s);
     expect(await judged('')).toEqual(refused);
     expect(await judged('', '/work/dist')).toEqual(refused);
     expect(await judged('', undefined, `\ufeff${scripts}`)).toEqual(refused);
     expect(await judged('', undefined, `${scripts},`)).toEqual(refused);
-    expect(await judged('', '/work')).toEqual({ warning: expect.stringContaining('is public, with its sources') });
+    expect(await judged('', '/work')).toMatch(/would (be public|publish).*static: \{\/: dist\}/s);
   });
 
   it('is refused if static leaves the folder at its address', async () => {
-    expect(await judged('static: {/assets: dist}')).toEqual({ refusal: expect.stringContaining('static: {/: dist}') });
+    expect(await judged('static: {/assets: dist}')).toContain('static: {/: dist}');
   });
 
   it('is accepted if static names what is served, or if the script is another one', async () => {
-    expect([await judged('static: {/: dist}'), await judged('static: {/: .}')]).toEqual([{}, {}]);
-    expect(await judged('', undefined, '{"scripts": {"lint": "build"}}')).toEqual({});
+    expect([await judged('static: {/: dist}'), await judged('static: {/: .}')]).toEqual([null, null]);
+    expect(await judged('', undefined, '{"scripts": {"lint": "build"}}')).toBeNull();
   });
 });
