@@ -21,6 +21,7 @@ import type {
   AppsState,
   ConnectionState,
   Filling,
+  FormerFiles,
   HostState,
   InstanceState,
   KeptAction,
@@ -146,7 +147,7 @@ const releaseProcess = record<ReleaseProcess>({
   after: optional(list(text)),
   aliases: optional(list(text)),
   once: flag,
-  keepsFiles: flag,
+  keepsFiles: optional(boolean),
   otherPorts: optional(list(number)),
   writableMounts: optional(list(text)),
   restart: optional(oneOf('on-failure')),
@@ -353,7 +354,16 @@ const instance = record<InstanceState>({
   interrupted: flag,
   shut_down: flag,
   hostname_stem: optional(text),
-  files: optional(record<KeptFiles>({ id: text, run: number, due: flag, leaving: optional(mark) })),
+  files: optional(
+    record<KeptFiles>({
+      id: text,
+      run: number,
+      from: optional(list(record<FormerFiles>({ process: text, id: text }))),
+      has_data: flag,
+      due: flag,
+      leaving: optional(mark),
+    }),
+  ),
   excused_ends: optional(number),
   kind: optional(oneOf('job', 'prepare', 'once', 'run')),
   process: text,
@@ -450,6 +460,9 @@ const volume = record<VolumeState>({
   ),
   ...formerHosts,
   gap: optional(forkRecord),
+  first_files: optional(
+    record<At<VolumeState, 'first_files'>>({ process: text, id: text, image: text, update: number }),
+  ),
   unstopped: optional(table(mark)),
   moving: optional(
     record<MoveState>({

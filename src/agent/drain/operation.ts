@@ -14,6 +14,7 @@ import { poll } from '../../client/poll.ts';
 import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import { overviewOf } from '../overview/client.ts';
 import { type Checkpoint, type Drain, drainOf, setDrained } from './context.ts';
+import { movable, refuseDiscards, withoutFiles } from './files.ts';
 import { type DrainInput, drainKind } from './model/api.ts';
 import { majorityWarnings } from './model/majority.ts';
 import {
@@ -48,13 +49,14 @@ const maxStoppedNames = 100;
 
 export const drainOperation: OperationKind<DrainInput, Checkpoint> = {
   name: drainKind,
-  read({ host, reason, stopRest = false, keepVolumes = false, deadlineMs }) {
+  read({ host, reason, stopRest = false, keepVolumes = false, discardFiles, deadlineMs }) {
     if (typeof host !== 'string' || !/^.{1,253}$/.test(host)) throw new Error('host: expected the name of a host');
     if (reason !== undefined && typeof reason !== 'string') throw new Error('reason: expected a text');
     if (typeof stopRest !== 'boolean' || typeof keepVolumes !== 'boolean')
       throw new Error('stopRest and keepVolumes: expected true or false');
     if (typeof deadlineMs !== 'number' || deadlineMs < 0) throw new Error('deadlineMs: expected milliseconds');
-    return { host, reason, stopRest, keepVolumes, deadlineMs };
+    if (discardFiles !== undefined && discardFiles !== true) throw new Error('discardFiles: expected true');
+    return { host, reason, stopRest, keepVolumes, ...(discardFiles && { discardFiles }), deadlineMs };
   },
   subject: ({ host }) => ({ host }),
   title: ({ host }) => `hosts drain ${host}`,
@@ -73,6 +75,7 @@ export const drainOperation: OperationKind<DrainInput, Checkpoint> = {
       // A new leader never marks the host, because somebody may have undrained it meanwhile.
       await context.step(`${input.host} gets no more work`, {});
       signal.throwIfAborted();
+      if (input.stopRest && !input.discardFiles) refuseDiscards(input.host, apps);
     }
     const host =
       saved === null ? await setDrained(cluster, { node: input.host, reason: input.reason }, warn) : input.host;
@@ -97,7 +100,7 @@ async function empty(drain: Drain, found: readonly AppView[]): Promise<number> {
   const stall = stallText(host, before, found);
   if (stall !== null) throw new PartlyDone(stall);
   const apps = (await awaitOperations(drain, found)) ? await allApps(cluster) : found;
-  let left = await (saved.stopped ? workOf(cluster, host, apps) : followMoves(drain, apps));
+  let left = await (saved.stopped ? workOf(cluster, host, apps) : followMoves(drain, await withoutFiles(drain, apps)));
   await requireNoOperation(drain, apps);
   const rest = drain.stopRest ? (left ?? []).filter(({ app }) => app !== null).map(({ name }) => name) : [];
   const stopped = [...new Set([...(saved.stopped ?? []), ...rest])];
@@ -145,7 +148,7 @@ async function followMoves(drain: Drain, before: readonly AppView[]): Promise<re
   const first = found ?? [];
   const { hasMoved, awaitedMs } = await moveVolumes(
     drain,
-    found === null || keepVolumes || saved.areMovesOver ? [] : before,
+    found === null || keepVolumes || saved.areMovesOver ? [] : movable(drain, before),
   );
   await drain.step('Waiting for the instances to leave', { areMovesOver: true, awaitedMs });
   let left: readonly Work[] | null = hasMoved ? first.map((work) => ({ ...work, stays: null })) : found;

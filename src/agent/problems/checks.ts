@@ -28,7 +28,7 @@ import { storageFindings } from './storage.ts';
 import { syncFindings } from './sync.ts';
 import { treeFindings } from './tree.ts';
 import { tunnelFindings } from './tunnels.ts';
-import { overflowFindings } from './written.ts';
+import { overflowFindings, splitDataFindings } from './written.ts';
 
 /** Checks of the node itself. */
 const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
@@ -39,6 +39,7 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   crowdingFindings,
   nameServerFindings,
   overflowFindings,
+  splitDataFindings,
   pathFindings,
   renderFindings,
   heldFindings,

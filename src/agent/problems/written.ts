@@ -1,4 +1,6 @@
-// A container has written so much outside its volumes that the tree has ended it.
+// Problems with the files that containers write outside their volumes.
+import { appsOf } from '../../apps/model/state.ts';
+import { groupBy } from '../../base/group-by.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
@@ -22,5 +24,19 @@ export function overflowFindings({ tree }: Pick<NodeFacts, 'tree'>): readonly Fi
       subject: name,
       message: `${name} ${what}`,
     };
+  });
+}
+
+export function splitDataFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
+  return appsOf(apps?.state ?? null).flatMap(({ name: app, instances }) => {
+    const writers = Object.values(instances).filter(
+      ({ files, leaving, replace }) => files?.has_data && !leaving && !replace,
+    );
+    return [...groupBy(writers, ({ process }) => process)].flatMap(([process, all]) => {
+      if (all.length < 2) return [];
+      const names = all.map(({ index, host }) => `${process}.${index} on ${host}`).sort();
+      const message = `${all.length} instances of ${app}/${process} have each written their own data: ${names.join(', ')}`;
+      return { ...declared('data-split', { app }), role: app, app, subject: `${app}/${process}`, message };
+    });
   });
 }

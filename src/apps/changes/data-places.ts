@@ -9,6 +9,8 @@ export interface DataPlaces {
   readonly volumes: readonly string[];
   /** The names of the volumes by mount point. Null: its container config is not available. */
   readonly mounts: ReadonlyMap<string, string> | null;
+  /** Those of `mounts` that have the whole volume. */
+  readonly wholeMounts?: ReadonlyMap<string, string>;
   readonly environ: ReadonlyMap<string, string>;
 }
 
@@ -29,9 +31,14 @@ export async function placesOf({ processes }: Release, images: ImageReader | nul
     const mounts = [...(config?.volumes ?? [])].flatMap(([path, volume]) =>
       volume.tag === 'Persistent' ? [[path, posix.basename(volume.value.path)] as const] : [],
     );
+    const isPart = (path: string): boolean => {
+      const volume = config?.volumes.get(path);
+      return volume?.tag === 'Persistent' && Boolean(volume.value.subpath);
+    };
     places.set(name, {
       volumes: program.volumes,
       mounts: config && new Map(mounts),
+      wholeMounts: new Map(mounts.filter(([path]) => !isPart(path))),
       environ: new Map(config?.environ ?? []),
     });
   }

@@ -55,8 +55,10 @@ export interface ProcessForecast {
   readonly missing: number;
   /** For a while or for good, none of its instances runs. */
   readonly isInterrupted: boolean;
+  /** It has no volume, so it could have more instances. */
+  readonly mayHaveSeveral: boolean;
   /** What keeps an instance from starting, or on a drained host from leaving. Null: nothing. */
-  readonly obstacle: 'majority' | 'volume' | 'placement' | null;
+  readonly obstacle: 'majority' | 'volume' | 'files' | 'placement' | null;
   /** By host, for `placement`. */
   readonly reasons: Readonly<Record<string, string>>;
 }

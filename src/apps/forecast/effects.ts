@@ -55,13 +55,23 @@ function processEffect(comparison: Comparison, app: AppState, process: string): 
   const stopsFirst = volumes.length > 0 || specOf(app, app.release)?.processes[process]?.update.order === 'stop-first';
   const isHindered = missing > 0 || left.some(([, each]) => each.host === host);
   const waitsForVolume = volumes.some((name) => later.volumes[name] === host);
-  const obstacle = waitsForVolume && hasLeader ? 'volume' : !hasLeader || lacksLease ? 'majority' : 'placement';
+  const hasFiles = Object.values(later.instances).some(
+    (each) =>
+      each.process === process &&
+      each.host === host &&
+      each.files?.has_data &&
+      !each.leaving &&
+      (event === 'drain' || wanted === 1),
+  );
+  const obstacle =
+    waitsForVolume && hasLeader ? 'volume' : !hasLeader || lacksLease ? 'majority' : hasFiles ? 'files' : 'placement';
   const { [host]: _, ...reasons } = unplaced;
   return {
     ...{ app: app.name, process, before: old.length, onHost, missing },
     hosts: left.map(([, each]) => each.host).sort(),
     startsOn: started.map(([, each]) => each.host).sort(),
     isInterrupted: left.length === started.length && (event === 'loss' || stopsFirst || left.length === 0),
+    mayHaveSeveral: volumes.length === 0,
     obstacle: isHindered ? obstacle : null,
     reasons: isHindered && obstacle === 'placement' ? reasons : {},
   };

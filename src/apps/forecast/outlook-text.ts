@@ -55,7 +55,17 @@ function processLines({ host, event, majority }: Outlook, process: ProcessForeca
     );
   }
   const head = outcomes.join('; ') || `keeps running with ${counted(hosts.length, 'instance')}`;
-  if (obstacle === null) return [head];
+  const isAlone = event === 'loss' && before === 1 && isInterrupted && startsOn.length > 0;
+  const gain =
+    'A second instance on another host would serve meanwhile. If the program keeps no sessions or files of its own, set instances: 2.';
+  if (obstacle === null) return isAlone && process.mayHaveSeveral ? [head, gain] : [head];
+  if (obstacle === 'files')
+    return [
+      `${head}, because it has written data outside its volumes`,
+      event === 'loss'
+        ? `It waits 10 minutes for ${host}, and then starts on another host without that data.`
+        : 'The drain asks whether it may discard that data.',
+    ];
   if (obstacle === 'volume') return [`${head}, because its volume is on ${host}`];
   if (obstacle === 'majority')
     return [

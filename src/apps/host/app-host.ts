@@ -20,6 +20,7 @@ import { Cleaner, type CleanerOptions } from './cleaner.ts';
 import { dueConfirmation } from './confirmation.ts';
 import { hasForgottenRun } from './containers.ts';
 import { affectedImages, withDamage } from './damaged-images.ts';
+import { DataWatch } from './data-watch.ts';
 import type { AppFacts } from './facts.ts';
 import { Feedback } from './feedback/feedback.ts';
 import { imageFacts } from './images.ts';
@@ -60,6 +61,7 @@ export class AppHost {
   readonly #measurements: Measurements;
   readonly #feedback: Feedback;
   readonly #cleaner: Cleaner;
+  readonly #data: DataWatch;
   readonly #volumes = new HostVolumes();
   readonly #routes = new RouteProgress();
   readonly #watched = new WatchedRequests();
@@ -78,6 +80,7 @@ export class AppHost {
     this.#measurements = new Measurements(options);
     this.#feedback = new Feedback(options.router);
     this.#cleaner = new Cleaner(options);
+    this.#data = new DataWatch(options.onChange);
   }
 
   /** Passes must not overlap. */
@@ -127,7 +130,9 @@ export class AppHost {
     const isKnown = status !== null && knowsInstances(state, status.containers);
     const observed = isKnown ? this.#instances.facts(locals, status, renderErrors, nowMs) : null;
     const affected = affectedImages(this.#options.sync());
-    const instances = observed && withDamage(observed, locals, status?.containers ?? [], affected, nowMs);
+    const containers = status?.containers ?? [];
+    const instances =
+      observed && withDamage(this.#data.complete(observed, locals, containers), locals, containers, affected, nowMs);
     const untold =
       instances && status && (await this.#instances.tellReadiness(instances, locals, status).catch(errorText));
     this.problems = [
@@ -174,6 +179,7 @@ export class AppHost {
   stop(): void {
     this.#instances.stop();
     this.#measurements.stop();
+    this.#data.stop();
   }
 
   #follow(data: JsonObject, hash: string, nowMs: number, settings: HostSettings): void {

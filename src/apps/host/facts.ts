@@ -193,6 +193,8 @@ export interface InstanceFacts {
   readonly damaged_image?: true;
   /** `files.run` of the instance, once its former run has ended. */
   readonly run?: number;
+  /** Whether its written files look like data. Absent: the state of the instance is right, or they are not known yet. */
+  readonly has_data?: boolean;
   readonly ends?: number;
   readonly last_end?: string;
   /** Of `last_end`, or of a `result` that is a failure. */

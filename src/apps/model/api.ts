@@ -10,7 +10,11 @@ import type { StandbyWish } from './standby.ts';
 import type { StandbyView } from './standby-view.ts';
 
 /** `button` of an action, without `role`, which is the name of the app. */
-export type AppAction = { readonly by?: string } & (
+export type AppAction = {
+  readonly by?: string;
+  /** Without it, an action is refused if it ends an instance that has data outside its volumes. */
+  readonly discardFiles?: true;
+} & (
   | (StageWishes &
       HistoryClaim & {
         readonly action: 'deploy' /** An ID of /releases/APP, or the number of a kept release. */;
@@ -51,8 +55,8 @@ export type AppAction = { readonly by?: string } & (
       readonly token?: string;
     }
   | { readonly action: 'scale'; readonly process: string; readonly instances: number | 'auto' }
-  /** With `fresh`, instances that keep their files are replaced too. */
-  | { readonly action: 'restart'; readonly process?: string; readonly fresh?: true }
+  /** With `fresh`, instances that keep their files are replaced too. Without `process`, databases keep running. */
+  | { readonly action: 'restart'; readonly process?: string; readonly host?: string; readonly fresh?: true }
   | { readonly action: 'pause'; readonly message?: string }
   | { readonly action: 'resume' }
   /**
@@ -401,6 +405,8 @@ export interface ProcessView {
   readonly once?: 'waiting' | 'running' | 'done' | 'disabled';
   /** Its app is stopped, so it wants no instances. */
   readonly stopped?: true;
+  /** It runs a database server, which a restart of the whole app leaves running. */
+  readonly isDatabase?: true;
   /** Set while `scale` overrides the manifest. */
   readonly scaled: { readonly by: string; readonly manifest: number | null } | null;
   /** Set if `instances` is a range. */
@@ -448,6 +454,8 @@ export interface InstanceView {
   readonly asleep?: number;
   /** A restart keeps the instance, and the files that it has written. */
   readonly keepsFiles?: true;
+  /** Its host has found what looks like data among these files, and nobody has given it up. */
+  readonly hasData?: true;
   /** Its host may still run it, but takes no commands. */
   readonly isAgentDown?: true;
   /** Why it is not ready. */
@@ -610,6 +618,8 @@ export interface PlanAnswer {
   readonly warnings: readonly string[];
   /** The processes whose instances it ends. Version 0.3.0 omits it. */
   readonly replaces?: readonly string[];
+  /** By instance: `kept` if a successor gets its written files, or the new volumes that get a part of them. */
+  readonly files?: Readonly<Record<string, 'kept' | readonly string[]>>;
   /** The app from which it takes each address. */
   readonly takes?: Readonly<Record<string, string>>;
   /** The targets of the ended connections that the warnings name. */

@@ -1,5 +1,5 @@
 // The words for a process that the commands and the web UI share.
-import type { AppView, ProcessUsage, ProcessView, ReleaseView, UsageView } from './api.ts';
+import type { AppView, AppView, ProcessUsage, ProcessView, ReleaseView, UsageView } from './api.ts';
 import type { Program } from './release.ts';
 import { isAppAsleep } from './sleep-view.ts';
 
@@ -63,3 +63,16 @@ export function releaseStateText(
 
 /** Follows the commit of a release whose files differ from it. */
 export const uncommittedText = 'with uncommitted changes';
+
+/** The lowest number of instances that `scale` can leave. */
+export function countAfter({ wanted, scaled, scaling }: ProcessView, count: number | 'auto'): number {
+  if (count !== 'auto') return count;
+  return scaled === null ? wanted : (scaling?.max ?? scaled.manifest ?? 1);
+}
+
+/** What a restart of the whole app leaves out. */
+export function keptDatabaseLines({ name: app, processes }: Pick<AppView, 'name' | 'processes'>): readonly string[] {
+  return processes.flatMap(({ name, isDatabase }) =>
+    isDatabase ? `The database ${name} keeps running. To restart it:  stellwerk restart ${app}/${name}` : [],
+  );
+}

@@ -280,8 +280,8 @@ export interface ReleaseProcess extends Program {
   readonly once?: true;
   /** If `port` answers in another protocol, the first of these that speaks HTTP takes its place. */
   readonly otherPorts?: readonly number[];
-  /** The files that an instance writes outside its volumes outlast a restart. */
-  readonly keepsFiles?: true;
+  /** The files that an instance writes outside its volumes outlast a restart. Absent: they do in the image mode. */
+  readonly keepsFiles?: boolean;
   /** The paths at which it may change files of the project. */
   readonly writableMounts?: readonly string[];
   /** An instance that exits with 0 is finished. Absent: every instance that ends is restarted. */

@@ -153,7 +153,7 @@ export interface AppState {
   readonly stopped?: number;
   /** Somebody has run `apps stop`. Unlike with `stopped`, the app keeps its `release`. */
   readonly halt?: NonNullable<AppView['stopped']> & { readonly token?: string };
-  /** During a halt, by name: the instances with `files`. They return to their hosts at the start. */
+  /** By name: the instances with `files` that a halt or the present update has ended. Their hosts keep the files. */
   readonly parked?: Table<InstanceState>;
   /** From `apps start` until its instances are ready. It `serves` once all hosts have applied `mark`. */
   readonly starting?: { readonly since: number; readonly mark?: Mark; readonly serves?: true };
@@ -357,11 +357,22 @@ export interface OneOffState {
 }
 
 /** Of an instance whose written files outlast a restart. */
+/** The files of an instance that has ended. */
+export interface FormerFiles {
+  /** Its name in lithos. */
+  readonly process: string;
+  readonly id: string;
+}
+
 export interface KeptFiles {
   /** Tells them from those of an earlier instance with its name. */
   readonly id: string;
   /** The number of restarts that were asked for. */
   readonly run: number;
+  /** Until it is ready: the instances whose files it takes over. The first one that has any counts. */
+  readonly from?: readonly FormerFiles[];
+  /** Its host has found what looks like data among them. */
+  readonly has_data?: true;
   /** It is to restart. */
   readonly due?: true;
   /** It restarts when all hosts have taken it out of their doors. */

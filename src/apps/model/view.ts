@@ -181,6 +181,7 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
         port,
         since,
         ...(instance.files && { keepsFiles: true as const }),
+        ...(instance.files?.has_data && !instance.replace && { hasData: true as const }),
         ...(instance.kind === 'run' &&
           !(instance.argv ?? instance.of ?? instance.leaving) && { attached: true as const }),
         ...(instance.by !== undefined && { by: instance.by }),
@@ -221,6 +222,7 @@ function processViews(
       ready: instances.filter(({ state }) => state === 'ready' || state === 'finished').length,
       ...(settings?.once && { once: settings.instances === 0 ? 'disabled' : oneOffState(app, name) }),
       ...(app.halt && { stopped: true }),
+      ...(settings?.database && settings.database.engine !== 'none' && { isDatabase: true }),
       scaled: scaled === undefined ? null : { by: scaled.by, manifest: scaled.manifest ?? null },
       ...(settings?.autoscale && { scaling: scalingView(app, name, settings.autoscale) }),
       door: app.doors[name] ?? null,

@@ -30,6 +30,7 @@ local ui = require 'stellwerk/apps/ui'
 local update = require 'stellwerk/apps/update'
 local volumes = require 'stellwerk/apps/volumes'
 local wanted = require 'stellwerk/apps/wanted'
+local written = require 'stellwerk/apps/written'
 local apps = {}
 
 --- Returns `{ schedule, actions }`. Buttons of other roles are ignored.
@@ -65,7 +66,10 @@ function apps.schedule(input)
       else
         autoscale.step(round, app)
         feedback.step(round, app)
-        repeat replace.step(round, app) until not update.step(round, app)
+        repeat
+          written.step(round, app)
+          replace.step(round, app)
+        until not update.step(round, app)
         restarts.step(round, app)
       end
       releases.prune(round, app)

@@ -78,6 +78,7 @@ import variables from './apps/variables.lua';
 import verdict from './apps/verdict.lua';
 import volumes from './apps/volumes.lua';
 import wanted from './apps/wanted.lua';
+import written from './apps/written.lua';
 import apps from './apps.lua';
 import included from './included.lua';
 
@@ -161,6 +162,7 @@ const steps = {
   verdict,
   volumes,
   wanted,
+  written,
 };
 
 /** The main.lua of a configuration without one. */

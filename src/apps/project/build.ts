@@ -14,12 +14,12 @@ import { appKeys } from './manifest/keys.ts';
 import { type Declared, has, hasOwnImage } from './manifest/manifest.ts';
 import { localImagePrefix } from './manifest/values.ts';
 import { originsToRecord, type SourceUse } from './origins.ts';
-import { borrowedVolumes, withImageVolumes } from './program/image-volumes.ts';
+import { type Borrowed, borrowedVolumes, withImageVolumes } from './program/image-volumes.ts';
 import type { ProgramInput } from './program/input.ts';
 import { refuseNewKeys } from './program/newer-keys.ts';
 import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
 import { withImageOptions } from './program/server-options.ts';
-import { inheritedVolumes, warnOfJob } from './program/sharing.ts';
+import { inheritedVolumes, withInheritedVolumes } from './program/sharing.ts';
 import { prepareTimeOf, runLimitsOf, startTimesOf } from './program/times.ts';
 import { type Routing, routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
@@ -162,6 +162,8 @@ async function addPrograms(
   const builtMain = main !== null && isChosen(main) ? main : null;
   const hasRouting = context.upgraded === undefined || (site === null && builtMain !== null);
   await openReadyImages([...chosen], sourceOf);
+  const withVolumes = (program: Declared, source: Source, borrowed: Borrowed): Declared =>
+    daemons.some(({ name }) => name === program.name) ? withImageVolumes(program, source, borrowed) : program;
   const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
     const inherits = main !== null && own !== main && !hasOwnImage(own) && !own.keys.command;
     const written = inherits ? inherit(own, main, heir) : own;
@@ -179,7 +181,7 @@ async function addPrograms(
     const source = await sourceOf(isLikeMain && context.project.kind === 'vagga' ? main : written);
     if (own.name !== 'run') uses.push({ program: own.name, source });
     const borrowed = await borrowedVolumes(written, daemons, sourceOf);
-    const declared = withImageOptions(context, withImageVolumes(written, source, borrowed), source);
+    const declared = withImageOptions(context, withVolumes(written, source, borrowed), source);
     for (const path of borrowed.keys())
       if (!declared.keys.volumes?.has(path) && !written.keys.mounts?.has(path) && !written.keys.tmpfs?.has(path))
         context.warn(`${own.name} does not get the volume at ${path}, because it may have several instances.`);
@@ -211,21 +213,21 @@ async function addPrograms(
   const processInputs: Input[] = [];
   for (const each of daemons.filter(isChosen))
     processInputs.push(await inputOf(each, 'process', settings.below('processes', each.name)));
-  const jobInputs: (readonly [Input, at: string])[] = [];
-  for (const job of manifest.jobs.filter(isChosen)) {
-    warnOfJob(context, job, main);
-    jobInputs.push([
-      await inputOf(job, 'job', isIdle(job) ? new Settings() : settings.below('jobs', job.name)),
-      job.at,
-    ]);
-  }
   const inherited =
     builtMain &&
     inheritedVolumes(
       context,
-      withImageVolumes(builtMain, await sourceOf(builtMain), await borrowedVolumes(builtMain, daemons, sourceOf)),
+      withVolumes(builtMain, await sourceOf(builtMain), await borrowedVolumes(builtMain, daemons, sourceOf)),
       await sourceOf(builtMain),
     );
+  const jobInputs: (readonly [Input, at: string])[] = [];
+  for (const job of manifest.jobs.filter(isChosen)) {
+    const declared = withInheritedVolumes(job, main, inherited ?? {});
+    jobInputs.push([
+      await inputOf(declared, 'job', isIdle(job) ? new Settings() : settings.below('jobs', job.name)),
+      job.at,
+    ]);
+  }
   const taskOf = (name: string, its: Declared['keys']): Promise<Input> =>
     inputOf({ name, keys: { ...its, ...inherited }, pathOf: () => name }, 'job', new Settings());
   // A job or `run` may be of another release than the running program, so these leave the tracked files alone.

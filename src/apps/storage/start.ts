@@ -7,7 +7,7 @@ import { startReplication } from './replication/start.ts';
 import { listVolumes, volumeRoutes } from './routes.ts';
 import { hostShutdown } from './shutdown/shell.ts';
 import { copySnapshot, type TarStreamOptions, tarStreams } from './tar/streams.ts';
-import { writtenRoutes } from './written-routes.ts';
+import { discardedTar, writtenRoutes } from './written-routes.ts';
 
 export type Storage = ReturnType<typeof startStorage>;
 
@@ -19,7 +19,14 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
   const replication = startReplication(context);
   const backups = startBackups(context);
   const shutdown = hostShutdown(context, replication);
-  const transfers: TarStreamOptions = { peers, keys, connector, keeper, audit: (entry) => audit.note(entry) };
+  const transfers: TarStreamOptions = {
+    peers,
+    keys,
+    connector,
+    keeper,
+    discardedTar: (app, id) => discardedTar(context, app, id),
+    audit: (entry) => audit.note(entry),
+  };
   const tar = tarStreams(transfers);
   const listing = { peers, http, state: host.state, isDrained: host.isDrained, keeper, kept: replication.list };
   return {

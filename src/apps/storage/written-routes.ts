@@ -3,112 +3,150 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Readable } from 'node:stream';
+import { workOn } from '../../base/at-once.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { canHoldOverlay } from '../../lithos/written/disk.ts';
-import { keptFoldersOf, leafOf, upperOf } from '../../lithos/written/places.ts';
+import { formerFolder, keptFoldersOf, leafOf, unusedMarkOf, upperOf } from '../../lithos/written/places.ts';
 import { askHosts, valueOrReason } from '../../verwalter/ask-hosts.ts';
 import { parseInstance, sandboxOf } from '../model/names.ts';
-import { type AppState, appsOf, containerName, specOf } from '../model/state.ts';
+import { type AppState, containerName, specOf } from '../model/state.ts';
 import type { StorageContext } from './context.ts';
 import { writtenRootIn } from './disk-routes.ts';
-import { dataFolders, type WrittenData, type WrittenFile, type WrittenView } from './model/written.ts';
-import { start } from './pool/programs.ts';
+import {
+  type DataFolder,
+  type DiscardedFiles,
+  dataFolders,
+  type WrittenData,
+  type WrittenView,
+} from './model/written.ts';
+import { listMs, listWritten, mostListedBytes, writtenTar } from './written-files.ts';
 
 const peerPath = '/v1/peer/written';
-/** Commands wait for the answer, so a large folder is read only in part. */
-const listMs = 2_000;
-/** For each host. */
-const mostDiscarded = 6;
-const mostListedBytes = 4 * 2 ** 20;
-/** These have no data, and could use up the limits. */
-const manyFiles = String.raw`.*/upper/\(.*/\)?\(node_modules\|site-packages\|vendor\|\.?cache\|tmp\)`;
-
-/** find(1) follows no link, even if the program replaces a folder meanwhile. */
-async function filesIn(folder: string): Promise<readonly WrittenFile[]> {
-  const { child } = start([
-    'find',
-    folder,
-    '-xdev',
-    '-regex',
-    manyFiles,
-    '-prune',
-    '-o',
-    '-type',
-    'f',
-    '-printf',
-    '%b %T@ %s /%P\\0',
-  ]);
-  const sinceMs = statSync(folder, { throwIfNoEntry: false })?.birthtimeMs ?? 0;
-  const timer = setTimeout(() => child.kill(), listMs);
-  let text = '';
-  for await (const chunk of (child.stdout as Readable).setEncoding('utf8')) {
-    text += chunk;
-    if (text.length > mostListedBytes) break;
-  }
-  clearTimeout(timer);
-  child.kill();
-  return text
-    .split('\0')
-    .slice(0, -1)
-    .flatMap((entry) => {
-      const [, blocks, seconds, bytes, path] = /^([1-9]\d*) (\S+) (\d+) (.+)$/s.exec(entry) ?? [];
-      // A file of the image that has only a new owner or mode keeps its time, and takes at most a block for its marks.
-      const isOfImage = Number(blocks) <= 8 && Number(seconds) * 1000 < sinceMs;
-      return path === undefined || isOfImage ? [] : { path, bytes: Number(bytes) };
-    });
-}
+const searchesAtOnce = 6;
 
 type HostAnswer = Required<Pick<WrittenView, 'instances' | 'discarded'>> & Pick<WrittenView, 'cannotKeep'>;
 
-export function writtenRoutes({ cluster: peers, http, state, tree, sync }: StorageContext): readonly Route[] {
-  const appNamed = (name: unknown): AppState | undefined => appsOf(state()).find((app) => app.name === name);
-  const servingOf = ({ instances }: AppState) =>
-    Object.entries(instances).filter(([, each]) => !each.kind && !each.leaving);
+function appNamed({ state }: StorageContext, name: unknown): AppState | undefined {
+  return Object.values(state()?.apps ?? {}).find((app) => app.name === name);
+}
+
+function servingOf({ instances }: AppState) {
+  return Object.entries(instances).filter(([, each]) => !each.kind && !each.leaving);
+}
+
+/** The kept folders that no container has or is about to get, the newest first. Nothing changes them any more. */
+function discardedFolders(
+  { sync }: StorageContext,
+  app: AppState,
+  containers: readonly ContainerStatus[],
+): readonly string[] {
+  const [root, sandbox] = [writtenRootIn(sync), sandboxOf(app.name)];
+  if (root === null) return [];
+  const used = [...Object.entries(app.parked ?? {}), ...Object.entries(app.instances)]
+    .flatMap(([process, { files }]) => (files ? [{ process, id: files.id }, ...(files.from ?? [])] : []))
+    .map((each) => formerFolder(root, sandbox, each));
+  return keptFoldersOf(root, sandbox).filter(
+    (folder) => !used.includes(folder) && !containers.some(({ written }) => written?.folder === upperOf(folder)),
+  );
+}
+
+/** `web-r7-2-ID`. Instances that started together differ in their names. */
+function idOf(folder: string): string {
+  return basename(folder).replace(/\.0@kept/, '');
+}
+
+/** The tar stream of what a former instance of the app has left on this host. */
+export async function discardedTar(context: StorageContext, name: string, id: string): Promise<Readable> {
+  const [app, { containers }] = [appNamed(context, name), await context.tree.client().status()];
+  const folder = app && discardedFolders(context, app, containers).find((each) => idOf(each) === id);
+  if (folder === undefined) throw new Error(`${name} has no discarded files ${id}; see stellwerk apps files ${name}`);
+  return writtenTar(upperOf(folder));
+}
+
+export function writtenRoutes(context: StorageContext): readonly Route[] {
+  const { cluster: peers, http, state, tree, sync } = context;
+  /** By app and folder. Each deployment leaves one for a week, so they are searched only once. */
+  const searched = new Map<string, ReadonlyMap<string, readonly DataFolder[]>>();
 
   /** `container` has the form `app@shop/web-r7-2.0`. */
-  async function dataIn(
-    app: AppState,
-    container: string,
-    folder: string,
-    isKept: boolean,
-  ): Promise<readonly WrittenData[]> {
-    const { process, release, index } = parseInstance(container.replace(/^.*\/|\.\d+$/g, '')) ?? {};
-    if (process === undefined) return [];
+  async function dataIn(app: AppState, container: string, upper: string, known?: readonly DataFolder[]) {
+    const { process, release = 0, index } = parseInstance(container.replace(/^.*\/|\.\d+$/g, '')) ?? {};
+    if (process === undefined) return null;
     const mounts = (specOf(app, release) ?? specOf(app, app.release))?.processes[process]?.writableMounts;
-    const folders = dataFolders(await filesIn(folder), mounts);
-    return folders.length === 0
-      ? []
-      : [{ process, name: `${process}.${index}`, host: peers.self.hostname, isKept, folders }];
+    const folders = known ?? dataFolders((await listWritten(upper)).files, mounts);
+    return { release, data: { process, name: `${process}.${index}`, host: peers.self.hostname, folders } };
+  }
+
+  async function discardedOf(
+    app: AppState,
+    containers: readonly ContainerStatus[],
+  ): Promise<readonly DiscardedFiles[]> {
+    const [found, results] = [[] as DiscardedFiles[], new Map<string, readonly DataFolder[]>()];
+    const endMs = performance.now() + listMs / 2;
+    await workOn(discardedFolders(context, app, containers), searchesAtOnce, async (folder) => {
+      const [known, isLate] = [searched.get(app.name)?.get(folder), performance.now() > endMs];
+      const one = await dataIn(
+        app,
+        leafOf(basename(folder)) ?? '',
+        upperOf(folder),
+        known ?? (isLate ? [] : undefined),
+      );
+      if (one === null) return;
+      // The next request searches the rest.
+      if (known || !isLate) results.set(folder, one.data.folders);
+      const discardedAt = Math.round(statSync(unusedMarkOf(folder), { throwIfNoEntry: false })?.mtimeMs ?? Date.now());
+      found.push({
+        ...one.data,
+        isKept: true,
+        id: idOf(folder),
+        folder: upperOf(folder),
+        release: one.release,
+        discardedAt,
+      });
+    });
+    searched.set(app.name, results);
+    return found;
   }
 
   async function own(app: AppState, withDiscarded: boolean): Promise<HostAnswer> {
     const { containers } = await tree.client().status();
     const serving = servingOf(app).map(([name]) => containerName(app.name, name));
-    const present = containers.map(({ name, written }) =>
-      written && serving.includes(name) ? dataIn(app, name, written.folder, written.isKept) : [],
-    );
+    const present = containers.map(async ({ name, written }): Promise<readonly WrittenData[]> => {
+      const one = written && serving.includes(name) ? await dataIn(app, name, written.folder) : null;
+      return one?.data.folders.length ? [{ ...one.data, isKept: written?.isKept === true }] : [];
+    });
     const root = writtenRootIn(sync);
-    const former = (root === null || !withDiscarded ? [] : keptFoldersOf(root, sandboxOf(app.name)))
-      .map((folder) => ({ leaf: leafOf(basename(folder)) ?? '', folder: upperOf(folder) }))
-      .filter(({ folder }) => !containers.some(({ written }) => written?.folder === folder))
-      .slice(0, mostDiscarded)
-      .map(async ({ leaf, folder }) => (await dataIn(app, leaf, folder, true)).map((each) => ({ ...each, folder })));
-    const [instances, discarded] = [(await Promise.all(present)).flat(), (await Promise.all(former)).flat()];
+    const parked = Object.entries(root === null ? {} : (app.parked ?? {})).map(async ([process, { files, host }]) => {
+      const isHere = app.halt && files && host === peers.self.hostname && !app.instances[process];
+      const folder = isHere && formerFolder(root ?? '', sandboxOf(app.name), { process, id: files.id });
+      const one = folder ? await dataIn(app, process, upperOf(folder)) : null;
+      return one?.data.folders.length ? [{ ...one.data, isKept: true }] : [];
+    });
+    const [instances, discarded] = await Promise.all([
+      Promise.all([...present, ...parked]),
+      withDiscarded ? discardedOf(app, containers) : [],
+    ]);
     const shouldKeep = servingOf(app).some(
       ([instance, { files }]) => files && containers.some(({ name }) => name === containerName(app.name, instance)),
     );
     const isInMemory = shouldKeep && root !== null && existsSync(root) && !canHoldOverlay(root);
-    return { instances, discarded, ...(isInMemory && { cannotKeep: [peers.self.hostname] }) };
+    return { instances: instances.flat(), discarded, ...(isInMemory && { cannotKeep: [peers.self.hostname] }) };
   }
 
   async function all({ params, query }: HttpRequest): Promise<HttpReply> {
-    const app = appNamed(params.app);
+    const app = appNamed(context, params.app);
     if (app === undefined) return problem(404, `there is no app ${params.app}`);
-    const writers = servingOf(app).flatMap(([, each]) =>
-      specOf(app, each.release)?.processes[each.process]?.imageMode ? each : [],
-    );
+    const writers = [
+      ...servingOf(app).map(([, each]) => each),
+      ...Object.values(app.halt ? (app.parked ?? {}) : {}),
+    ].filter((each) => specOf(app, each.release)?.processes[each.process]?.imageMode);
+    const mayHaveWritten =
+      app.release === undefined ||
+      query.get('discarded') === 'all' ||
+      Object.values(app.specs).some(({ processes }) => Object.values(processes).some(({ imageMode }) => imageMode));
     // Former instances may have run on any host.
-    const withDiscarded = query.has('discarded') && writers.some(({ files }) => files);
+    const withDiscarded = query.has('discarded') && mayHaveWritten;
     const hosts = withDiscarded ? Object.keys(state()?.hosts ?? {}) : [...new Set(writers.map(({ host }) => host))];
     const path = `${peerPath}?app=${app.name}${withDiscarded ? '&discarded' : ''}`;
     const replies = await askHosts(peers, hosts.sort(), {
@@ -119,14 +157,21 @@ export function writtenRoutes({ cluster: peers, http, state, tree, sync }: Stora
     });
     const answers = replies.map((reply) => [reply.host, valueOrReason(reply)] as const);
     const found = answers.flatMap(([, answer]) => (typeof answer === 'string' ? [] : answer));
+    const silent = Object.fromEntries(
+      answers.flatMap(([host, answer]) => (typeof answer === 'string' ? [[host, answer]] : [])),
+    );
+    const unlisted = writers
+      .filter(({ host, files }) => files?.has_data && Object.hasOwn(silent, host))
+      .map(({ process, index, host }) => ({ process, name: `${process}.${index}`, host, isKept: false, folders: [] }));
     const cannotKeep = found.flatMap((answer) => answer.cannotKeep ?? []);
+    const discarded = found.flatMap((answer) => answer.discarded).sort((a, b) => b.discardedAt - a.discardedAt);
     const view: WrittenView = {
-      instances: found.flatMap(({ instances }) => instances),
-      ...(withDiscarded && { discarded: found.flatMap(({ discarded }) => discarded) }),
+      instances: [...found.flatMap(({ instances }) => instances), ...unlisted],
+      ...(withDiscarded && {
+        discarded: discarded.filter(({ folders }) => folders.length > 0 || query.get('discarded') === 'all'),
+      }),
       ...(cannotKeep.length > 0 && { cannotKeep }),
-      silent: Object.fromEntries(
-        answers.flatMap(([host, answer]) => (typeof answer === 'string' ? [[host, answer]] : [])),
-      ),
+      silent,
     };
     return json(view);
   }
@@ -136,7 +181,7 @@ export function writtenRoutes({ cluster: peers, http, state, tree, sync }: Stora
       method: 'GET',
       path: '/v1/apps/:app/written',
       access: 'read',
-      summary: 'folders outside the volumes in which instances have written what looks like data; ?discarded',
+      summary: 'folders outside the volumes in which instances have written what looks like data; ?discarded[=all]',
       handle: all,
     },
     {
@@ -145,7 +190,7 @@ export function writtenRoutes({ cluster: peers, http, state, tree, sync }: Stora
       access: 'cluster',
       summary: 'the same of this host, for other agents; ?app=NAME',
       async handle({ query }) {
-        const app = appNamed(query.get('app'));
+        const app = appNamed(context, query.get('app'));
         return json(app === undefined ? { instances: [], discarded: [] } : await own(app, query.has('discarded')));
       },
     },

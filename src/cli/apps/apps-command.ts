@@ -7,6 +7,7 @@ import { noun } from '../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { exitStatus, pauseCommand, removeCommand, resumeCommand, topCommand } from './commands.ts';
+import { filesCommand } from './files.ts';
 import { forwardCommand } from './forward/command.ts';
 import { lockCommand, unlockCommand } from './lock.ts';
 import { outdatedCommand } from './outdated/command.ts';
@@ -18,7 +19,16 @@ import { variablesCommand } from './variables.ts';
 export function appsCommand(): Command {
   const verbs = [
     ...[listCommand, topCommand, variablesCommand, outdatedCommand, stopCommand, startCommand],
-    ...[pauseCommand, resumeCommand, lockCommand, unlockCommand, purgeCommand, forwardCommand, removeCommand],
+    ...[
+      pauseCommand,
+      resumeCommand,
+      lockCommand,
+      unlockCommand,
+      purgeCommand,
+      forwardCommand,
+      filesCommand,
+      removeCommand,
+    ],
   ].map((make) => make());
   return withNotes(noun('apps', 'List, inspect, stop and remove apps', verbs), {
     text: ['The first "stellwerk deploy" creates an app.'],

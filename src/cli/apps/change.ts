@@ -4,10 +4,11 @@ import { overviewOf } from '../../agent/overview/client.ts';
 import { isKind } from '../../agent/problems/kinds/all.ts';
 import { appNamed, appsView, appView, sendAction, usageOf } from '../../apps/deployment/cluster/requests.ts';
 import { lateLines, spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
+import { lostByShrinking, writtenOf } from '../../apps/deployment/cluster/written.ts';
 import { KillWatch } from '../../apps/deployment/start/kill-watch.ts';
 import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
 import { shortfallLines } from '../../apps/model/process-notes.ts';
-import { readyText } from '../../apps/model/process-text.ts';
+import { countAfter, keptDatabaseLines, readyText } from '../../apps/model/process-text.ts';
 import { hasSettled, isAmong, isStuck, oldInstances, unstopped } from '../../apps/model/progress.ts';
 import { mayRun } from '../../apps/model/sighting.ts';
 import { placesOf } from '../../apps/storage/model/writers.ts';
@@ -21,22 +22,31 @@ import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { confirmLoss, listedVolumes, removalLoss } from './data-loss.ts';
 import { knownState } from './lost-volumes.ts';
-import { confirmRestart } from './restart-losses.ts';
+import { confirmDiscard, confirmRestart } from './restart-losses.ts';
 import { placeText } from './status-text.ts';
+
+export interface ScaleOptions extends WaitOptions {
+  readonly yes: boolean;
+}
 
 export async function scale(
   session: Session,
   app: string,
   counts: ReadonlyMap<string, number | 'auto'>,
-  { deadline }: WaitOptions,
+  { deadline, yes }: ScaleOptions,
 ): Promise<number> {
   const before = appNamed(await appsView(session.cluster, app), app);
   for (const name of counts.keys()) processNamed(before, name);
+  const numbers = new Map([...counts].map(([name, count]) => [name, countAfter(processNamed(before, name), count)]));
+  const shrinks = before.processes.some(({ name, wanted }) => wanted > (numbers.get(name) ?? wanted));
+  const lost = shrinks ? lostByShrinking(before, (await writtenOf(session.cluster, app)).instances, numbers) : [];
+  await confirmDiscard(app, lost, { action: 'If that instance ends, the change', question: 'Scale anyway?', yes });
   const names: string[] = [];
   let revision = 0;
   for (const [name, instances] of counts) {
     try {
-      const send = () => sendAction(session.cluster, app, { action: 'scale', process: name, instances });
+      const send = () =>
+        sendAction(session.cluster, app, { action: 'scale', process: name, instances, discardFiles: true });
       ({ revision } = await (name === [...counts.keys()].at(-1) ? send() : inSteps(partlyDoneText, send)));
       names.push(name);
     } catch (error) {
@@ -64,20 +74,24 @@ export async function restart(
   name: string | undefined,
   { deadline, fresh, yes }: RestartWish,
 ): Promise<number> {
-  const processes = name === undefined ? before.processes : [processNamed(before, name)];
+  const processes =
+    name === undefined ? before.processes.filter(({ isDatabase }) => !isDatabase) : [processNamed(before, name)];
   const app = before.name;
-  if (processes.length === 0) throw new Error(`${app} has no processes`);
+  const kept = name === undefined ? keptDatabaseLines(before) : [];
+  if (processes.length === 0)
+    throw new Error([`${app} has no ${kept.length > 0 ? 'other ' : ''}processes`, ...kept].join('\n'));
+  tell(...kept);
   const old = processes.flatMap(({ instances }) => instances);
   await confirmRestart(
     session.cluster,
     app,
-    (each) => each.process === (name ?? each.process) && (fresh || !each.isKept),
+    (each) => processes.some(({ name }) => name === each.process) && (fresh || !each.isKept),
     yes,
   );
   const { revision } = await sendAction(session.cluster, app, {
     action: 'restart',
     ...(name === undefined ? {} : { process: name }),
-    ...(fresh && { fresh }),
+    ...(fresh && { fresh, discardFiles: true }),
   });
   const isOld = isAmong(old);
   return settle(session, { app, revision, names: processes.map((each) => each.name), deadline, isOld });
@@ -116,8 +130,10 @@ export async function remove(
   const before = await appView(cluster, app);
   if (volumes && !yes)
     await confirmLoss(removalLoss(app, await listedVolumes(cluster, app), before), 'Delete the data?');
+  const lost = before === null ? [] : (await writtenOf(cluster, app)).instances;
+  await confirmDiscard(app, lost, { action: 'The removal', question: 'Remove anyway?', yes });
   const state = await knownState(cluster);
-  await sendAction(cluster, app, { action: 'remove', volumes });
+  await sendAction(cluster, app, { action: 'remove', volumes, discardFiles: true });
   const look = (): Promise<AppView | null> => appView(cluster, app);
   // A removed app reappears while its volumes are deleted.
   if (before === null && volumes) await poll(clockOf(cluster), 3_000, look, (view) => view !== null);
@@ -144,6 +160,9 @@ export async function remove(
       (host) => `  It may still run on ${host}, because only the agent there or the end of a lease stops it.`,
     ),
     ...kept.map(({ name, host }) => `  The volume "${name}" stays on ${host}.`),
+    ...(lost.some(({ isKept }) => isKept)
+      ? [`For a week, you can fetch its written files:  stellwerk apps files ${app}`]
+      : []),
     ...(kept.length === 0 ? [] : [`To delete the data:  stellwerk apps remove ${app} --volumes`]),
   );
   return running.length === 0 ? exits.fine : exits.partly;

@@ -5,11 +5,11 @@ import { type CommandNotes, withNotes } from '../../base/command-notes.ts';
 import { attempt, exits } from '../../client/exits.ts';
 import { plainText } from '../../terminal/plain.ts';
 import { nameOf } from '../program/noun.ts';
-import { type RemoteOptions, type WaitOptions, withRemoteOptions, withWaiting } from '../remote/options.ts';
+import { type RemoteOptions, withRemoteOptions, withWaiting } from '../remote/options.ts';
 import { inSession, onCluster, type Session } from '../remote/session.ts';
 import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
-import { type RemoveOptions, remove, scale, setPause } from './change.ts';
+import { type RemoveOptions, remove, type ScaleOptions, scale, setPause } from './change.ts';
 import type { RollbackOptions } from './deploy/rollback.ts';
 import { type MoveOptions, move } from './move.ts';
 import { type StageOptions, withStage } from './stage-option.ts';
@@ -37,7 +37,8 @@ export function scaleCommand(): Command {
     forApp('stellwerk scale', 'Change the number of instances, and wait until they are ready'),
   )
     .argument('[PROCESS=N...]', 'the new numbers; auto returns to stellwerk.yaml')
-    .action((first: string | undefined, rest: readonly string[], options: WaitOptions) =>
+    .option('-y, --yes', 'do not ask before files that look like data are discarded', false)
+    .action((first: string | undefined, rest: readonly string[], options: ScaleOptions) =>
       attempt('scale', async () => {
         const [named, words] = first?.includes('=') ? [undefined, [first, ...rest]] : [first, rest];
         const counts = countsOf(words);
@@ -171,7 +172,7 @@ export function removeCommand(): Command {
         'also delete the data in its volumes; "stellwerk volumes list" shows if that can be undone',
         false,
       )
-      .option('-y, --yes', 'do not ask before volumes are deleted', false),
+      .option('-y, --yes', 'do not ask before volumes are deleted, or files that look like data are discarded', false),
   ).action((app: string | undefined, options: RemoveOptions & StageOptions, self: Command) => {
     if (app === undefined && (options.stage ?? production) === production)
       self.error("error: missing required argument 'app'");

@@ -4,7 +4,16 @@ import type { Cluster } from '../../client/cluster.ts';
 import { confirm } from '../../terminal/ask.ts';
 import { warn } from '../../terminal/tell.ts';
 
-/** Warns of the data that a restart discards. Rejects if the user then declines. */
+/** Warns of the data that an action discards, and rejects without consent. `action` is the subject of a sentence. */
+export async function confirmDiscard(
+  app: string,
+  lost: readonly WrittenData[],
+  { action, question, yes }: { readonly action: string; readonly question: string; readonly yes: boolean },
+): Promise<void> {
+  warn(...lossWarnings(app, lost, action));
+  if (lost.length > 0 && !yes) await confirm(question);
+}
+
 export async function confirmRestart(
   cluster: Pick<Cluster, 'get'>,
   app: string,
@@ -12,6 +21,5 @@ export async function confirmRestart(
   yes: boolean,
 ): Promise<void> {
   const lost = (await writtenOf(cluster, app)).instances.filter(isLost);
-  warn(...lossWarnings(app, lost, 'The restart'));
-  if (lost.length > 0 && !yes) await confirm('Restart anyway?');
+  await confirmDiscard(app, lost, { action: 'The restart', question: 'Restart anyway?', yes });
 }

@@ -3,13 +3,14 @@ import { resolveInView } from '../../config/view.ts';
 import type { WordedMount } from '../../native/spec-words.ts';
 import type { DesiredInstance, OwnVolume, VolumeUse } from '../instance/desired.ts';
 import { hasContentBesides, pointsBelow, sourcesOf } from '../volumes/contents.ts';
+import { formerFolder, writtenRootOf } from '../written/places.ts';
 import type { ContainerConfig } from './container.ts';
 import type { Identity } from './identity.ts';
 import { imageView, pathInImage } from './mount-points.ts';
 import type { MountPlan } from './mounts.ts';
 import { appPattern, patternOf } from './pattern.ts';
 import type { ProcessConfig } from './process.ts';
-import type { SandboxConfig } from './sandbox.ts';
+import { imageNameProblem, type SandboxConfig } from './sandbox.ts';
 
 export interface VolumeUser {
   readonly sandboxName: string;
@@ -40,6 +41,16 @@ export function ownVolumes(user: VolumeUser, plan: MountPlan): Pick<DesiredInsta
       plan,
       binds.filter(({ source }) => source === path),
     );
+    const [filling, target] = [process.fillVolumes?.get(name), binds.find(({ source }) => source === path)?.target];
+    const former = filling &&
+      target !== undefined &&
+      patternOf(sandboxName) === appPattern &&
+      imageNameProblem(filling.image, sandbox.imageDirLevels) === null && {
+        folder: formerFolder(writtenRootOf(sandbox), sandboxName, filling),
+        imageDir: sandbox.imageDir,
+        image: filling.image,
+        path: pathInImage(user.imageRoot, target),
+      };
     const parts = binds
       .filter((bind) => bind.source.startsWith(`${path}/`) && subpathOf(container, bind) !== '')
       .map((bind) => ({ subpath: bind.source.slice(path.length + 1), use: useOf(user, plan, bind) }));
@@ -49,7 +60,7 @@ export function ownVolumes(user: VolumeUser, plan: MountPlan): Pick<DesiredInsta
       isExclusive: exclusiveVolumes ?? patternOf(sandboxName) === appPattern,
       expected: process.volumes.get(name) ?? null,
       ...(shared && { sharing: { config: process.config, with: shared.with, isGuest, keepsOwner: shared.keepsOwner } }),
-      ...(use && { use }),
+      ...(use && { use: { ...use, ...(former && { former }) } }),
       ...(parts.length > 0 && { parts }),
     };
   });

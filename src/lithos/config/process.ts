@@ -61,8 +61,14 @@ const secretFile = record('a secret file', {
 
 export type SecretFile = ValueOf<typeof secretFile>;
 
+const filesId = matching(/^\w{1,64}$/, 'a word of up to 64 letters and digits');
+/** The kept files of another entry of the sandbox, whose instance has ended. */
+const formerKeys = { process: required(configName), id: required(filesId) };
+
 const keepFiles = record('kept files', {
-  id: required(matching(/^\w{1,64}$/, 'a word of up to 64 letters and digits')),
+  id: required(filesId),
+  // An instance that has no files yet takes over the first of these that exists.
+  from: optional(list(record('former files', formerKeys)), []),
   // Another number restarts the instance.
   run: optional(integer({ min: 0, max: Number.MAX_SAFE_INTEGER }, 'a count'), 0),
 });
@@ -98,6 +104,11 @@ export const processSchema = record('process config', {
   aliases: optional(mapping(configName, list(alias)), new Map<string, readonly string[]>()),
   'hostname-stem': optional(nullable(configName), null),
   'keep-files': optional(nullable(keepFiles), null),
+  // By the name of a volume. A new one starts with what that instance had at the mount point.
+  'fill-volumes': optional(
+    nullable(mapping(text, record('former files', { ...formerKeys, image: required(text) }))),
+    null,
+  ),
   restart: optional(oneOf(['always', 'on-failure']), 'always'),
   volumes: optional(mapping(text, volumeIdentity), new Map<string, ValueOf<typeof volumeIdentity>>()),
 });

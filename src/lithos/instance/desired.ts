@@ -96,12 +96,24 @@ export interface VolumeSharing {
   readonly keepsOwner: boolean;
 }
 
+/** The root of a container that has ended. */
+export interface FormerRoot {
+  /** With its written files. */
+  readonly folder: string;
+  readonly imageDir: string;
+  readonly image: string;
+  /** Of the volume, in that root. */
+  readonly path: string;
+}
+
 /** What the preparation of a volume needs to know about a container. */
 export interface VolumeUse extends NextUser {
   /** The image's folder at the mount point, as a path of the host. */
   readonly source: string | null;
   /** The same folder in the base of a layer, if both have it. */
   readonly base?: string;
+  /** Written files that take the place of `source`. */
+  readonly former?: FormerRoot;
   /** The mount points in `source`, relative to it. */
   readonly points?: readonly string[];
   /** Those of `points` whose content is not copied. */
@@ -168,7 +180,12 @@ export interface DesiredInstance {
   readonly network?: NetworkWish;
   readonly volumes?: readonly OwnVolume[];
   /** Present if its written files may lie on the disk. src/lithos/written/places.ts describes the paths. */
-  readonly written?: { readonly root: string; readonly stem: string; readonly kept?: string };
+  readonly written?: {
+    readonly root: string;
+    readonly stem: string;
+    readonly kept?: string;
+    readonly formers?: readonly string[];
+  };
   /** `keep-files.run` of its process config. */
   readonly run?: number;
   /** Present for a Job: the file that prevents a second start. */

@@ -98,7 +98,9 @@ export function startShell(options: ShellOptions, planTick: () => void): Shell {
         ({ context }) => context.processName === process && isKeptFor(folder, context.process),
       );
       return (
-        isNamed || instances.some((each) => each.written?.kept === folder) || isRefused(refusals, { sandbox, process })
+        isNamed ||
+        instances.some(({ written }) => written?.kept === folder || written?.formers?.includes(folder)) ||
+        isRefused(refusals, { sandbox, process })
       );
     },
     nowMs,

@@ -11,6 +11,7 @@ import type { IdMapRow } from '../config/common.ts';
 import { outside } from '../config/identity.ts';
 import type { OwnVolume, Preparation, VolumeUse } from '../instance/desired.ts';
 import { prepareInstance } from '../instance/prepare.ts';
+import { withFormerFolder } from '../written/former-root.ts';
 import { hasContentBesides, sourcesOf } from './contents.ts';
 import { createVolumeFolder, kindToCreate } from './create.ts';
 import { identityProblem, noteUse } from './identity.ts';
@@ -157,8 +158,12 @@ async function prepareWhole(start: VolumeStart, work: Work): Promise<void> {
         ownerOf,
         top: decidesOwner(start) || !current().owner ? top : null,
       };
-      const seeded = await seedVolume(folder, seed, start.others().length === 0, work);
-      if (seeded === 'copied') say(`${path} has got the files of the image`);
+      const seeded = await withFormerFolder(use.former, async (source) => {
+        const written = source !== null && { source, base: undefined, ownerOf: ownersOfWritten(use, ownerOf) };
+        const result = await seedVolume(folder, { ...seed, ...written }, start.others().length === 0, work);
+        if (result === 'copied') say(`${path} has got the files of the ${written ? 'former instance' : 'image'}`);
+        return result;
+      });
       const { fresh: _, ...rest } = current();
       // Another container that shares the volume may have an image with files for it.
       if (seeded !== 'empty' || volume.sharing === undefined) writeVolumeRecord(path, rest);
@@ -170,11 +175,19 @@ async function prepareWhole(start: VolumeStart, work: Work): Promise<void> {
 /** The files of a strict image all belong to root, and a program must be able to change its copies. */
 function ownersOfCopy(use: VolumeUse, top: Owner): Seed['ownerOf'] {
   const { ofImage } = use;
-  return ({ uid, gid }: Stats) => {
+  return ({ uid, gid }) => {
     if (ofImage === null) return top;
     // If the volume's folder goes to the program's user, so do the other files of its owner.
     if (uid === ofImage[0] && outside(use.uidMap, uid) !== top[0]) return top;
     return [outside(use.uidMap, uid) ?? top[0], outside(use.gidMap, gid) ?? top[1]];
+  };
+}
+
+/** Written files have the ids of the host already, unlike those of the image among them. */
+function ownersOfWritten({ uidMap, gidMap }: VolumeUse, ofImage: Seed['ownerOf']): Seed['ownerOf'] {
+  return (stats) => {
+    const [uid, gid] = [inside(uidMap, stats.uid), inside(gidMap, stats.gid)];
+    return ofImage(uid === null || gid === null ? stats : { uid, gid });
   };
 }
 

@@ -35,7 +35,7 @@ export interface Seed {
   /** Other containers may have left their mount points in the volume. */
   readonly isShared?: boolean;
   /** The host ids for a file of the image. */
-  ownerOf(stats: Stats): Owner;
+  ownerOf(stats: Pick<Stats, 'uid' | 'gid'>): Owner;
   /** Of the volume's own folder, with host ids. Null: it stays as it is. */
   readonly top: Pick<Stats, 'uid' | 'gid' | 'mode'> | null;
 }

@@ -18,4 +18,7 @@ export interface Overflow {
   readonly atMs: number;
 }
 
+/** Long enough to notice that a deployment has discarded data, also over a holiday. */
+export const unusedKeptMs = 7 * 24 * 3_600_000;
+
 export const overflowsKeptMs = 10 * 60_000;

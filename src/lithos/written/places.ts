@@ -22,7 +22,23 @@ export function writtenPlace(
 ): Pick<DesiredInstance, 'written'> {
   if (!imageMode || overlaySize !== null || readOnlyRoot) return {};
   const stem = join(root, name);
-  return { written: { root, stem, ...(keepFiles && { kept: `${stem}${keptMark}${keepFiles.id}` }) } };
+  if (keepFiles === null) return { written: { root, stem } };
+  const formers = keepFiles.from.map((each) => formerFolder(root, dirname(name), each));
+  return { written: { root, stem, kept: `${stem}${keptMark}${keepFiles.id}`, ...(formers.length > 0 && { formers }) } };
+}
+
+/** The kept folder of the first instance of an entry. */
+export function formerFolder(
+  root: string,
+  sandbox: string,
+  { process, id }: { readonly process: string; readonly id: string },
+): string {
+  return join(root, sandbox, `${process}.0${keptMark}${id}`);
+}
+
+/** Its time says since when no process config names the kept folder. */
+export function unusedMarkOf(folder: string): string {
+  return join(folder, 'unused');
 }
 
 /** The kept folders of a sandbox, the newest first. */
@@ -65,8 +81,17 @@ export function wordsOf({ folder, isSealed }: Choice): readonly string[] {
   return [isKeptFolder(folder) ? 'kept-dir' : 'written-dir', folder, ...(isSealed ? ['sealed-root'] : [])];
 }
 
+function choiceAt(plan: readonly string[]): number {
+  return plan.slice(0, plan.indexOf('name')).findIndex((word) => word === 'kept-dir' || word === 'written-dir');
+}
+
+/** The plan of a running container, after its folder has become a kept one. */
+export function withKeptFolder(plan: readonly string[], folder: string): readonly string[] {
+  return plan.toSpliced(choiceAt(plan), 2, ...wordsOf({ folder, isSealed: false }));
+}
+
 /** Reads a plan only up to the words of the container's config, whose arguments could look like keys. */
 export function choiceIn(plan: readonly string[]): Choice | null {
-  const at = plan.slice(0, plan.indexOf('name')).findIndex((word) => word === 'kept-dir' || word === 'written-dir');
+  const at = choiceAt(plan);
   return at < 0 ? null : { folder: plan[at + 1] ?? '', isSealed: plan[at + 2] === 'sealed-root' };
 }

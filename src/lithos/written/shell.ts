@@ -1,6 +1,6 @@
 // Gives containers their folders for written files, deletes those that are left over, and enforces the budget.
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, renameSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Space } from '../../base/disk-budget.ts';
 import { errorText } from '../../base/error-text.ts';
@@ -11,7 +11,7 @@ import type { Instance } from '../supervise/state.ts';
 import { type Overflow, overflowsKeptMs, type WrittenStatus } from './api.ts';
 import { culpritOf, isShort, isWatched, type Measurement, needsMeasuring, sealsAgain } from './budget.ts';
 import { canHoldOverlay, measureFolders, removeFolders, roomOf } from './disk.ts';
-import { type Choice, choiceIn, isKeptFolder, unkeptName, upperOf, wordsOf } from './places.ts';
+import { type Choice, choiceIn, isKeptFolder, unkeptName, upperOf, withKeptFolder, wordsOf } from './places.ts';
 import { needlessFolders } from './sweep.ts';
 
 export interface WrittenOptions {
@@ -55,8 +55,9 @@ export function writtenFiles(options: WrittenOptions): WrittenFiles {
   let timer: NodeJS.Timeout | undefined;
 
   /** The plan also tells what an earlier tree has chosen. */
-  const readChoice = (name: string): Choice | null =>
-    choiceIn((readIfThere(join(stateDirOf(stateDir, name), 'plan')) ?? '').split('\0'));
+  const planFileOf = (name: string): string => join(stateDirOf(stateDir, name), 'plan');
+  const readPlan = (name: string): readonly string[] => (readIfThere(planFileOf(name)) ?? '').split('\0');
+  const readChoice = (name: string): Choice | null => choiceIn(readPlan(name));
 
   function choiceOf({ name, knot }: Instance): Choice | null {
     if (knot === null) return null;
@@ -77,8 +78,20 @@ export function writtenFiles(options: WrittenOptions): WrittenFiles {
     return readChoice(name)?.folder === folder && knotHolds(stateDirOf(stateDir, name));
   }
 
+  /** A container that has got `keep-files` while it runs keeps what it has written so far. Its overlay follows the rename. */
+  function keepRunning(instance: Instance): void {
+    const { name, knot, program, desired } = instance;
+    const [kept, folder] = [desired?.written?.kept, choiceOf(instance)?.folder];
+    if (knot === null || program === null || kept === undefined || folder === undefined) return;
+    if (isKeptFolder(folder) || existsSync(kept)) return;
+    renameSync(folder, kept);
+    choices.set(knot, { folder: kept, isSealed: false });
+    writeFileSync(planFileOf(name), withKeptFolder(readPlan(name), kept).join('\0'));
+  }
+
   function sweep(root: string, isDiskShort: boolean): void {
     sweepAtMs = performance.now() + sweepEveryMs;
+    for (const instance of instances().values()) keepRunning(instance);
     // With another name, a folder that is half deleted cannot be taken for a kept one.
     const folders = needlessFolders({ root, isNeeded, isShort: isDiskShort, nowMs: nowMs() }).map((folder) => {
       const doomed = unkeptName(folder);
@@ -89,6 +102,7 @@ export function writtenFiles(options: WrittenOptions): WrittenFiles {
     isSweeping = true;
     void removeFolders(folders).then(() => {
       isSweeping = false;
+      if (isDiskShort) sweepAtMs = 0;
     });
   }
 
@@ -161,7 +175,9 @@ export function writtenFiles(options: WrittenOptions): WrittenFiles {
   return {
     admit({ name, written }) {
       if (written === undefined) return [];
-      const { root, stem, kept } = written;
+      const { root, stem, kept, formers = [] } = written;
+      const former = formers.find((each) => existsSync(each));
+      if (kept !== undefined && former !== undefined && !existsSync(kept)) renameSync(former, kept);
       const folder = kept ?? `${stem}@run-${randomBytes(6).toString('hex')}`;
       try {
         mkdirSync(root, { recursive: true, mode: 0o700 });

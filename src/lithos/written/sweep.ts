@@ -2,13 +2,10 @@
 import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { entriesOf } from '../../base/folder-entries.ts';
+import { isNoSpace } from '../../base/no-space.ts';
 import { removeFile } from '../../base/replace-file.ts';
-import { isKeptFolder, leafOf } from './places.ts';
-
-/** Its time says since when no process config names the kept folder. */
-const unusedMark = 'unused';
-/** Long enough to notice a deployment that has discarded data, or a process config that was lost. */
-const unusedKeptMs = 24 * 3_600_000;
+import { unusedKeptMs } from './api.ts';
+import { isKeptFolder, leafOf, unusedMarkOf } from './places.ts';
 
 export interface Sweep {
   readonly root: string;
@@ -18,22 +15,31 @@ export interface Sweep {
   readonly nowMs: number;
 }
 
+/** A short disk gives up one discarded folder in each sweep, the oldest, because that may be enough. */
 export function needlessFolders({ root, isNeeded, isShort, nowMs }: Sweep): readonly string[] {
-  return entriesOf(root).flatMap(({ name: sandbox }) =>
+  const unused = entriesOf(root).flatMap(({ name: sandbox }) =>
     entriesOf(join(root, sandbox)).flatMap(({ name }) => {
       const [folder, leaf] = [join(root, sandbox, name), leafOf(name)];
       if (leaf === undefined) return [];
       const isUsed = isNeeded(folder, `${sandbox}/${leaf}`);
-      if (!isKeptFolder(folder)) return isUsed ? [] : folder;
-      const mark = join(folder, unusedMark);
-      if (isUsed) removeFile(mark);
-      return !isUsed && (isShort || nowMs - unusedSinceMs(mark, nowMs) >= unusedKeptMs) ? folder : [];
+      if (isUsed && isKeptFolder(folder)) removeFile(unusedMarkOf(folder));
+      return isUsed ? [] : { folder, ageMs: isKeptFolder(folder) ? unusedAgeMs(folder, nowMs) : unusedKeptMs };
     }),
   );
+  return unused
+    .sort((a, b) => b.ageMs - a.ageMs)
+    .filter(({ ageMs }, index) => ageMs >= unusedKeptMs || (isShort && index === 0))
+    .map(({ folder }) => folder);
 }
 
-function unusedSinceMs(mark: string, nowMs: number): number {
-  const stats = statSync(mark, { throwIfNoEntry: false });
-  if (stats === undefined) writeFileSync(mark, '');
-  return stats?.mtimeMs ?? nowMs;
+function unusedAgeMs(folder: string, nowMs: number): number {
+  const stats = statSync(unusedMarkOf(folder), { throwIfNoEntry: false });
+  if (stats !== undefined) return nowMs - stats.mtimeMs;
+  try {
+    writeFileSync(unusedMarkOf(folder), '');
+  } catch (error) {
+    // The sweep must still be able to free the disk.
+    if (!isNoSpace(error)) throw error;
+  }
+  return 0;
 }

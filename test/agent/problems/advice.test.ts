@@ -39,6 +39,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
       isNearlyEmpty: false,
     },
   ],
+  'data-split': [{ app: 'shop' }],
   'written-files-full': [{ isKept: true }, { isKept: false }],
   'volume-limit': [{ volume: 'db', isReached: true, isDatabase: false }],
   'memory-low': [{ isNearlyEmpty: true }],

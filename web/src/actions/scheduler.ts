@@ -1,4 +1,5 @@
 import type { ActionAnswer, AppAction, HostsAction } from '../../../src/apps/model/api.ts';
+import { checkedDiscards } from '../../../src/apps/storage/model/written-text.ts';
 import { Unconfirmed } from './action.ts';
 import { get, patienceMs, post, sleep } from './requests.ts';
 
@@ -12,7 +13,9 @@ export async function sendAction(role: string, action: AppAction | HostsAction):
   // The agent names the sender itself, except for the token of a host.
   const { name: by } = await get<{ readonly name: string }>('/v1/session');
   for (const endMs = performance.now() + patienceMs; ; await sleep(300)) {
-    const answer = await post<ActionAnswer | null>('/v1/wait_action?deadline=15', { button: { role, by, ...action } });
+    const answer = await post<ActionAnswer | null>('/v1/wait_action?deadline=15', {
+      button: { role, by, ...action, ...checkedDiscards(action) },
+    });
     if (typeof answer !== 'object' || answer === null)
       throw new Unconfirmed('The scheduler has taken the request, but has not answered it.');
     if (!('error' in answer)) return answer;

@@ -25,6 +25,7 @@ export const problemLabels: Readonly<Record<ProblemKind | 'app-errors' | 'app-sl
   'tunnel-frozen': 'tunnel was frozen',
   'keeper-frozen': 'storage service was frozen',
   'no-room-for-release': 'no room for a release',
+  'data-split': 'instances have different data',
   'written-files-full': 'too much written to disk',
   'pool-full': 'pool nearly full',
   'volume-limit': 'volume at or near its limit',

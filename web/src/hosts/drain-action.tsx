@@ -26,13 +26,15 @@ export function drainAction(host: string): Action {
       const present = apps.filter(({ processes }) =>
         processes.some(({ instances }) => instances.some((each) => each.host === host)),
       );
+      const losses = await lossesOn(
+        host,
+        present.map(({ name }) => name),
+      );
+      options.discardFiles = losses.length > 0;
       return {
         verb: 'Drain',
         ...drainEffects(host, work, apps, hasOtherHost),
-        losses: await lossesOn(
-          host,
-          present.map(({ name }) => name),
-        ),
+        losses,
         fields: <Fields options={options} />,
       };
     },

@@ -12,15 +12,17 @@ export interface DrainOptions {
   reason: string;
   keepVolumes: boolean;
   stopRest: boolean;
+  /** The question has named data that the drain discards. */
+  discardFiles?: boolean;
 }
 
 export async function drain(
   host: string,
-  { reason, keepVolumes, stopRest }: DrainOptions,
+  { reason, keepVolumes, stopRest, discardFiles }: DrainOptions,
   progress: Progress,
 ): Promise<Result> {
   const why = reason === '' ? {} : { reason };
-  const input: DrainInput = { host, ...why, keepVolumes, stopRest, deadlineMs };
+  const input: DrainInput = { host, ...why, keepVolumes, stopRest, ...(discardFiles && { discardFiles }), deadlineMs };
   const ended = await runOperation(progress, drainKind, input);
   if ('lack' in ended)
     return {

@@ -10,6 +10,8 @@ export interface DrainInput {
   readonly reason?: string | undefined;
   readonly stopRest: boolean;
   readonly keepVolumes: boolean;
+  /** Instances with data outside their volumes leave too, and lose it. Otherwise they stay. */
+  readonly discardFiles?: true;
   readonly deadlineMs: number;
 }
 

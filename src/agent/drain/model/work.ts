@@ -72,12 +72,21 @@ export function processesOf(apps: readonly AppView[]): ReadonlyMap<string, Proce
   return new Map(apps.flatMap((app) => app.processes.map((process) => [`${app.name}/${process.name}`, process])));
 }
 
-function obstacleOf(host: string, { volumes, unplaced, instances }: ProcessView, { settled }: AppView): string | null {
+/** Whether an instance stays on the host for the data that it has written outside its volumes. */
+export function hasDataOn(host: string, { instances }: ProcessView): boolean {
+  return instances.some(
+    (each) => each.host === host && each.hasData && each.state !== 'leaving' && each.state !== 'draining',
+  );
+}
+
+function obstacleOf(host: string, process: ProcessView, { settled }: AppView): string | null {
+  const { volumes, unplaced, instances } = process;
   const own = instances.filter((each) => each.host === host);
   if (own.length === 0 || own.some(({ state }) => state === 'leaving' || state === 'draining')) return null;
   const volume = volumes.find((each) => each.host === host);
   if (volume !== undefined)
     return `its volume "${volume.name}"${volume.bytes === null ? '' : ` (${formatBytes(volume.bytes)})`} is on ${host}`;
+  if (own.every(({ hasData }) => hasData)) return 'it has written what looks like data outside its volumes';
   if (unplaced === null || !settled) return null;
   const reasons = Object.entries(unplaced).flatMap(([other, reason]) =>
     other === host ? [] : [`${other}: ${reason}`],

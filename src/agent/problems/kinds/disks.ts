@@ -24,6 +24,14 @@ export const diskKinds = {
     manual:
       'the supervisor has killed an instance in the last 10 minutes, or has made its root read-only, because its [written files](images.md#the-limit) were filling the disk',
   }),
+  'data-split': kind<{ readonly app: string }>({
+    severity: 'error',
+    page: 'app',
+    advice: ({ app }) =>
+      advice`Each request sees only a part of it. Give the folder a volume, which leaves one instance, or keep the data in a database. If the files are disposable, give the process "keep-files: false". To see the folders: ${stellwerk('status', app)}`,
+    manual:
+      'several instances of a process have each [written what looks like data](images.md#written-files) outside their volumes',
+  }),
   'pool-full': kind<Shortage & { readonly kept: Pick<VolumeUsage, 'volume' | 'kept'> | undefined }>({
     severity: 'warning',
     except: nearlyEmpty,

@@ -2,7 +2,7 @@
 
 import type { Candidate, ChangeKind, Intent } from '../candidate.ts';
 import { damagedImages } from '../send/stored-images.ts';
-import { discardedFiles, displacedData, endangeredFiles, volumesInSites } from './data.ts';
+import { discardedFiles, displacedData, fewerInstances, unkeptFiles, volumesInSites } from './data.ts';
 import { unfitSourceVolumes } from './data-source.ts';
 import {
   ambiguousLogins,
@@ -34,7 +34,7 @@ const ofIntent: readonly Entry<Intent>[] = [
   [unfitDataSource, ['project']],
   [heldApp, ['project', 'promotion']],
   [busyApp, ['secrets']],
-  [endangeredFiles, ['rollback']],
+  [unkeptFiles, ['secrets']],
   [damagedImages, ['rollback']],
 ];
 
@@ -61,8 +61,8 @@ const ofCandidate: readonly Entry<Candidate>[] = [
   [schedulerObjections, [...deployments, 'secrets']],
   [undoneCommits, ['project']],
   [displacedData, deployments],
-  [discardedFiles, deployments],
-  [endangeredFiles, ['secrets']],
+  [discardedFiles, [...deployments, 'rollback']],
+  [fewerInstances, deployments],
   [outdatedSecrets, ['kept', 'secrets']],
   // A build judges its files by their content.
   [publishedPrivateFiles, ['kept', 'promotion', 'rollback']],

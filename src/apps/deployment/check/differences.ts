@@ -18,7 +18,9 @@ function severityFor({ kind }: Candidate): Finding['severity'] {
 export function changedTags(candidate: Candidate): Findings {
   const { release, old, build } = candidate;
   return movedTags(release, old ?? undefined).flatMap(({ process, text }) => {
-    if (!build) return findings(severityFor(candidate), 'tag-moved', text);
+    // Whoever names an earlier release asks for its code, but not for an earlier version of its database.
+    const isCode = release.routes.some((route) => route.process === process);
+    if (!build) return findings(isCode ? severityFor(candidate) : 'doubt', 'tag-moved', text);
     const { project, pull } = build.context;
     if (pull || project.manifest.processes.find(({ name }) => name === process)?.keys.pull)
       return findings('note', 'tag-moved', text);

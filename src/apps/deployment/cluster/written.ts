@@ -1,6 +1,7 @@
 // What commands say about data that instances have written outside their volumes.
 
 import type { Cluster } from '../../../client/cluster.ts';
+import type { AppView } from '../../model/api.ts';
 import type { WrittenData, WrittenView } from '../../storage/model/written.ts';
 import { writtenText } from '../../storage/model/written-text.ts';
 
@@ -8,21 +9,29 @@ import { writtenText } from '../../storage/model/written-text.ts';
 export async function writtenOf(
   cluster: Pick<Cluster, 'get'>,
   app: string,
-  query: '' | '?discarded' = '',
+  query: '' | '?discarded' | '?discarded=all' = '',
 ): Promise<WrittenView> {
   const { status, value } = await cluster.get(`/v1/apps/${encodeURIComponent(app)}/written${query}`);
   return { instances: [], silent: {}, ...(status === 200 && (value as Partial<WrittenView>)) };
 }
 
-/** A new volume starts with the files of the image, so the written ones must be copied. One over code would hide later releases. */
-function keepingText(app: string, { name, folders }: WrittenData): string {
+/** A new volume takes over the written files. One over code would hide later releases. */
+function keepingText(app: string, { name, folders, isKept }: WrittenData): string {
   const [first, ...others] = folders;
-  const path = first && /^[\w./@+-]+$/.test(first.path) ? first.path : null;
+  if (first === undefined) return 'To keep it, wait until that host is back.';
+  const path = /^[\w./@+-]+$/.test(first.path) ? first.path : null;
+  if (isKept && path !== null && folders.every(({ isForData }) => isForData)) {
+    const which = others.length === 0 ? `add "volumes: {${path}: NAME}"` : 'give each folder a volume';
+    return `To keep it, ${which} and deploy. The files of one instance then move into the volume.`;
+  }
   const save = `stellwerk exec ${app}/${name} -- tar -cC ${path ?? 'FOLDER'} . > ${name}.tar`;
-  const isOneVolume = path !== null && first?.isForData && others.length === 0;
+  const isOneVolume = path !== null && first.isForData && others.length === 0;
   const place = isOneVolume ? 'give the folder a volume' : 'make the program use a volume';
   return `To keep it, save ${others.length === 0 ? 'it with' : 'each folder as in'} "${save}", ${place}, and see "stellwerk volumes import --help".`;
 }
+
+/** `status` names only the newest, and `apps files` all. */
+const mostDiscarded = 3;
 
 export function writtenNotes(
   app: string,
@@ -37,16 +46,33 @@ export function writtenNotes(
       `${writtenText(each)}. It has no backup, and is lost when the instance ${each.isKept ? 'is replaced or moves' : 'starts again'}.`,
       `  ${keepingText(app, each)}`,
     ]),
-    ...discarded.flatMap((each) => [
-      `A former ${writtenText(each)}. No instance has it any more.`,
-      `  For up to a day, root on ${each.host} finds it in ${each.folder}`,
-    ]),
+    ...discarded
+      .slice(0, mostDiscarded)
+      .flatMap((each) => [
+        `A former ${writtenText(each)}. No instance has it any more.`,
+        `  For a week, you can fetch it:  stellwerk apps files ${app} --fetch ${each.id} > files.tar`,
+      ]),
   ];
 }
 
 /** `action` is the subject of a sentence, such as "This release". */
 export function lossWarnings(app: string, lost: readonly WrittenData[], action: string): readonly string[] {
   return lost.map((each) => `${writtenText(each)}. ${action} discards it. ${keepingText(app, each)}`);
+}
+
+/** The data that may end with its instance when processes shrink to these numbers. The scheduler keeps the data that it knows. */
+export function lostByShrinking(
+  view: Pick<AppView, 'processes'> | null,
+  written: readonly WrittenData[],
+  counts: ReadonlyMap<string, number>,
+): readonly WrittenData[] {
+  return (view?.processes ?? []).flatMap(({ name, wanted, instances }) => {
+    const count = counts.get(name) ?? wanted;
+    const own = written.filter(({ process }) => process === name);
+    const known = instances.flatMap((each) => (each.hasData ? each.name : []));
+    const isSafe = known.length <= count && own.every((each) => known.includes(each.name));
+    return count >= wanted || isSafe ? [] : own;
+  });
 }
 
 /** For a command that has no plan, and so does not know which processes it replaces. */

@@ -22,6 +22,7 @@ local plan = require 'stellwerk/apps/plan'
 local promote = require 'stellwerk/apps/promote'
 local regression = require 'stellwerk/apps/regression'
 local releases = require 'stellwerk/apps/releases'
+local restarts = require 'stellwerk/apps/restarts'
 local saving = require 'stellwerk/apps/saving'
 local shape = require 'stellwerk/apps/shape'
 local sites = require 'stellwerk/apps/sites'
@@ -35,6 +36,7 @@ local transfer = require 'stellwerk/apps/transfer'
 local ui = require 'stellwerk/apps/ui'
 local updates = require 'stellwerk/apps/update'
 local variables = require 'stellwerk/apps/variables'
+local written = require 'stellwerk/apps/written'
 local actions = {}
 
 local run_lease_ms, longest_text = 120000, 1000
@@ -111,7 +113,8 @@ function of_app.deploy(round, app, button, sender)
   local spec, refused, takes = admitted(round, app, wish, sender)
   -- An upgrade may have ended since the command has compared the versions.
   local former = spec and not button.allowVersionChange and leftovers.former_database(app, nil, spec)
-  if refused or former then return refused or { error = former } end
+  refused = refused or former and { error = former } or written.release_refusal(app, button, spec)
+  if refused then return refused end
   local number = type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil)).number or wish
   local unused = leftovers.unused(app, spec)
   app.removed = nil
@@ -170,7 +173,7 @@ function of_app.rollback(round, app, button, sender)
   local snapshots, lack
   if button.withData then snapshots, lack = saving.snapshots_of(round, app, number, spec) end
   if lack then return { error = lack } end
-  refused = snapshots and saving.inspect(round, app, snapshots)
+  refused = written.release_refusal(app, button, spec) or snapshots and saving.inspect(round, app, snapshots)
   if refused then return refused end
   leftovers.adopt(round, app, spec)
   local switched = {}
@@ -192,6 +195,8 @@ function of_app.scale(_, app, button)
   local process, refused = process_of(app, button.process)
   if refused then return refused end
   local count = button.instances
+  refused = written.scale_refusal(app, button, process)
+  if refused then return refused end
   if count == 'auto' then
     app.scaled[button.process] = nil
     return {}
@@ -209,12 +214,7 @@ function of_app.restart(_, app, button)
   if app.halt then return halt.refusal(app) end
   local _, refused = process_of(app, button.process)
   if button.process and refused then return refused end
-  for _, instance in pairs(app.instances) do
-    if not instance.kind and instance.process == (button.process or instance.process) then
-      if instance.files and not button.fresh then instance.files.due = true else instance.replace = true end
-    end
-  end
-  return {}
+  return restarts.ask(app, button)
 end
 
 function of_app.pause(round, app, button)
@@ -230,6 +230,8 @@ function of_app.resume(_, app)
 end
 
 function of_app.remove(round, app, button)
+  local refused = not button.volumes and written.refusal(app, button, function() return true end)
+  if refused then return refused end
   for volume, name in pairs(button.volumes and app.volumes or {}) do
     if round:host(name).silent then return refusal('The volume "%s" is on %s, whose agent is down. Start that agent first.', volume, name) end
     if round.hosts[name] and not round.hosts[name].alive then

@@ -3,6 +3,7 @@ local avoid = require 'stellwerk/apps/avoid'
 local instances = require 'stellwerk/apps/instances'
 local releases = require 'stellwerk/apps/releases'
 local sizes = require 'stellwerk/apps/sizes'
+local written = require 'stellwerk/apps/written'
 local feedback = {}
 
 local least_failed, least_share, share_factor, least_deviations = 10, 0.25, 4, 5
@@ -90,7 +91,8 @@ local function judge(round, app, name)
   local all, record = answers_of(round, app, name), (app.feedback or {})[name]
   for _, own in ipairs(all) do
     local instance, cause = own.instance, failures_text(own, all) or slowness_text(round, own, all)
-    if cause then
+    -- No other instance has its data.
+    if cause and not written.has_data(instance) then
       if record and not round:reached(record.at + math.min(longest_pause_ms, first_pause_ms << math.min(record.count - 1, 10))) then return end
       local ms = avoid.count(round, app, name, instance.host)
       local text = ('%s.%d on %s is replaced: %s'):format(name, instance.index, instance.host, cause)

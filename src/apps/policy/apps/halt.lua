@@ -9,6 +9,7 @@ local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local runs = require 'stellwerk/apps/runs'
 local wanted = require 'stellwerk/apps/wanted'
+local written = require 'stellwerk/apps/written'
 local halt = {}
 
 --- Beyond its own time to drain and stop, an instance holds up others for this long. Its host may be stuck.
@@ -146,15 +147,6 @@ local function may_return(app, instance)
   return app.release ~= nil
 end
 
---- What remains of an instance with `keep-files` while it does not run.
----@param instance InstanceState
----@param files KeptFiles
----@return InstanceState
-local function parked_copy(instance, files)
-  return { process = instance.process, release = instance.release, index = instance.index, host = instance.host, since = instance.since,
-    reason = instance.reason, hostname_stem = instance.hostname_stem, files = { id = files.id, run = files.run } }
-end
-
 --- Takes the place of the steps that start and replace instances.
 ---@param round Round
 ---@param app AppState
@@ -163,7 +155,7 @@ function halt.step(round, app)
   local spec, parked = releases.spec(app, app.release), app.parked or {}
   for name, instance in pairs(app.instances) do
     if not (instance.kind or instance.leaving) and not (spec and is_needed(round, app, spec, instance.process)) then
-      if instance.files and not (instance.finished or instance.replace) then parked[name] = parked_copy(instance, instance.files) end
+      if instance.files and not (instance.finished or instance.replace) then parked[name] = written.parked_copy(instance) end
       -- It serves until the routers show their page.
       instances.retire(round, app, instance, 'routes')
     end

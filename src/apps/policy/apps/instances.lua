@@ -9,6 +9,7 @@ local sharing = require 'stellwerk/apps/sharing'
 local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
+local written = require 'stellwerk/apps/written'
 local instances = {}
 
 --- The longest wait for a host that does not apply the schedule. Routes need a reload of nginx, which can take 13 s
@@ -76,7 +77,7 @@ end
 local function is_held(round, app, instance)
   local program = instances.program(app, instance)
   return instance.waits_for ~= nil or not volumes.are_usable(app, program) or (place.home(app, program) or instance.host) ~= instance.host
-    or has_stray_holder(round, app, instance) or volumes.are_suspended(app, program)
+    or has_stray_holder(round, app, instance) or volumes.are_suspended(app, program) or written.awaited(app, program) ~= nil
     or not stored.has_leases(round:host(instance.host), app, releases.spec(app, instance.release), program.volumes or {})
 end
 
@@ -194,6 +195,7 @@ function instances.observe(round, app)
       -- Until the restart, the facts describe the former run.
       local files = instance.files
       local is_former = files and files.run > 0 and facts.run ~= files.run and not facts.fatal and capabilities.has(host.facts, 'kept-files')
+      if files and facts.has_data ~= nil then files.has_data = facts.has_data or nil end
       if files and files.leaving or is_former then facts = { port = instance.port, detail = 'restarts' } end
       instance.ready, instance.port, instance.detail, instance.cause = facts.ready, facts.port, facts.detail, codes.given(round, facts.cause)
       if host.facts.shutting_down and not facts.ready then instance.detail, instance.cause = 'was stopped, because its host shuts down', nil end

@@ -54,10 +54,11 @@ function place.obstacle(app, program, host, list)
     local renamed = not home and (app.renamed or {})[volume]
     if renamed and app.volumes[renamed] then return coded(list, 'volume', ('the volume "%s" is now called "%s": deploy with that name'):format(volume, renamed)) end
   end
+  if program.files_on and program.files_on ~= host.name then return coded(list, 'other', 'the written files are on ' .. program.files_on) end
   local lost = place.lost_volume(app, program)
   if lost then return coded(list, 'volume', ('the volume "%s" is lost: restore it, or see stellwerk volumes move --help'):format(lost)) end
   local found = { coded(list, 'other', host.facts.problem) }
-  if host.stopped or host.drained and not place.home(app, program) then
+  if host.stopped or host.drained and not (place.home(app, program) or program.files_on) then
     found[#found + 1] = coded(list, 'drained', host.drained == '' and 'drained' or 'drained: ' .. host.drained)
   end
   local needed, own = program.architecture, host.facts.architecture
@@ -102,6 +103,7 @@ place.is_less, place.count_siblings = is_less, count_siblings
 local function reason_for(app, program, host, siblings)
   local home, volume = place.home(app, program)
   if home then return ('it has the volume "%s"'):format(volume) end
+  if program.files_on then return 'it has the written files' end
   return ('fewest instances (%d), %s free'):format(siblings, place.size(host.free_memory))
 end
 

@@ -25,6 +25,7 @@ local sizes = require 'stellwerk/apps/sizes'
 local ui = require 'stellwerk/apps/ui'
 local variables = require 'stellwerk/apps/variables'
 local wanted = require 'stellwerk/apps/wanted'
+local written = require 'stellwerk/apps/written'
 local plan = {}
 
 --- All releases in use are part of the schedule, which has a size limit.
@@ -70,7 +71,7 @@ local function pause_problem(round, app, spec)
   local old = releases.spec(app, app.release)
   for name, process in pairs(old and spec.processes or {}) do
     local running = func.filter(func.values(app.instances), function(each) return each.process == name end)
-    if #running == 1 and running[1].ready and wanted.count(round, app, spec, name) > 0 and not wanted.stops_first(process) then
+    if #running == 1 and running[1].ready and wanted.count(round, app, spec, name) > 0 and not wanted.stops_first(process) and not written.passes(old, spec, name) then
       local host, reasons = place.choose(round, app, process, {}, true)
       if not host and not releases.alike(old, spec, name) and not priority.has_room(round, priority.claim(app, name, process, process, 0)) then
         return ('%s/%s: %s\nIf it may pause, set update: {order: stop-first}.'):format(app.name, name, place.text(process, reasons))
@@ -177,6 +178,7 @@ function plan.of(round, app, spec, bytes, sender)
       or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
     local old = releases.spec(app, app.release)
     result.replaces = old and json.array(func.filter(func.keys(old.processes), function(name) return not releases.alike(old, spec, name) end))
+    result.files = old and written.fates(app, spec)
     result.retry = no_place and result.refusal == no_place and awaits_report(round) or nil
   end
   return result

@@ -10,6 +10,7 @@ local rounds = require 'stellwerk/apps/round'
 local sizes = require 'stellwerk/apps/sizes'
 local time = require 'stellwerk/apps/time'
 local wanted = require 'stellwerk/apps/wanted'
+local written = require 'stellwerk/apps/written'
 local rebalance = {}
 
 --- A host must stay for this long before it gets instances. It gets none later than `longest_ms` after it came.
@@ -121,7 +122,7 @@ local function best_source(round, list, program, target)
       by_host[host.name] - (by_host[target.name] or 0) - 1,
       fullness(host, -program.memory) - fullness(target, program.memory) + 1e-9,
     }
-    if host ~= target and place.is_less(best_gain, gain) then best, best_gain = instance, gain end
+    if host ~= target and not written.has_data(instance) and place.is_less(best_gain, gain) then best, best_gain = instance, gain end
   end
   return best, best and best_gain
 end

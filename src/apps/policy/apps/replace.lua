@@ -12,6 +12,7 @@ local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
 local volumes = require 'stellwerk/apps/volumes'
 local wanted = require 'stellwerk/apps/wanted'
+local written = require 'stellwerk/apps/written'
 local replace = {}
 
 --- An instance that fails its check for this long, while others pass, is replaced.
@@ -31,6 +32,7 @@ local function must_move(round, app, instance, goal)
   if instance.finished then return false end
   local host, home = round:host(instance.host), place.home(app, goal.program)
   if home then return home ~= host.name end
+  if written.stays(round, instance, goal.count) then return false end
   local is_stuck = not instance.was_ready and host.facts and host.facts.problem and round:reached(instance.since + stuck_ms)
   return instance.lost or host.drained or is_stuck
 end
@@ -55,13 +57,13 @@ local function sorted(round, app, goal, all)
   return group
 end
 
---- Retires all but `keep` instances of the list: first those that are not ready, then those on crowded hosts.
+--- Retires all but `keep` instances of the list: first those without data, then those that are not ready, then those on crowded hosts.
 local function trim(round, app, group, list, keep)
   while #list > math.max(0, keep) do
     local crowd, worst, worst_rank = {}, nil, -1
     for _, instance in ipairs(list) do crowd[instance.host] = (crowd[instance.host] or 0) + 1 end
     for index, instance in ipairs(list) do
-      local rank = crowd[instance.host] + (instance.ready and not instance.failing and 0 or #list)
+      local rank = crowd[instance.host] + (instance.ready and not instance.failing and 0 or #list) + (written.has_data(instance) and 0 or 2 * #list)
       if rank >= worst_rank then worst, worst_rank = index, rank end
     end
     local instance = table.remove(list, worst)
@@ -74,7 +76,12 @@ end
 local function fill(round, app, goal, list, count, report)
   while #list < count do
     if place.is_spent(round) then return false end
-    local demand = sharing.demand(app, goal.spec, goal.program)
+    local demand, former = sharing.demand(app, goal.spec, goal.program), written.waiting(round, app, goal)[1]
+    if former then
+      if written.is_in_use(app, former, app.parked[former].files.id) then return false end
+      demand = func.copy(demand)
+      demand.files_on = app.parked[former].host
+    end
     local claim = priority.claim(app, goal.name, goal.program, demand, #list)
     if priority.defers(claim) then return false end
     local host, reason, lacks_image, awaited = avoid.choose(round, app, goal.name, demand, list)
@@ -85,7 +92,8 @@ local function fill(round, app, goal, list, count, report)
       return not lacks_image
     end
     if instances.rival(app, goal) then return false end
-    list[#list + 1] = instances.start(round, app, host, { process = goal.name, release = goal.release, reason = reason, waits_for = goal.waits_for })
+    local files = former and written.inherit(round, app, former)
+    list[#list + 1] = instances.start(round, app, host, { process = goal.name, release = goal.release, reason = reason, waits_for = goal.waits_for, files = files })
   end
   return false
 end
@@ -138,6 +146,36 @@ local function start_first(round, app, goal, group, report)
   if fill(round, app, goal, current, count, report) and ready == #current then make_room(round, app, goal, group, outdated) end
 end
 
+--- Replaces one instance after the other on its host, because each successor needs the files of its predecessor.
+local function in_turn(round, app, goal, group, report)
+  local current, outdated = group.current, group.outdated
+  trim(round, app, group, outdated, goal.count - #current)
+  fill(round, app, goal, current, goal.count - #outdated, report)
+  local is_short = #current + #outdated < goal.count and (not report.unplaced or written.waiting(round, app, goal)[1])
+  if group.leaving > 0 or is_short then return end
+  if count_of(current, 'ready') == #current or count_of(outdated, 'ready') < #outdated then trim(round, app, group, outdated, #outdated - 1) end
+end
+
+local function order_of(app, goal, group)
+  if wanted.stops_first(goal.program) then return stop_first end
+  for _, instance in ipairs(releases.update(app) and group.outdated or {}) do
+    local is_whole = instance.files and not (instance.lost or instance.replace or matches(app, instance, goal))
+    if is_whole and written.passes(releases.spec(app, instance.release), goal.spec, goal.name) then return in_turn end
+  end
+  return start_first
+end
+
+--- Keeps the files of the instances that an update has just retired, for a successor or for the way back.
+local function park(round, app, goal, all)
+  for _, instance in ipairs(releases.update(app) and all or {}) do
+    local is_whole = instance.files and not (instance.lost or instance.replace or instance.finished)
+    if is_whole and instance.leaving and instance.leaving.since == round.now and (goal.has_yielded or not matches(app, instance, goal)) then
+      app.parked = app.parked or {}
+      app.parked[instances.name(instance)] = written.parked_copy(instance)
+    end
+  end
+end
+
 --- If all instances fail their check, the cause is elsewhere. Their own error pages are then better than none.
 local function judge_checks(round, app, all)
   local has_healthy = count_of(all, 'failing') > 0 and #func.filter(all, function(instance)
@@ -146,7 +184,9 @@ local function judge_checks(round, app, all)
   end) > 0
   for _, instance in ipairs(all) do
     instance.shut = has_healthy and instance.failing and (instance.shut or round.now) or nil
-    if instance.shut and count_of(all, 'replace') == 0 and round:reached(instance.shut + failing_ms) then instance.replace = true end
+    if instance.shut and count_of(all, 'replace') == 0 and round:reached(instance.shut + failing_ms) then
+      if written.has_data(instance) then instance.files.due, instance.shut = true, round.now else instance.replace = true end
+    end
   end
 end
 
@@ -157,7 +197,8 @@ local function spread_out(round, app, goal, all)
     if instance.host ~= all[1].host or not instance.ready or instance.finished or instance.replace or instance.leaving then return end
   end
   local host = place.choose(round, app, goal.program, all)
-  if host and host.name ~= all[1].host and not avoid.has(round, app, goal.name, host.name) then all[#all].replace = true end
+  local movable = func.filter(all, function(instance) return not written.has_data(instance) end)
+  if movable[1] and host and host.name ~= all[1].host and not avoid.has(round, app, goal.name, host.name) then movable[#movable].replace = true end
 end
 
 --- Whether the instance has a volume that its process gives up, and that another process waits for.
@@ -234,12 +275,13 @@ function replace.step(round, app)
     judge_checks(round, app, all)
     spread_out(round, app, goal, all)
     local group = sorted(round, app, goal, all)
+    park(round, app, goal, all)
     trim(round, app, group, group.current, goal.count)
     follow_after(round, app, goals, goal, group.current)
     if goal.canary then follow_after(round, app, goals, goal.canary, group.canaries) end
     goal.awaits_image = update and goal.release == update.release and goal.count > 0 and handover.awaits_image(round, app, goals, goal)
-    local order = wanted.stops_first(goal.program) and stop_first or start_first
-    order(round, app, goal, group, report)
+    order_of(app, goal, group)(round, app, goal, group, report)
+    park(round, app, goal, all)
     local lacks = #group.current < goal.count or goal.canary and #group.canaries == 0
     local has_no_room = report.unplaced and not report.lacks_image and group.leaving == 0
     report.busy = lacks and not has_no_room or nil

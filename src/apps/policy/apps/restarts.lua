@@ -2,6 +2,7 @@
 local capabilities = require 'stellwerk/apps/capabilities'
 local instances = require 'stellwerk/apps/instances'
 local releases = require 'stellwerk/apps/releases'
+local written = require 'stellwerk/apps/written'
 local restarts = {}
 
 --- An instance that an update has kept follows the serving release.
@@ -11,7 +12,7 @@ local restarts = {}
 local function wants_files(app, instance)
   local own, serving = releases.spec(app, instance.release), releases.spec(app, app.release)
   local is_earlier = serving and instance.release < app.release and releases.alike(own, serving, instance.process)
-  return (is_earlier and serving or own).processes[instance.process].keepsFiles == true
+  return written.is_kept_by((is_earlier and serving or own).processes[instance.process])
 end
 
 --- Whether the instance may stop now: others of its process serve meanwhile, and those that it depends on came first.
@@ -50,6 +51,31 @@ local function advance(round, app, instance, files)
   end
 end
 
+--- Whether the action `restart` applies to the instance. Clients would fail meanwhile, so a database must be named.
+---@param app AppState
+---@param button { process: any, host: any }
+---@param instance InstanceState
+---@return boolean
+local function is_meant(app, button, instance)
+  if instance.kind or instance.host ~= (button.host or instance.host) then return false end
+  if button.process then return instance.process == button.process end
+  return (instances.program(app, instance).database or { engine = 'none' }).engine == 'none'
+end
+
+---@param app AppState
+---@param button { process: any, host: any, fresh: any }
+---@return Answer
+function restarts.ask(app, button)
+  local refusal = button.fresh and written.refusal(app, button, function(instance) return is_meant(app, button, instance) end)
+  if refusal then return refusal end
+  for _, instance in pairs(app.instances) do
+    if is_meant(app, button, instance) then
+      if instance.files and not button.fresh then instance.files.due = true else instance.replace = true end
+    end
+  end
+  return {}
+end
+
 --- Call it after the instances of the round have started, so that their first run keeps its files.
 ---@param round Round
 ---@param app AppState
@@ -60,6 +86,7 @@ function restarts.step(round, app)
       if not instance.files and wants_files(app, instance) and capabilities.have_all(round.state.hosts, 'kept-files') then
         instance.files = { id = ('%.0f'):format(round.now), run = 0 }
       end
+      if instance.files and instance.was_ready then instance.files.from = nil end
       if instance.files and not instance.lost then advance(round, app, instance, instance.files) end
     end
   end
@@ -68,10 +95,10 @@ end
 --- The value for the process config. The host may have got an older version since the start of the instance.
 ---@param round Round
 ---@param instance InstanceState
----@return { id: string, run: integer }?
+---@return { id: string, run: integer, from: FormerFiles[]? }?
 function restarts.key(round, instance)
   local files, host = instance.files, round.state.hosts[instance.host]
-  return files and (not host or capabilities.has(host, 'kept-files')) and { id = files.id, run = files.run } or nil
+  return files and (not host or capabilities.has(host, 'kept-files')) and { id = files.id, run = files.run, from = files.from } or nil
 end
 
 return restarts

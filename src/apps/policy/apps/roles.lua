@@ -14,6 +14,7 @@ local rounds = require 'stellwerk/apps/round'
 local router = require 'stellwerk/apps/router'
 local secrets = require 'stellwerk/apps/secrets'
 local volumes = require 'stellwerk/apps/volumes'
+local written = require 'stellwerk/apps/written'
 local roles = {}
 
 local function reach(target) return target:find '^[%l%d][%l%d_-]*/' and 'app@' .. target or target end
@@ -70,6 +71,7 @@ local function process_config(round, app, instance)
     aliases = aliases_of(app, instance),
     ['hostname-stem'] = hostnames.stem(round, instance),
     ['keep-files'] = restarts.key(round, instance),
+    ['fill-volumes'] = written.fillings(app, program),
     restart = not instance.kind and program.restart or nil,
     volumes = volumes.expected(app, program, spec),
     door = has_door and { port = app.doors[instance.process], target = instance.target or tonumber(program.port), drain = program.update.drainMs / 1000,

@@ -125,7 +125,7 @@ local release = record {
     after = optional(list(name)),
     aliases = optional(list(text('^[%w_][%w_.-]*$', 253))),
     once = flag,
-    keepsFiles = flag,
+    keepsFiles = either(flag, off),
     writableMounts = optional(list(path)),
     restart = optional(text '^on%-failure$'),
     update = record { watchMs = duration, readyWithinMs = duration, drainMs = duration, order = name, rollback = optional(text '^auto$') },

@@ -7,6 +7,7 @@ local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
 local sizes = require 'stellwerk/apps/sizes'
 local volumes = require 'stellwerk/apps/volumes'
+local written = require 'stellwerk/apps/written'
 local wanted = {}
 
 function wanted.is_routed(spec, name)
@@ -96,13 +97,17 @@ local function backing(app, spec)
   return set
 end
 
---- Whether the old goal must stop, because `prepare` gives its volume to another user.
+--- Whether the old goal must stop, because `prepare` gives its volume to another user, or needs its files in a new volume.
 local function yields_to_prepare(round, app, update, old)
   local spec = releases.spec(app, update.release)
   if update.phase == 'backing' or not update.careful then return false end
-  if not sharing.delays_prepare(old.program, spec, sharing.former_user(old.spec, spec)) then return false end
-  return round:has_image(round:host(place.home(app, old.program) or ''), app, spec.prepare.image)
+  local source = spec.prepare and volumes.shared(spec.prepare, spec.processes[old.name] or {})[1] and written.fillings(app, spec.prepare)
+  if not (source or sharing.delays_prepare(old.program, spec, sharing.former_user(old.spec, spec))) then return false end
+  return round:has_image(round:host(place.home(app, source and spec.prepare or old.program) or ''), app, spec.prepare.image)
 end
+
+--- Whether the new instances get the written files of the old ones, and so cannot start beside them.
+local function is_handed_over(old, spec) return written.passes(old.spec, spec, old.name) and not releases.alike(old.spec, spec, old.name) end
 
 --- The one-offs that run in this phase or have run before it, as a set. Those that a database needs run before `prepare`.
 function wanted.one_offs(app, update)
@@ -141,7 +146,7 @@ function wanted.goals(round, app)
       goals[name] = old or spec.prepare and backing(app, spec)[name] and new or nil
     elseif update.phase == 'rest' or not old or old.has_yielded then
       goals[name] = new
-    elseif wanted.stops_first(process) or wanted.stops_first(old.program) then
+    elseif wanted.stops_first(process) or wanted.stops_first(old.program) or is_handed_over(old, spec) then
       -- A release that does not even start must not interrupt the database.
       old.is_deferred = not releases.alike(old.spec, spec, name)
       -- The first new instances would wait in vain for an old one that this release is to repair.

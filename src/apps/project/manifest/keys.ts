@@ -37,7 +37,7 @@ export const programKeys = {
   pull: key({
     type: oneOf(['always', 'missing']),
     default: null,
-    defaultText: '`always`',
+    defaultText: '`missing` for a supporting process with a volume, else `always`',
     inheritedBy: 'all',
     description: 'With `missing`, the program keeps its image when [the tag moves](#tags-that-move).',
     example: 'missing',
@@ -202,7 +202,7 @@ export const programKeys = {
   },
 } as const satisfies Readonly<Record<string, (Key | Group) & { readonly inheritedBy: InheritedBy }>>;
 
-/** Keys that jobs lack or describe differently. Only `volumes` is inherited, by `prepare` and `stellwerk run`. */
+/** Keys that jobs lack or describe differently. Only `volumes` is inherited, by jobs, `prepare` and `stellwerk run`. */
 export const processOnlyKeys = {
   port: key({
     type: values.port,
@@ -256,9 +256,9 @@ export const processOnlyKeys = {
   'image-volumes': key({
     type: boolean,
     default: null,
-    defaultText: '`false`',
+    defaultText: '`true`, except for a one-off',
     description: 'Adds [a volume for each `VOLUME`](volumes.md#volumes-of-the-image) of the image that has none.',
-    example: 'true',
+    example: 'false',
   }),
   'image-volumes-from': key({
     type: values.oneOrMore(values.processAccess),
@@ -290,10 +290,10 @@ export const processOnlyKeys = {
   'keep-files': key({
     type: boolean,
     default: null,
-    defaultText: '`false`',
+    defaultText: '`true`',
     description:
       'In the image mode, the [files that an instance writes](images.md#written-files) outside its volumes outlast a restart.',
-    example: 'true',
+    example: 'false',
   }),
   after: key({
     type: values.oneOrMore(values.processName),
@@ -355,6 +355,7 @@ export const jobOnlyKeys = {
   retries: retriesKey,
   volumes: {
     ...processOnlyKeys.volumes,
+    defaultText: 'those of `web`',
     description:
       'The names of persistent volumes by mount point. The job then [runs on their host](volumes.md#jobs-prepare-and-run).',
   },

@@ -42,11 +42,13 @@ export async function borrowedVolumes(
 
 /** Adds the borrowed volumes, and one for each other `VOLUME` of the image at or above which nothing is mounted. */
 export function withImageVolumes(declared: Declared, { data = [] }: Source, borrowed: Borrowed = new Map()): Declared {
-  const { name, keys, pathOf } = declared;
+  const { name, keys, pathOf, database } = declared;
+  // An entry of `databases` has all its data in one volume, and a one-off keeps nothing.
+  const isWanted = keys.imageVolumes ?? !(database || keys.once);
   const mayHaveVolumes = maxOf(keys.instances) <= 1 && keys.update?.order !== 'start-first';
   const taken = [keys.volumes, keys.mounts, keys.tmpfs].flatMap((points) => [...(points?.keys() ?? [])]);
   const shared = [...borrowed].filter(([path]) => !taken.includes(path));
-  const own = (keys.imageVolumes && mayHaveVolumes ? data : [])
+  const own = (isWanted && mayHaveVolumes ? data : [])
     .map(normalPath)
     .filter(
       (path) => path !== '/' && !isScratch(path) && !borrowed.has(path) && !taken.some((other) => isBelow(path, other)),

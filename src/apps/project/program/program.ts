@@ -77,7 +77,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
     throw project.manifest.errorAt(declared.pathOf('metrics'), reason);
   }
   const volumes = volumeNames(choose('volumes'));
-  if (keys.imageVolumes) choose('image-volumes');
+  if (typeof keys.imageVolumes === 'boolean') choose('image-volumes');
   if (keys.imageVolumesFrom) choose('image-volumes-from');
   const scaling = scalingOf(input, routes.length > 0, volumes.length > 0 || keys.once ? 1 : null);
   const update: ReleaseProcess['update'] = {
@@ -89,6 +89,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   };
   const after = keys.after?.length ? choose('after') : null;
   const otherPorts = keys.otherPorts && choose('other-ports');
+  const keepsFiles = typeof keys.keepFiles === 'boolean' ? choose('keep-files') : null;
   checkData(input);
   const { sealedWords } = sealedWordsOf(input, check.fields.checkCommand?.words ?? []);
   return {
@@ -104,7 +105,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
     ...(after && { after }),
     ...(keys.aliases && { aliases: choose('aliases') ?? [] }),
     ...(keys.once && choose('once') && { once: true }),
-    ...(keys.keepFiles && choose('keep-files') && source.mode === 'image' && !keys.once && { keepsFiles: true }),
+    ...(typeof keepsFiles === 'boolean' && source.mode === 'image' && !keys.once && { keepsFiles }),
     ...(keys.writableMounts && { writableMounts: choose('writable-mounts') ?? [] }),
     ...(keys.restart && choose('restart') === 'on-failure' && !keys.once && { restart: 'on-failure' }),
     ...(sealedWords && { sealedWords: { ...container.sealedWords, ...sealedWords } }),

@@ -1,6 +1,6 @@
 // Decides which programs of a release may have a volume at once, and to whose user it belongs.
 
-import type { Declared } from '../manifest/manifest.ts';
+import { type Declared, hasOwnImage } from '../manifest/manifest.ts';
 import { volumeUseOf } from '../manifest/volume-use.ts';
 import type { BuildContext, Ids, Source } from '../sources/source.ts';
 import { configPathOf } from './image-mode.ts';
@@ -58,7 +58,7 @@ export function isNamedByOthers(program: string, all: readonly VolumeMount[]): b
   );
 }
 
-/** The volumes of the main program, which `prepare` and `stellwerk run` get. */
+/** The volumes of the main program, which jobs, `prepare` and `stellwerk run` get. */
 export function inheritedVolumes(
   { outdatedHosts, warn }: BuildContext,
   main: Declared,
@@ -73,20 +73,20 @@ export function inheritedVolumes(
     outdatedHosts.length > 0
       ? `Upgrade Stellwerk on ${outdatedHosts.join(', ')}`
       : 'Allow the image mode or set read-only: true';
-  warn(`prepare and stellwerk run do not get the volumes of ${main.name}. ${fix}, then deploy again.`);
+  warn(`Jobs, prepare and stellwerk run do not get the volumes of ${main.name}. ${fix}, then deploy again.`);
   return {};
 }
 
-/** Such a job would find the image's folder in place of the data, and could report success. */
-export function warnOfJob(
-  { outdatedHosts, warn }: BuildContext,
-  { name, keys }: Declared,
-  main: Declared | null,
-): void {
-  const volumes = [...(main?.keys.volumes ?? [])].map(([path, volume]) => `${path}: ${volume}`);
-  if (keys.volumes || keys.image || keys.build || volumes.length === 0 || outdatedHosts.length > 0) return;
-  warn(
-    `The job ${name} does not get the volumes of ${main?.name}. ` +
-      `If it needs them, add volumes: {${volumes.join(', ')}} to it; otherwise add volumes: {}.`,
-  );
+/** Without these volumes, the job would find the image's folder in place of the data, and could report success. */
+export function withInheritedVolumes(job: Declared, main: Declared | null, { volumes }: Declared['keys']): Declared {
+  const { keys, pathOf } = job;
+  // A job with the image of a database is its client, and must not get the files of the server.
+  if (!volumes || keys.volumes || main === null || main.database || (hasOwnImage(job) && main.name !== 'web'))
+    return job;
+  const free = [...volumes].filter(([path]) => !keys.mounts?.has(path) && !keys.tmpfs?.has(path));
+  return {
+    ...job,
+    keys: { ...keys, volumes: new Map(free) },
+    pathOf: (key) => (key.split('.')[0] === 'volumes' ? main.pathOf(key) : pathOf(key)),
+  };
 }

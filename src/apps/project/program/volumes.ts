@@ -101,12 +101,13 @@ export function checkData({ declared, source, tree, own, project, warn }: Progra
     ...mounted,
     ...[own.volumes, tmpfs, mounts].flatMap((all) => [...(all?.keys() ?? [])]).map((path) => tree.resolve(path)),
   ];
-  for (const path of source.data ?? []) {
+  for (const path of declared.keys.imageVolumes === false || declared.keys.once ? [] : (source.data ?? [])) {
     const real = tree.resolve(path);
-    if (settled.some((other) => isBelow(real, other)) || (declared.keys.imageVolumes && isScratch(path))) continue;
+    if (settled.some((other) => isBelow(real, other)) || isScratch(path)) continue;
     const parts = mounted.filter((other) => isBelow(other, real)).join(' and ');
     const advice = parts ? `mount a volume at ${path} instead` : `add volumes: {${path}: NAME}`;
-    const when = declared.keys.keepFiles && source.mode === 'image' ? 'whenever it is replaced' : 'at each restart';
+    const when =
+      declared.keys.keepFiles !== false && source.mode === 'image' ? 'whenever it is replaced' : 'at each restart';
     const rest = parts && `, except ${parts}`;
     warn(`${declared.name} loses the content of ${path} ${when}${rest}. To keep it, ${advice}.`);
   }

@@ -9,6 +9,15 @@ function digestIn(program: Program | undefined, image: string): string | undefin
   return program?.pulled?.startsWith(image + separator) ? program.pulled.slice((image + separator).length) : undefined;
 }
 
+/** Whether the process stores data for the app, and does not run its code. A deployment is then no request to update it. */
+function isSupporting({ project: { manifest } }: BuildContext, serving: Release, name: string, image: string): boolean {
+  const isUser = (each: Declared): boolean => each.keys.image === image;
+  const isAlone = manifest.processes.every((each) => isUser(each) === (each.name === name));
+  const isRouted = serving.routes.some(({ process }) => process === name);
+  const hasData = (serving.processes[name]?.volumes.length ?? 0) > 0;
+  return hasData && isAlone && !isRouted && serving.routes.length > 0;
+}
+
 /** The digest that the program keeps. Undefined: the registry decides. `isPromoted`: a stage builds it for production. */
 export function keptDigest(
   context: BuildContext,
@@ -22,7 +31,11 @@ export function keptDigest(
     const [own, other] = [serving, ofProduction].map((release) => digestIn(release?.processes[name], image));
     return isPromoted ? (other ?? own) : (own ?? other);
   }
-  if (!image || keys.pull !== 'missing' || pull || serving === undefined) return undefined;
+  if (!image || pull || serving === undefined) return undefined;
+  if (keys.pull !== 'missing')
+    return !keys.pull && isSupporting(context, serving, name, image)
+      ? digestIn(serving.processes[name], image)
+      : undefined;
   const programs: Readonly<Record<string, Program>> = { ...serving.processes, ...serving.jobs };
   // `prepare`, `run` and new programs follow the main program, whose image `shell` has, or else any other with that tag.
   return [programs[name], serving.shell, ...Object.values(programs)].map((each) => digestIn(each, image)).find(Boolean);

@@ -94,6 +94,13 @@ export interface VolumeState extends VolumeIdentity {
   readonly used?: number;
   /** Present until the host has written the record of this generation. */
   readonly claim?: Claim;
+  /** Until a release with the volume serves: the instance whose written files fill it, and the update that has chosen it. */
+  readonly first_files?: {
+    readonly process: string;
+    readonly id: string;
+    readonly image: string;
+    readonly update: number;
+  };
   /** For the claim `promote`. */
   readonly snapshot?: string;
   /** The promotion waits until all hosts know it. A new leader would not expect its folder otherwise. */

@@ -6,5 +6,10 @@ export function writtenText({ name, host, folders }: WrittenData): string {
   const parts = folders.map(
     ({ path, files, bytes }) => `${path} (${files} ${files === 1 ? 'file' : 'files'}, ${formatBytes(bytes)})`,
   );
-  return `${name} on ${host} has written what looks like data outside its volumes: ${parts.join(', ')}`;
+  return `${name} on ${host} has written what looks like data outside its volumes${parts.length === 0 ? '' : `: ${parts.join(', ')}`}`;
+}
+
+/** Commands and pages list the data that a release discards, and ask, before they send its action. */
+export function checkedDiscards({ action }: { readonly action: string }): { readonly discardFiles?: true } {
+  return action === 'deploy' || action === 'rollback' ? { discardFiles: true } : {};
 }

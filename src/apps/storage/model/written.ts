@@ -6,12 +6,22 @@ import { isDatabaseFile, isDataName, isDataPlace } from '../../model/data-names.
 /** GET /v1/apps/APP/written. 404 in version 0.3.0. */
 export interface WrittenView {
   readonly instances: readonly WrittenData[];
-  /** With `?discarded`: what former instances have left on their hosts. `folder` is on the host. */
-  readonly discarded?: readonly (WrittenData & { readonly folder: string })[];
+  /** With `?discarded`: what former instances have left on their hosts. The newest come first. */
+  readonly discarded?: readonly DiscardedFiles[];
   /** The hosts whose file system cannot hold the files that their instances should keep. */
   readonly cannotKeep?: readonly string[];
   /** Why the instances of a host are not listed, by its name. */
   readonly silent: Readonly<Record<string, string>>;
+}
+
+/** Its `folders` are empty if nothing looks like data. */
+export interface DiscardedFiles extends WrittenData {
+  /** Identifies them on their host. */
+  readonly id: string;
+  /** On the host. */
+  readonly folder: string;
+  readonly release: number;
+  readonly discardedAt: number;
 }
 
 /** Of an instance that has some. */
@@ -22,12 +32,14 @@ export interface WrittenData {
   readonly host: string;
   /** They outlast a restart. */
   readonly isKept: boolean;
-  /** The largest first. */
+  /** The largest first. Empty: its host does not answer, and has reported data before. */
   readonly folders: readonly DataFolder[];
 }
 
 export interface DataFolder {
   readonly path: string;
+  /** The deepest folder that has all these files. */
+  readonly common: string;
   /** It has only data, as far as its name tells, so it can become a volume. */
   readonly isForData: boolean;
   readonly files: number;
@@ -58,10 +70,15 @@ function isForData(folder: string): boolean {
   return isDataPlace(folder) || isDataName(posix.basename(folder));
 }
 
+/** Whether nothing in the folder or below it counts as data. */
+export function isScratchFolder(path: string): boolean {
+  return scratchPlace.test(`${path}/`) || path.split('/').some((name) => scratchFolder.test(name));
+}
+
 /** The topmost folder above the file that looks like a place for data, or null. `mounts` have files of the project. */
 function dataFolderOf(path: string, mounts: readonly string[]): string | null {
   const names = path.split('/').slice(1, -1);
-  if (scratchPlace.test(path) || names.some((name) => scratchFolder.test(name))) return null;
+  if (isScratchFolder(posix.dirname(path))) return null;
   const file = posix.basename(path);
   const isDatabase = isDatabaseFile(file) || writeAheadLog.test(file);
   const belowCode = codePlace.exec(path)?.[1];
@@ -78,8 +95,9 @@ export function dataFolders(files: readonly WrittenFile[], mounts: readonly stri
   for (const file of files) {
     const path = dataFolderOf(file.path, mounts);
     if (path === null) continue;
-    const { files = 0, bytes = 0 } = found.get(path) ?? {};
-    found.set(path, { path, isForData: isForData(path), files: files + 1, bytes: bytes + file.bytes });
+    let { files = 0, bytes = 0, common = posix.dirname(file.path) } = found.get(path) ?? {};
+    while (!isBelow(file.path, common)) common = posix.dirname(common);
+    found.set(path, { path, common, isForData: isForData(path), files: files + 1, bytes: bytes + file.bytes });
   }
   return [...found.values()].sort((a, b) => b.bytes - a.bytes).slice(0, mostFolders);
 }

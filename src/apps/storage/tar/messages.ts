@@ -15,6 +15,8 @@ export interface TarQuery {
   readonly snapshot?: string;
   /** A file or folder in the volume. */
   readonly path?: string;
+  /** For an export: the id of files that an instance of the app has left, in place of the volume. */
+  readonly discarded?: string;
   /** For an import: the app whose volume of the same name supplies the files from a new snapshot, and its host. */
   readonly from?: string;
   readonly fromHost?: string;

@@ -25,6 +25,7 @@ export interface TarStreamOptions {
   readonly keys: readonly Uint8Array[];
   readonly connector: PeerConnector | undefined;
   readonly keeper: Keeper;
+  readonly discardedTar: (app: string, id: string) => Promise<AsyncIterable<Buffer>>;
   readonly audit: Audit;
 }
 
@@ -67,7 +68,7 @@ async function exportTar(keeper: Keeper, { volume, snapshot: named, path, needsS
 }
 
 /** A transfer from or to the keeper of this host. */
-function localTransfer(keeper: Keeper, request: TarRequest, postText: Post): StreamClient {
+function localTransfer({ keeper, discardedTar }: TarStreamOptions, request: TarRequest, postText: Post): StreamClient {
   let isOver = false;
   const post = (message: TarMessage): void => void (isOver || postText(JSON.stringify(message)));
   const flow = new TarFlow(post);
@@ -81,6 +82,10 @@ function localTransfer(keeper: Keeper, request: TarRequest, postText: Post): Str
   };
   const fail = (error: unknown): void => end({ failed: `${request.host}: ${errorText(error)}` });
   async function transfer(): Promise<TarResult> {
+    if (request.direction === 'export' && request.discarded !== undefined) {
+      await flow.send(await discardedTar(request.volume.split('/')[0] ?? '', request.discarded), blockBytes.export);
+      return { snapshot: null, atMs: Date.now() };
+    }
     if (request.direction === 'export') return exportTar(keeper, request, flow);
     post({ ready: true });
     const { volume, label } = request;
@@ -137,15 +142,23 @@ function remoteTransfer({ peers, keys, connector }: TarStreamOptions, addr: stri
 
 /** Returns the reason if the query is refused. */
 function requestOf(query: URLSearchParams, { path: asked, remoteAddress, grant }: StreamSocket): TarRequest | string {
-  const names = ['direction', 'host', 'snapshot', 'path', 'from', 'fromHost'];
-  const [direction, host, snapshot, path, from, fromHost] = names.map((name) => query.get(name));
+  const names = ['direction', 'host', 'snapshot', 'path', 'from', 'fromHost', 'discarded'];
+  const [direction, host, snapshot, path, from, fromHost, discarded] = names.map((name) => query.get(name));
   // With ssh, `stellwerk receive` connects from the host itself. A copy sends no files to the client.
   if (!isOwnAddress(remoteAddress) && !(from && direction === 'import'))
     return 'the files of a volume are not sent over an unencrypted connection; use --to ssh://USER@HOST, or run this on a host';
   if ((direction !== 'export' && direction !== 'import') || !host)
     return 'the query needs direction=export or direction=import, and host=NAME';
   const volume = subjectOf(`${tarPath}*`, asked, query);
-  if (!from) return { volume, direction, host, ...(snapshot && { snapshot }), ...(path && { path }) };
+  if (!from)
+    return {
+      volume,
+      direction,
+      host,
+      ...(snapshot && { snapshot }),
+      ...(path && { path }),
+      ...(discarded && { discarded }),
+    };
   if (direction !== 'import' || !fromHost || !appNamePattern.test(from) || !isVolumeName(volume))
     return 'from=APP needs direction=import and fromHost=NAME';
   if (grant === undefined) return `a copy needs a token that may act on ${from}`;
@@ -153,11 +166,11 @@ function requestOf(query: URLSearchParams, { path: asked, remoteAddress, grant }
 }
 
 function transferOn(options: TarStreamOptions, request: TarRequest, post: Post): StreamClient {
-  const { peers, keeper } = options;
+  const { peers } = options;
   const node = livingHost(peers, request.host);
   if (node === undefined) return failed(post, `${request.host} is unknown or lost`);
   return node.id === peers.self.id
-    ? localTransfer(keeper, request, post)
+    ? localTransfer(options, request, post)
     : remoteTransfer(options, node.addr, request, post);
 }
 
@@ -171,7 +184,7 @@ export function copySnapshot(
   return new Promise((resolve, reject) => {
     copyTransfer(
       (post) => transferOn(options, source, post),
-      (post) => localTransfer(options.keeper, { ...to, direction: 'import', host: options.peers.self.hostname }, post),
+      (post) => localTransfer(options, { ...to, direction: 'import', host: options.peers.self.hostname }, post),
       (message) => {
         if ('done' in message) resolve(message.done.snapshot ?? '');
         if ('failed' in message) reject(new Error(message.failed));
@@ -183,7 +196,9 @@ export function copySnapshot(
 function clientTransfer(options: TarStreamOptions, query: URLSearchParams, socket: StreamSocket): StreamClient {
   const { peers, audit } = options;
   const startMs = performance.now();
-  const command = ['direction', 'snapshot', 'path', 'from'].flatMap((name) => query.get(name) ?? []).join(' ');
+  const command = ['direction', 'snapshot', 'path', 'from', 'discarded']
+    .flatMap((name) => query.get(name) ?? [])
+    .join(' ');
   const note = (status: number, error: string | null): void => {
     const { principal, remoteAddress: address, path } = socket;
     const tookMs = Math.round(performance.now() - startMs);
@@ -213,7 +228,7 @@ export function tarStreams(options: TarStreamOptions): { readonly stream: Stream
       access: 'admin',
       rolePrefix: '',
       summary:
-        'WebSocket: a tar stream of APP/VOLUME; ?direction=export|import&host=HOST[&snapshot=ID][&path=PATH][&from=APP&fromHost=HOST]',
+        'WebSocket: a tar stream of APP/VOLUME; ?direction=export|import&host=HOST[&snapshot=ID][&path=PATH][&discarded=ID][&from=APP&fromHost=HOST]',
       open: (query, _send, socket) => clientTransfer(options, query, socket),
     },
     peerStream: {
@@ -230,7 +245,7 @@ export function tarStreams(options: TarStreamOptions): { readonly stream: Stream
             transfer =
               options.keys.length === 0
                 ? failed(post, 'a transfer for another agent requires a cluster key')
-                : localTransfer(options.keeper, JSON.parse(text), post);
+                : localTransfer(options, JSON.parse(text), post);
           },
           drained() {},
           leave: () => transfer?.leave(),

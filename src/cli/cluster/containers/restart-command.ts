@@ -31,18 +31,20 @@ export function restartCommand(): Command {
       if (app !== undefined && !isInPlace)
         return (await import('../../apps/change.ts')).restart(session, app, process, options);
       if (options.fresh) throw new UsageError('--fresh needs an app or one of its processes: APP[/PROCESS]');
+      const databases = app?.processes.filter(({ isDatabase }) => isDatabase && process === undefined) ?? [];
+      const spared = [...(app?.runs ?? []), ...databases.flatMap(({ instances }) => instances)];
       return (await import('./restart.ts')).restart(
         session,
         app === undefined ? name : sandboxOf(name),
         options,
-        app?.runs.map(({ container }) => container),
+        spared.map(({ container }) => container),
       );
     }),
   );
   return withNotes(command, {
     text: [
-      'An app gets new instances of the same release, and each old one stops when its successor is ready. With .N, --host or --all-at-once, its containers are restarted in place.',
-      'An instance that keeps its written files, as those of Compose do, is not replaced. It stops and starts again while the others of its process serve. A single one does not serve meanwhile.',
+      'A database restarts only if you name its process. Otherwise an app gets new instances of the same release, and each old one stops when its successor is ready. With .N, --host or --all-at-once, its containers are restarted in place.',
+      'An instance that keeps its written files, as those of images and Dockerfiles do, is not replaced. It stops and starts again while the others of its process serve. A single one does not serve meanwhile.',
       'In place, the next container is restarted when the program of the one before has run for 2 s. The command stops at the first that does not come back.',
     ],
     exitStatus: [

@@ -26,12 +26,12 @@ const lookMs = 250;
 /** An agent that restarts, or a lost packet, must not end the command. */
 const maxUnanswered = 20;
 
-/** Restarts containers, except `jobs`, which must run only once. Returns the exit code. */
+/** Restarts containers, except `spared`, such as jobs, which must run only once. Returns the exit code. */
 export async function restart(
   { cluster: client, print }: Session,
   name: string,
   options: RestartOptions,
-  jobs: readonly string[] = [],
+  spared: readonly string[] = [],
 ): Promise<number> {
   const pattern = parseLogName(name);
   if (pattern === null) {
@@ -43,7 +43,7 @@ export async function restart(
   if (asked.length === 0) throw new Error(`there is no host ${options.host}`);
   const found = asked.flatMap(({ hostname: host, reachable, containers }) =>
     containers
-      .filter((each) => isMeant(pattern, each.name) && !jobs.includes(each.name))
+      .filter((each) => isMeant(pattern, each.name) && !spared.includes(each.name))
       .map((each) => ({ name: each.name, host, reachable, each, print })),
   );
   if (found.length === 0) throw new Error(`no container matches ${name} on ${options.host ?? 'any host'}`);

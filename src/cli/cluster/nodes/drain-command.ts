@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { nameOf } from '../../program/noun.ts';
 import { type WaitOptions, withWaiting } from '../../remote/options.ts';
@@ -18,6 +18,12 @@ export function drainCommand(): Command {
         false,
       )
       .option('--keep-volumes', 'leave processes with volumes on the host instead of moving their data', false)
+      .addOption(
+        new Option('--keep-files', 'leave instances with data outside their volumes on the host')
+          .default(false)
+          .conflicts(['stopRest', 'yes']),
+      )
+      .option('-y, --yes', 'do not ask before files that look like data are discarded', false)
       .option('--dry-run, --plan', 'show what would move, stop and stay, and change nothing', false),
   ).action((node: string, options: DrainOptions & { readonly plan: boolean }) =>
     onCluster(nameOf(command), options, (session) => (options.plan ? planDrain : drain)(session, node, options)),

@@ -97,7 +97,7 @@ async function drain(
 ): Promise<readonly Work[]> {
   say('draining');
   const words = [
-    ...[hostname, '--json', '--deadline', `${options.deadline}ms`],
+    ...[hostname, '--json', '--keep-files', '--deadline', `${options.deadline}ms`],
     ...(staysDrained ? [] : ['--reason', rebootReason]),
     ...(options.keepVolumes ? ['--keep-volumes'] : []),
   ];
@@ -114,7 +114,7 @@ async function drain(
 
 /** Changes only the record, and does not wait for instances. Null ends the drain. */
 async function setDrain(host: Host, reason: string | null): Promise<void> {
-  const words = reason === null ? ['undrain'] : ['drain', '--keep-volumes', '--reason', reason];
+  const words = reason === null ? ['undrain'] : ['drain', '--keep-volumes', '--keep-files', '--reason', reason];
   const { output } = await host.shell.run(`stellwerk ${[...words, host.hostname].map(quoted).join(' ')} --deadline 1s`);
   if (((await statusOf(host)).drained?.[host.hostname] ?? null) !== reason) throw new Error(output.trim());
 }

@@ -1,5 +1,6 @@
 // Actions that change what runs of an app, but not its release.
 import type { AppView } from '../../../../src/apps/model/api.ts';
+import { countAfter } from '../../../../src/apps/model/process-text.ts';
 import { instancesOf, isAmong, remaining } from '../../../../src/apps/model/progress.ts';
 import { type Action, commandLine, type Question } from '../../actions/action.ts';
 import { watch } from '../../actions/requests.ts';
@@ -64,10 +65,12 @@ export function start({ name, standby, stopped, paused }: AppView): Action {
   };
 }
 
-/** Without `process`, it restarts all. */
+/** Without `process`, it restarts all but the databases. */
 export function restart(app: AppView, process?: string): Action {
   const subject = process === undefined ? app.name : `${app.name}/${process}`;
-  const chosen = app.processes.filter(({ name, wanted }) => wanted > 0 && name === (process ?? name));
+  const chosen = app.processes.filter(
+    ({ name, wanted, isDatabase }) => wanted > 0 && (process === undefined ? !isDatabase : name === process),
+  );
   const names = chosen.map(({ name }) => name);
   return {
     title: `Restart ${subject}`,
@@ -79,12 +82,17 @@ export function restart(app: AppView, process?: string): Action {
         'The restart discards it.',
         (each) => names.includes(each.process) && !each.isKept,
       ),
-      effects: chosen.map(({ name, volumes, instances }) => {
-        if (volumes.length > 0) return `${name} has a volume, so it stops before it starts again.`;
-        return instances.some(({ keepsFiles }) => keepsFiles)
-          ? `Each instance of ${name} keeps its written files, so it stops before it starts again.`
-          : `New instances of ${name} replace the present ones.`;
-      }),
+      effects: [
+        ...chosen.map(({ name, volumes, instances }) => {
+          if (volumes.length > 0) return `${name} has a volume, so it stops before it starts again.`;
+          return instances.some(({ keepsFiles }) => keepsFiles)
+            ? `Each instance of ${name} keeps its written files, so it stops before it starts again.`
+            : `New instances of ${name} replace the present ones.`;
+        }),
+        ...app.processes.flatMap(({ name, isDatabase }) =>
+          isDatabase && process === undefined ? `The database ${name} keeps running.` : [],
+        ),
+      ],
       warnings: siteWarnings(app),
     }),
     async run(progress) {
@@ -97,13 +105,14 @@ export function restart(app: AppView, process?: string): Action {
 
 export function scale(app: AppView, process: string, instances: number | 'auto'): Action {
   const subject = `${app.name}/${process}`;
-  const shrinks =
-    instances !== 'auto' && app.processes.some(({ name, wanted }) => name === process && wanted > instances);
+  const shrinks = app.processes.some((each) => each.name === process && each.wanted > countAfter(each, instances));
   const question = async (): Promise<Question> => ({
     verb: 'Scale',
     losses: await writtenLosses(app.name, 'It is lost if that instance ends.', (each) => each.process === process),
     effects: [
-      instances === 0 ? `All instances of ${process} stop.` : `${process} keeps ${instances} of its instances.`,
+      instances === 0
+        ? `All instances of ${process} stop.`
+        : `${process} keeps ${instances === 'auto' ? 'only some' : instances} of its instances.`,
     ],
     warnings: siteWarnings(app),
   });
@@ -112,7 +121,7 @@ export function scale(app: AppView, process: string, instances: number | 'auto')
     command: commandLine('scale', app.name, `${process}=${instances}`),
     ...(shrinks && { question }),
     async run(progress) {
-      await send(progress, app.name, { action: 'scale', process, instances });
+      await send(progress, app.name, { action: 'scale', process, instances, ...(shrinks && { discardFiles: true }) });
       if (app.stopped) return { outcome: 'done', text: `The change takes effect when you start ${app.name}.` };
       return settle(progress, { app: app.name, names: [process], text: `${subject} is scaled.` });
     },

@@ -18,6 +18,11 @@ export async function writtenLosses(
   ];
 }
 
+/** Instances that keep their files pass them on to their successors. */
+export function secretLosses(app: string): Promise<readonly string[]> {
+  return writtenLosses(app, 'It is lost if that process gets the secret.', ({ isKept }) => !isKept);
+}
+
 /** Only the scheduler knows which processes a release replaces. */
 export function releaseLosses(app: string): Promise<readonly string[]> {
   return writtenLosses(app, 'It is lost if the release changes that process.');

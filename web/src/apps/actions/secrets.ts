@@ -12,7 +12,7 @@ import {
 } from '../../actions/action.ts';
 import { get, post } from '../../actions/requests.ts';
 import { rollOut, viewOf } from './follow.ts';
-import { releaseLosses } from './losses.ts';
+import { secretLosses } from './losses.ts';
 import { siteWarnings } from './results.ts';
 
 export type SecretChange =
@@ -103,7 +103,7 @@ async function questionOf(app: AppView, serving: Release | null, change: SecretC
   const manifest = `If stellwerk.yaml lists the secrets, ${verb === 'Remove' ? 'remove' : 'add'} ${unlisted.join(', ')} there before the next deployment.`;
   return {
     verb: verb === 'Apply' ? verb : `${verb} and apply`,
-    losses: [...losses, ...(await releaseLosses(app.name))],
+    losses: [...losses, ...(await secretLosses(app.name))],
     effects: [
       ...imported,
       `This deploys r${app.release} with the change as a new release. The processes that get the secret restart.`,
