@@ -1,6 +1,8 @@
 import { join } from 'node:path';
+import { announceCopy as announce } from '../apps/deployment/cluster/copied-data.ts';
 import { appsStateOf } from '../apps/model/state.ts';
 import { keyFileOf } from '../apps/setup/keys.ts';
+import type { AnnounceCopy } from '../apps/storage/context.ts';
 import { logToJournalOrJson } from '../base/log.ts';
 import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
@@ -63,8 +65,14 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const datacenters = startDatacenters(node, ends);
   const verwalter = startScheduling(node, { sync, datacenters, apps: () => apps }, ends);
   const audit = openAuditLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
+  // The route that copies has checked the rights of its sender for both apps.
+  const announceCopy: AnnounceCopy = async (app, from) => {
+    const starter: Starter = { principal: 'token', grant: { role: 'admin', schedulerRoles: null } };
+    const api = ownApi({ ...served, appNames, audit: note }, { id: 'copy', starter });
+    await announce({ ...api, user: hostname }, app, from);
+  };
   const apps: Apps = startApps(
-    { ...options, ...node, verwalter, sync, audit, links: datacenters.view, sites: datacenters },
+    { ...options, ...node, verwalter, sync, audit, announceCopy, links: datacenters.view, sites: datacenters },
     ends,
   );
   const scheduling = serveScheduling(node, verwalter, apps.routes, ends);

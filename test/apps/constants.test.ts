@@ -18,6 +18,8 @@ function members<Union extends string>(all: Readonly<Record<Union, 1>>): readonl
 const actions = members<AppAction['action']>({
   deploy: 1,
   expire: 1,
+  'copy-data': 1,
+  'stage-password': 1,
   sites: 1,
   standby: 1,
   'site-switch': 1,

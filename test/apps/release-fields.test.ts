@@ -87,7 +87,9 @@ const release: Complete<Release> = {
   source: 'compose',
   sourceFiles: ['compose.yaml'],
   sourceVolumes: { data: 'shop-rows' },
+  isPublic: true,
   sourceEnv: {
+    isOwn: true,
     files: [{ file: '.env', variables: [{ name: 'TAG', value: 'v1' }], isWhole: true, isOfSecrets: true }],
     from: ['.env'],
     shell: [{ name: 'PORT', value: '80' }],
@@ -207,6 +209,7 @@ const releaseEffects: Readonly<Record<Exclude<keyof Release, 'processes'>, Effec
   ignoredFiles: 'keeps',
   origins: 'keeps',
   promotion: 'keeps',
+  isPublic: 'keeps',
   image: 'keeps',
   prepare: 'keeps',
   prepareWithinMs: 'keeps',

@@ -319,16 +319,32 @@ describe('a rollback with data', () => {
     );
   });
 
-  it('is refused after a snapshot has failed, which the update shows', async () => {
+  async function afterFailedSnapshot(more: object, wishes: object = {}) {
     const { cluster, home } = await clusterWith();
     cluster.agentless.add(home);
-    await cluster.round(cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'second', migration)));
+    await cluster.round({ ...cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'second', more)), ...wishes });
     await cluster.pass(3);
     expect(Object.values(cluster.app!.instances).map(({ process }) => process)).not.toContain('prepare');
     home.pool!.reports.set('data', {
       saved: { label: cluster.app!.updates[0]!.saving!.label, failure: 'the pool is full' },
     });
-    await until(cluster, () => cluster.app?.updates[0]?.outcome === 'done');
+    await until(cluster, () => cluster.app?.updates[0]?.outcome !== 'running');
+    return cluster;
+  }
+
+  it.each([
+    ['a migration', migration],
+    ['another image', {}],
+  ])('is not needed after a snapshot has failed, because %s then gets no data', async (_, more) => {
+    const { app } = await afterFailedSnapshot(more);
+    const failure = { text: expect.stringMatching(/the pool is full.*add --allow-failed-snapshot/) };
+    expect(app).toMatchObject({ release: 1, runs: 0, updates: { 0: { outcome: 'failed', failure } } });
+    expect(Object.values(app!.instances).filter(({ release }) => release !== 1)).toEqual([]);
+  });
+
+  it('is refused after a failed snapshot that the user has allowed, which the update shows', async () => {
+    const cluster = await afterFailedSnapshot(migration, { allowFailedSnapshot: true });
+    expect(cluster.app?.updates[0]?.outcome).toBe('done');
     expect(cluster.app?.updates[0]?.unsaved).toBe('no snapshot of "data": the pool is full');
     expect((await cluster.round({ action: 'rollback', withData: true })).error).toContain('No snapshot');
   });

@@ -57,6 +57,16 @@ describe('a job', () => {
     expect(shop.hostsOf('report')).toEqual([]);
   });
 
+  it('shares a drill with programs that stay offline, also while no host reports the drill', async () => {
+    const { shop } = await withJob('*/5 * * * *');
+    expect(JSON.stringify(shop.parents[0]?.nodes)).not.toContain('"offline"');
+    for (const more of [{ drill: true } as const, {}]) {
+      shop.host('h1').more = more;
+      await shop.round();
+      expect(JSON.stringify(shop.parents[0]?.nodes)).toContain('"offline":true');
+    }
+  });
+
   it('never runs twice at once, and warns after two failures', async () => {
     const { shop, job, startsAfter } = await withJob('*/5 * * * *');
     job.ok = null;

@@ -172,6 +172,22 @@ const releaseProcess = record<ReleaseProcess>({
 
 const recorded = optional(list(record<VariableRecord>({ name: text, value: optional(text) })));
 
+const routerOptions = record<At<Release, 'router'>>({
+  compress: optional(oneOf(false)),
+  retry: optional(oneOf(false)),
+  streamUploads: flag,
+  sticky: flag,
+  http2: optional(list(text)),
+  basicAuth: optional(table(text)),
+  allow: optional(list(text)),
+  login: optional(oneOf('team')),
+  loginExempt: optional(list(text)),
+  rateLimit: optional(record({ requests: number, per: oneOf('s', 'min') })),
+  headers: optional(table(table(text))),
+  fallback: optional(text),
+  errorPages: optional(table(text)),
+});
+
 const release = record<LoadedRelease>({
   variables: optional(table(text)),
   format: oneOf(1),
@@ -186,6 +202,7 @@ const release = record<LoadedRelease>({
   sourceVolumes: optional(table(text)),
   sourceEnv: optional(
     record<SourceEnv>({
+      isOwn: flag,
       files: optional(
         list(record<EnvFileRecord>({ file: text, variables: recorded, isWhole: flag, isOfSecrets: flag })),
       ),
@@ -206,6 +223,7 @@ const release = record<LoadedRelease>({
       }),
     ),
   ),
+  isPublic: flag,
   promotion: optional(record<At<Release, 'promotion'>>({ images: list(text), variants: text })),
   image: text,
   processes: table(releaseProcess),
@@ -228,23 +246,7 @@ const release = record<LoadedRelease>({
   publicFolders: optional(list(text)),
   limits: record({ bodyBytes: number, timeMs: number }),
   tls: oneOf('auto', 'own', 'off'),
-  router: optional(
-    record<At<Release, 'router'>>({
-      compress: optional(oneOf(false)),
-      retry: optional(oneOf(false)),
-      streamUploads: flag,
-      sticky: flag,
-      http2: optional(list(text)),
-      basicAuth: optional(table(text)),
-      allow: optional(list(text)),
-      login: optional(oneOf('team')),
-      loginExempt: optional(list(text)),
-      rateLimit: optional(record({ requests: number, per: oneOf('s', 'min') })),
-      headers: optional(table(table(text))),
-      fallback: optional(text),
-      errorPages: optional(table(text)),
-    }),
-  ),
+  router: optional(routerOptions),
   storage: optional(
     table(
       record<VolumeStorage>({
@@ -319,7 +321,7 @@ const update = record<UpdateState>({
   ),
   mark: optional(mark),
   unready: optional(table(number)),
-  saving: optional(record<At<UpdateState, 'saving'>>({ label: text, volumes: list(text) })),
+  saving: optional(record<At<UpdateState, 'saving'>>({ label: text, volumes: list(text), required: flag })),
   unsaved: optional(text),
   with_data: flag,
   switched: flag,
@@ -548,6 +550,16 @@ const app = record<AppState>({
   ended_pairs: optional(table(endedPair)),
   turn: optional(number),
   history: optional(text),
+  copied: optional(
+    record<At<AppState, 'copied'>>({
+      sources: table(routerOptions),
+      access: optional(oneOf('source', 'own', 'login', 'password', 'closed', 'public')),
+      password: optional(text),
+      mark,
+      dormant: flag,
+    }),
+  ),
+  opened: flag,
   expiry: optional(record<At<AppState, 'expiry'>>({ at: number, afterMs: number })),
   removing: flag,
   wipe: flag,
@@ -659,6 +671,7 @@ export const validateAppsState = validator(
   'AppsState',
   record<AppsState>({
     apps: table(app),
+    drill: flag,
     hosts: table(host),
     removed: optional(table(host)),
     domain: optional(text),

@@ -6,7 +6,7 @@ import { drillText } from '../../apps/model/drill.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
-import { stageHints } from '../../apps/model/stage-view.ts';
+import { copiedAccessOf, stageHints } from '../../apps/model/stage-view.ts';
 import { hasCopies, type StandbysView, unknownStandby } from '../../apps/model/standby-view.ts';
 import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
 import { type AppDetails, appView } from '../../apps/model/view.ts';
@@ -102,8 +102,10 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     const standby = app.standby && (standbys?.apps[app.name] ?? unknownStandby(app.standby));
     const isCopied = standby !== undefined && hasCopies(standby);
     const unprotected = isCopied ? [] : unprotectedNotes(app.name, storage, backups);
+    const copiedAccess = copiedAccessOf(app);
     return {
       ...view,
+      ...(copiedAccess && { copiedAccess }),
       ...(unprotected.length > 0 && { unprotected }),
       storage,
       ...(standby && { standby }),

@@ -21,6 +21,7 @@ const isCommit = fields({
 const optionChecks: Readonly<Record<keyof BuildOptions, Check>> = {
   ...{ plan: choice, yes: choice, strict: choice, json: choice, wait: choice, isInteractive: choice },
   ...{ allowUnrelatedHistories: choice, allowVersionChange: choice, force: choice, pull: choice },
+  allowFailedSnapshot: choice,
   takeFrom: optional(list(appName)),
   dataFrom: optional(appName),
   expires: optional((value) => value === 'never' || whole(1)(value)),

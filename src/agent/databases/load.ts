@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { loadHints } from '../../apps/databases/load-hints.ts';
 import { scriptExits, type Verb } from '../../apps/databases/scripts.ts';
 import { partTitle, type Selected, selectIn } from '../../apps/databases/select.ts';
+import { announceCopy } from '../../apps/deployment/cluster/copied-data.ts';
 import { operate } from '../../apps/deployment/cluster/volumes.ts';
 import { appNamePattern } from '../../apps/model/names.ts';
 import { checked, oneOf, optional, text } from '../../base/checks.ts';
@@ -56,7 +57,7 @@ export const load: OperationKind<Load, LoadCheckpoint> = {
     const [work, { saved }] = [{ ...input, ...context }, context];
     if (saved?.step === 'discard') return discard(work, saved.reason);
     if (saved?.step === 'replace' && (await hasBegun(work, saved.undo))) return finish(work, saved.undo);
-    // The app writes until the replacement begins, so each attempt needs its own snapshot.
+    // The server's other databases are written until the replacement begins, so each attempt needs its own snapshot.
     for (let attempt = 0; attempt < maxAttempts; attempt++) {
       const undo = await prepare(work).catch(({ message }: Error) =>
         discard(work, work.signal.aborted ? 'interrupted' : message),
@@ -124,6 +125,7 @@ async function answerTo(work: Loading, verb: Verb, signal?: AbortSignal, known?:
 /** Returns the command that undoes the load. */
 async function prepare(work: Loading): Promise<string | null> {
   await work.step('load', { step: 'load' });
+  await announceCopy(work.cluster, work.app);
   work.progress({ text: `Loading ${titleOf(work)}` });
   await answerTo(work, 'staged', work.signal).finally(() => work.progress(null));
   const undo = work.takesSnapshot ? await takeSnapshot(work, await selectIn(work.cluster, work.app, work.name)) : null;

@@ -31,6 +31,7 @@ export async function stage(
     const format = formatOf(server.engine, head);
     const dump = format === 'plain' && family !== 'redis' ? adapted(family, whole) : whole;
     const [packer, compressor] = await packerFor(server, format === 'custom');
+    await ask(server, 'hold', [token]);
     await ask(server, 'stage', [token, format, `${Math.floor(limitBytes / 1024)}`, packer], through(dump, compressor));
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
@@ -40,6 +41,7 @@ export async function stage(
 
 /** Returns when the server has begun to copy the other one. */
 export async function fetchFrom(server: Server, token: string, { lines }: Origin, limitBytes = 0): Promise<void> {
+  await ask(server, 'hold', [token]);
   await ask(
     server,
     'fetch',

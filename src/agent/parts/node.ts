@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { drillOf } from '../../apps/model/drill.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import type { ElectionConfig } from '../../cluster/election/config.ts';
 import type { Cluster } from '../../cluster/shell.ts';
@@ -33,12 +34,15 @@ export async function startNode(options: AgentOptions, ends: Stops): Promise<Age
     ends.warn('--debug-force-leader: this host is the leader without an election; never use it in a cluster');
   for (const folder of [storageDir, options.logDir]) mkdirSync(folder, { recursive: true });
 
+  // A drill has the receivers of its original, and only the records tell that it is one.
+  let isMuted = (): boolean => true;
   const monitoring = await startCantalPart(
     {
       ...options,
       openTo: openTo(options),
       historyDir: join(storageDir, 'history'),
       sinksDir: options.carbonDir,
+      isMuted: () => isMuted(),
       cluster: {
         name: options.clusterName,
         datacenter: options.datacenter,
@@ -56,6 +60,7 @@ export async function startNode(options: AgentOptions, ends: Stops): Promise<Age
   if (cluster === null || remote === null) throw new Error('verwalter needs a cluster');
   const { id, hostname, keys } = identity;
   const records = startRecords({ storageDir, keys, cluster, http }, ends);
+  isMuted = () => drillOf(records) !== undefined;
   if (process.env.RUNTIME_DIRECTORY === loginsFolder && hasUsualLogin(options))
     ends.stops.push(listSshLogins(records, loginsFolder, ends.warn));
   const tree = treeOf(options.lithosMaster);

@@ -64,6 +64,7 @@ export interface BuildOptions {
   readonly takeFrom?: readonly string[];
   readonly allowUnrelatedHistories?: boolean;
   readonly allowVersionChange?: boolean;
+  readonly allowFailedSnapshot?: boolean;
   readonly expires?: number | 'never';
   readonly dataFrom?: string;
   readonly force?: boolean;

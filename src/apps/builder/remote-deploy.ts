@@ -48,7 +48,8 @@ export async function deployInCluster({ session, project, base }: OpenedProject,
   const serving = servingIn(await appView(cluster, app, ''))?.commit ?? undefined;
   if (wish.reason !== null) report.note(`The cluster builds, because ${wish.reason}.`);
   const record = recordEntries(selection, project.folder, serving);
-  const read = () => readSource(selection, project.folder, record, new BuildCache(process.env));
+  const read = () =>
+    readSource(selection, project.folder, record, new BuildCache(process.env), project.compose?.withheld);
   // A large project can take longer than the cluster waits for a silent client. A small one is read while the builder starts.
   const early = bytesOf(selection) > smallBytes ? read() : null;
   const build = await startBuild(cluster, {
@@ -79,7 +80,7 @@ function optionsOf(options: SessionOptions, { force, pull }: ProjectSource, { pr
     options;
   const all = {
     ...{ plan, yes, strict, json, wait, takeFrom, allowUnrelatedHistories, allowVersionChange, expires, dataFrom },
-    ...{ force, pull, isInteractive: prompter !== undefined },
+    ...{ allowFailedSnapshot: options.allowFailedSnapshot, force, pull, isInteractive: prompter !== undefined },
   };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }

@@ -14,6 +14,8 @@ import redis from './scripts/redis.sh';
  * - `login`: prints user, password and database, each ended by a null byte.
  * - `console ARGUMENT...`: starts the client.
  * - `dump FORMAT`: prints one database.
+ * - `hold TOKEN`: precedes a load. The database refuses writes until its `commit`, `discard` or failure, or until it has
+ *   been left alone for three minutes.
  * - `stage TOKEN FORMAT KIB [PACKER]`: loads its input beside the data. It ends when it has read the input, and the load
  *   continues. KIB is the limit of the volume, or 0.
  * - `fetch TOKEN FORMAT KIB`: like `stage`, but its input names another server, which it dumps.
@@ -52,6 +54,7 @@ export type Verb =
   | 'login'
   | 'console'
   | 'dump'
+  | 'hold'
   | 'stage'
   | 'fetch'
   | 'staged'

@@ -6,6 +6,7 @@ import { uncommittedText } from '../model/process-text.ts';
 import { buildText } from './build/changes.ts';
 import type { Checked, ReleaseUpload } from './candidate.ts';
 import { knownNumber } from './candidate.ts';
+import { printCopiedAccess } from './cluster/copied-data.ts';
 import { appView } from './cluster/requests.ts';
 import { showPlan } from './plan.ts';
 import { takeLines } from './plan-text.ts';
@@ -25,6 +26,7 @@ export async function deliver(checked: Checked): Promise<number> {
   if (session.options.plan) return showPlan(checked);
   const code = await (isUnchanged && view && upload ? refresh(checked, upload, view) : update(checked));
   await printExpiry(session);
+  await printCopiedAccess(session.cluster, session.app, (facts, ...lines) => session.report.print(facts, lines));
   return code;
 }
 

@@ -12,7 +12,7 @@ import { oneSiteText } from '../model/app-sites.ts';
 import type { Release } from '../model/release.ts';
 import { production } from '../model/stages.ts';
 import { appInUnlessBroken } from '../project/candidates.ts';
-import { promotedRecord } from '../project/compose/keep/promoted.ts';
+import { ifOwnValues, promotedRecord } from '../project/compose/keep/promoted.ts';
 import type { PackedImage } from '../project/image/pack.ts';
 import { packRelease } from '../project/image/pack-release.ts';
 import { inStage } from '../project/stages/names.ts';
@@ -88,14 +88,15 @@ async function checkPromotion(
   const { secrets, unverified = [] } = passwords.known;
   if (unverified.length > 0)
     requireSecrets(target, `no cluster key verifies the secrets ${unverified.join(', ')}. See:  stellwerk status`);
-  const { content, kept, lacks } = promoted(promotion, { app, stage, old, secrets });
+  const withValues = stage === production ? old : ifOwnValues(old);
+  const { content, kept, lacks } = promoted(promotion, { app, stage, old: withValues, secrets });
   if (lacks.length > 0) requireSecrets(target, lacks.join('\n'));
   if (kept.length > 0) report.note(`${app} keeps its own values for ${kept.join(', ')}.`);
   const origin = `from ${source.app} r${from}`;
   // The variables of the stage may have given its volumes other names in Compose.
   const { sourceVolumes: _ofStage, ...shared } = content;
   const sourceVolumes = old === null ? (await keptVolumes(cluster, app)).names : (old.sourceVolumes ?? {});
-  const sourceEnv = promotedRecord(ofStage, old);
+  const sourceEnv = promotedRecord(ofStage, withValues);
   const own: Release = {
     ...shared,
     ...(Object.keys(sourceVolumes).length > 0 && { sourceVolumes }),

@@ -21,6 +21,7 @@ export interface SessionOptions extends Pick<ClusterOptions, 'to' | 'identity'> 
   readonly takeFrom?: readonly string[];
   readonly allowUnrelatedHistories?: boolean;
   readonly allowVersionChange?: boolean;
+  readonly allowFailedSnapshot?: boolean;
   /** Nothing is sent, so nobody is asked. */
   readonly plan?: boolean;
   /** All questions are answered, so `strict` has no effect. */

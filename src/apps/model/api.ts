@@ -3,6 +3,7 @@
 import type { Cause, ObstacleCode, RefusalCode } from '../../base/codes.ts';
 import type { AppSites } from './app-sites.ts';
 import type { ScalingView } from './autoscale.ts';
+import type { CopiedAccess, CopiedDataAction } from './copied-data.ts';
 import type { EndedRun, JobState, QueuedRun, RunOutcome } from './job-state.ts';
 import type { Release } from './release.ts';
 import type { StageWishes } from './stages.ts';
@@ -19,6 +20,8 @@ export type AppAction = { readonly by?: string } & (
         readonly takeFrom?: readonly string[];
         /** An entry of `databases` may start on the volume of another version. */
         readonly allowVersionChange?: boolean;
+        /** The update continues if a snapshot before it fails. */
+        readonly allowFailedSnapshot?: boolean;
         /** Neither `prepare` nor one-offs run. A leader of version 0.4.0 ignores this. */
         readonly skipsTasks?: true;
         /** Absent: the app keeps its list. */
@@ -95,6 +98,7 @@ export type AppAction = { readonly by?: string } & (
   | { readonly action: 'keep-run' | 'end-run'; readonly container: string }
   | MoveAction
   | PromoteAction
+  | CopiedDataAction
   | NamingAction
   /** Makes the hosts read their volumes again. The next `move` waits for that. */
   | { readonly action: 'survey' }
@@ -292,6 +296,8 @@ export interface AppView {
   readonly removing: boolean;
   /** When the scheduler removes this stage with its volumes. */
   readonly expiresAt?: number;
+  /** Of a stage that has data from elsewhere: what restricts its visitors. */
+  readonly copiedAccess?: CopiedAccess;
   readonly paused: { readonly message: string; readonly since: number } | null;
   /** Present from `apps stop` until `apps start`. */
   readonly stopped?: {

@@ -11,4 +11,4 @@ export function drillOf(records: Pick<Records, 'all'>): Origin | undefined {
 }
 
 export const drillText =
-  'This cluster is a drill. It makes no backups, runs no jobs, sends no notifications or logs, and orders no certificates.';
+  'This cluster is a drill. It makes no backups, runs no jobs, sends no notifications or logs, and orders no certificates. Its apps reach no outside service.';

@@ -2,11 +2,21 @@
 
 import { formatDuration } from '../../base/durations.ts';
 import { utcText } from '../../base/time-text.ts';
+import { type CopiedAccess, copiedAccessText } from './copied-data.ts';
 import { stageOf } from './stages.ts';
 import type { AppState, AppsState } from './state.ts';
 
 /** Complete sentences. */
-export function stageHints({ apps }: AppsState, { name, expiry }: AppState, nowMs: number): readonly string[] {
+export function stageHints(state: AppsState, app: AppState, nowMs: number): readonly string[] {
+  const access = copiedAccessOf(app);
+  return [...lifetimeHints(state, app, nowMs), ...(access === undefined ? [] : [copiedAccessText(app.name, access)])];
+}
+
+export function copiedAccessOf({ copied }: AppState): CopiedAccess | undefined {
+  return copied?.dormant ? undefined : copied?.access;
+}
+
+function lifetimeHints({ apps }: AppsState, { name, expiry }: AppState, nowMs: number): readonly string[] {
   const own = stageOf(name);
   if (own === null) {
     const stages = Object.keys(apps).filter((each) => stageOf(each)?.app === name && !apps[each]?.removed);

@@ -4,8 +4,10 @@ import { doorAddress, doorPorts } from '../../lithos/doors/api.ts';
 import { tunnelNetwork } from '../../lithos/tunnel/api.ts';
 import { maxSites } from '../model/app-sites.ts';
 import { maxPriority, scalingRules } from '../model/autoscale.ts';
+import { stageUser } from '../model/copied-data.ts';
 import { stoppedRefusal } from '../model/progress.ts';
 import { maxInstances, maxRetries, usualPrepareMs, usualStopMs } from '../model/release.ts';
+import { failedSnapshotOption } from '../model/snapshot-option.ts';
 import { expiryRangeMs } from '../model/stages.ts';
 import { stateKey } from '../model/state.ts';
 import { anyDomain } from '../router/names.ts';
@@ -16,6 +18,7 @@ import { limitsMs } from '../storage/shutdown/plan.ts';
 export const luaConstants: Readonly<Record<string, string | number>> = {
   any_domain: anyDomain,
   door_address: doorAddress,
+  failed_snapshot_option: failedSnapshotOption,
   first_door: doorPorts.first,
   last_door: doorPorts.last,
   handover_ms: limitsMs.handover,
@@ -34,6 +37,7 @@ export const luaConstants: Readonly<Record<string, string | number>> = {
   max_retries: maxRetries,
   max_sites: maxSites,
   preparation_ms: preparationMs,
+  stage_user: stageUser,
   state_key: stateKey,
   stopped_format: stoppedRefusal('%s', '%s'),
   stopped_with_reason_format: stoppedRefusal('%s', '%s', '%s'),

@@ -9,6 +9,7 @@ import codes from './apps/codes.lua';
 import connections from './apps/connections.lua';
 import constants from './apps/constants.lua';
 import controls from './apps/controls.lua';
+import copied from './apps/copied.lua';
 import copies from './apps/copies.lua';
 import damage from './apps/damage.lua';
 import databases from './apps/databases.lua';
@@ -33,6 +34,7 @@ import leftovers from './apps/leftovers.lua';
 import mirror from './apps/mirror.lua';
 import move from './apps/move.lua';
 import naming from './apps/naming.lua';
+import networks from './apps/networks.lua';
 import once from './apps/once.lua';
 import orders from './apps/orders.lua';
 import pairing from './apps/pairing.lua';
@@ -92,6 +94,7 @@ const steps = {
   connections,
   constants,
   controls,
+  copied,
   copies,
   damage,
   databases,
@@ -116,6 +119,7 @@ const steps = {
   mirror,
   move,
   naming,
+  networks,
   once,
   orders,
   pairing,

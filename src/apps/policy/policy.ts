@@ -52,7 +52,7 @@ function withSender({ grant, principal, body, passedOn }: HttpRequest, schedule:
   const isNamed = grant !== undefined && principal !== 'token' && typeof role === 'string';
   const isOfApps = isNamed && (!isObject(schedule) || mayBeStage(role, schedule)) && namedActions.has(String(action));
   const button = isOfApps ? { ...body.button, by: principal } : body.button;
-  const claims = ['deploy', 'plan', 'rollback', 'switch', 'run', 'run-detached', 'run-isolated'].includes(
+  const claims = ['deploy', 'plan', 'rollback', 'switch', 'run', 'run-detached', 'run-isolated', 'copy-data'].includes(
     String(action),
   );
   return { ...body, button, ...(claims && { sender_roles: grant?.schedulerRoles ?? 'all' }) };

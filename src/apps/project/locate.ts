@@ -21,6 +21,8 @@ export interface ComposeSource {
   readonly environment: Readonly<Record<string, string>>;
   /** The absolute paths of its Compose files, env files, secrets and configs. */
   readonly inputs: readonly string[];
+  /** For a stage, by absolute path: the files with secrets of production, each with a content that lacks these. */
+  readonly withheld?: ReadonlyMap<string, string>;
   /** Whether a mount of the folder `top` leaves out `path`, which is empty or begins with a slash. */
   withholds(top: string, path: string): boolean;
 }
@@ -37,6 +39,8 @@ export interface Project {
   readonly starter?: Starter & { readonly build: Build };
   /** Set if the manifest is converted from Compose files. */
   readonly compose?: ComposeSource;
+  /** If it was read for a stage: the same project with the names of the sealed values that only production gets. */
+  readonly ofProduction?: Project;
   /** Set if the manifest is that of a stage. */
   readonly stage?: StageTraits;
 }
@@ -46,6 +50,8 @@ export interface StageTraits {
   readonly key: string;
   /** They are built, so that the images suit production too, but they do not run. */
   readonly idleJobs: readonly string[];
+  /** Its entry has `login: off`. */
+  readonly isPublic: boolean;
   /** What the stage lacks of production, as complete sentences. */
   readonly notes: readonly string[];
 }

@@ -2,9 +2,10 @@
 import { hashJson } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
 import { isBelow } from '../../config/paths.ts';
+import { stageOf } from '../model/stages.ts';
 import { exemptPattern, hasLogin, nobody } from './login.ts';
 import { quoted } from './option-values.ts';
-import type { Location, Options } from './routing.ts';
+import type { Location } from './routing.ts';
 
 const hsts = 'strict-transport-security';
 /** An error must not be cached like the file that was asked for. */
@@ -28,12 +29,13 @@ function ownerOf(path: string, locations: readonly Location[]): Location | undef
     .sort((a, b) => b.prefix.length - a.prefix.length)[0];
 }
 
-/** The headers of a longer path replace those of a shorter one. */
-function headersAt(path: string, { headers = {} }: Options): readonly Header[] {
+/** The headers of a longer path replace those of a shorter one. A stage inherits them, so none may invite search engines. */
+function headersAt(path: string, { app, options: { headers = {} } }: Location): readonly Header[] {
   const all = Object.entries(headers)
     .filter(([each]) => isBelow(path, each))
     .sort(([a], [b]) => a.length - b.length)
     .flatMap(([, its]) => Object.entries(its));
+  if (stageOf(app) !== null) all.push(['X-Robots-Tag', 'noindex']);
   return [...new Map(all.map((header) => [header[0].toLowerCase(), header])).values()];
 }
 
@@ -70,7 +72,7 @@ export function blocksOf(locations: readonly Location[], checksLogins: boolean) 
     const isHttp2 = options.http2?.includes(location.process) === true;
     const { fallback } = options;
     return [own, ...below].map((path, index) => {
-      const headers = headersAt(path, options);
+      const headers = headersAt(path, location);
       return {
         ...plain,
         ...guardOf(location, checksLogins),
@@ -106,11 +108,12 @@ function pagesOf({ app, options }: Location, locations: readonly Location[]) {
 export function appPagesOf(locations: readonly Location[], checksLogins: boolean) {
   return [...new Map(locations.map((location) => [location.app, location])).values()].map((location) => ({
     app: location.app,
+    is_stage: stageOf(location.app) !== null,
     has_files: locations.some(({ app, door }) => app === location.app && door === null),
     ...guardOf(location, checksLogins),
     /** The block that forwards the app's visitors to another site. */
     ...(location.forward && { forwarding_block: `${location.id}-0` }),
-    headers: headersAt('/', location.options)
+    headers: headersAt('/', location)
       .map(headerOf)
       .filter(({ variable }) => variable === null),
     pages: pagesOf(location, locations),

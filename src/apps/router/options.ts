@@ -1,5 +1,6 @@
 // Validates the router options of a location again, because the author of a release controls only one app.
 import { isObject } from '../../base/json.ts';
+import { generatedHashPattern } from '../model/copied-data.ts';
 import type { RouterOptions } from '../model/router-options.ts';
 import { isSitePath } from './names.ts';
 import {
@@ -41,7 +42,7 @@ const tests: Readonly<Record<keyof RouterOptions, Test>> = {
   http2: listOf(textThat(() => true)),
   basicAuth: tableOf(
     (user) => userPattern.test(user),
-    textThat((hash) => hashPattern.test(hash)),
+    textThat((hash) => hashPattern.test(hash) || generatedHashPattern.test(hash)),
   ),
   allow: listOf(textThat((network) => networkOf(network) === network)),
   login: (value) => value === 'team',

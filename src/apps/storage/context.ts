@@ -16,6 +16,9 @@ import type { BackupContext } from './backup/context.ts';
 import type { DatabaseTrial } from './backup/database-trial.ts';
 import type { Keeper } from './pool/api.ts';
 
+/** Resolves when the scheduler knows that `app` gets data of the app `from`, or of an unknown origin. */
+export type AnnounceCopy = (app: string, from?: string) => Promise<void>;
+
 /** The parts and the folders of the agent. */
 export interface StorageOptions {
   readonly verwalter: Verwalter;
@@ -26,6 +29,7 @@ export interface StorageOptions {
   readonly connector: PeerConnector | undefined;
   readonly tree: { readonly client: () => TreeClient };
   readonly audit: Pick<AuditLog, 'note'>;
+  readonly announceCopy: AnnounceCopy;
   readonly keys: readonly Uint8Array[];
   readonly configDir: string;
   readonly syncDir: string;

@@ -13,13 +13,20 @@ export type Storage = ReturnType<typeof startStorage>;
 
 /** Starts all work of the agent on volumes: promotions, snapshots, copies, leases, backups and tar streams. */
 export function startStorage(options: StorageOptions, host: StorageHost, { stops, warn }: Lifetime) {
-  const { cluster: peers, http, keys, connector, audit } = options;
+  const { cluster: peers, http, keys, connector, audit, announceCopy } = options;
   const keeper = keeperOf(options.lithosMaster);
   const context: StorageContext = { ...options, ...host, keeper, stops, warn };
   const replication = startReplication(context);
   const backups = startBackups(context);
   const shutdown = hostShutdown(context, replication);
-  const transfers: TarStreamOptions = { peers, keys, connector, keeper, audit: (entry) => audit.note(entry) };
+  const transfers: TarStreamOptions = {
+    peers,
+    keys,
+    connector,
+    keeper,
+    announceCopy,
+    audit: (entry) => audit.note(entry),
+  };
   const tar = tarStreams(transfers);
   const listing = { peers, http, state: host.state, isDrained: host.isDrained, keeper, kept: replication.list };
   return {

@@ -16,6 +16,8 @@ export interface SinksOptions {
   /** Start of the machine's counters; default: unknown. */
   readonly bootTimeMs?: number;
   readonly log: (line: string) => void;
+  /** While it is true, nothing is sent. */
+  readonly isMuted?: (() => boolean) | undefined;
 }
 
 /** Further fields depend on the protocol: carbon/sender.ts, push/pusher.ts. */
@@ -45,7 +47,7 @@ interface Running {
 const graceMs = 1_000;
 
 /** Sends metrics to all receivers configured in the folder. */
-export function startSinks({ folder, moment, thread, version, bootTimeMs = 0, log }: SinksOptions): Sinks {
+export function startSinks({ folder, moment, thread, version, bootTimeMs = 0, log, isMuted }: SinksOptions): Sinks {
   const all = new Map<string, Running>();
 
   const here = bulkJobs(moment);
@@ -63,7 +65,7 @@ export function startSinks({ folder, moment, thread, version, bootTimeMs = 0, lo
     let period: NodeJS.Timeout | undefined;
     const push = async (): Promise<void> => {
       try {
-        await sink.push();
+        if (!isMuted?.()) await sink.push();
       } catch (error) {
         log(`${name}: ${(error as Error).message}`);
       }

@@ -37,6 +37,7 @@ export function permissionProblems(context: Entry, container: LoadedContainer): 
     ['argv', process.argv.length > 0, sandbox.value.allowExec, 'allow-exec: true'],
     ['door', process.door !== null, doorNetwork !== null, 'door-network'],
     ['reaches', process.reaches.length > 0, doorNetwork !== null, 'door-network'],
+    ['offline', process.offline, doorNetwork !== null, 'door-network'],
     ['volumes', process.volumes.size > 0, sandbox.value.volumesDir !== null, 'volumes-dir'],
     ['kind', process.kind === 'Job', recordsDir !== null, 'records-dir'],
   ] as const) {
@@ -77,7 +78,7 @@ function refusingKey(network: DoorNetwork, own: string, target: string): string 
 }
 
 export function networkWish({ sandbox, process }: Entry): { network?: NetworkWish } {
-  const { door, reaches, ownName, aliases } = process;
+  const { door, reaches, offline, ownName, aliases } = process;
   const { doorNetwork, resolvConf } = sandbox.value;
   if (doorNetwork === null) return {};
   return {
@@ -91,6 +92,7 @@ export function networkWish({ sandbox, process }: Entry): { network?: NetworkWis
       doors: reaches.filter((target) => parseNetwork(target) === null),
       networks: reaches.filter((target) => allowsNetwork(doorNetwork, target)),
       hostPorts: doorNetwork.hostPorts,
+      ...(offline && { isOffline: true }),
       resolvConf,
       ...(ownName !== null && { ownName }),
       ...(aliases.size > 0 && { aliases: Object.fromEntries(aliases) }),

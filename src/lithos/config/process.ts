@@ -94,6 +94,8 @@ export const processSchema = record('process config', {
   bare: optional(boolean, false),
   door: optional(nullable(door), null),
   reaches: optional(list(reached), []),
+  // It reaches only doors and names: neither the internet, nor the networks of `reaches`, nor ports of the hosts.
+  offline: optional(boolean, false),
   'own-name': optional(nullable(configName), null),
   aliases: optional(mapping(configName, list(alias)), new Map<string, readonly string[]>()),
   'hostname-stem': optional(nullable(configName), null),

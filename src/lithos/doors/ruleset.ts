@@ -362,6 +362,7 @@ function permissions(wish: Lease['wish'], doors: readonly number[], names: reado
   return [
     ...doors.map((port) => [asked(gatewayNetwork), tcp, askedPort(port), goto('enter')]),
     ...names.map((address) => [asked(address), goto('enter')]),
+    ...(wish.isOffline ? [[goto('refuse')]] : []),
     ...wish.hostPorts.flatMap((range) =>
       [toThisHost, asked('@hosts')].map((host): Rule => [tcp, { kind: 'asked-port', ...range }, host, accept]),
     ),

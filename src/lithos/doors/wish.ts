@@ -14,6 +14,8 @@ export interface NetworkWish {
   /** Networks that it may connect to, besides the internet. */
   readonly networks: readonly string[];
   readonly hostPorts: readonly NumberRange[];
+  /** It may connect only to doors and names. */
+  readonly isOffline?: true;
   /** The file of the host that names its resolvers. */
   readonly resolvConf: string;
   /** The process of the sandbox that it belongs to. Its name and aliases lead to the instance itself. */

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { unfitSourceVolumes } from '../../../src/apps/deployment/check/data-source.ts';
-import { openData, removedLogin } from '../../../src/apps/deployment/check/login.ts';
+import { removedLogin } from '../../../src/apps/deployment/check/login.ts';
 import { unknownKeys } from '../../../src/apps/deployment/check/unknown-keys.ts';
 import { deploy } from '../../../src/apps/deployment/deploy.ts';
 import { Report, type ReportEvent } from '../../../src/apps/deployment/report.ts';
@@ -143,18 +143,6 @@ describe('--data-from', () => {
       dataSource: { app: 'shop', offered: ['a'], used, kept, seeds },
     } as never);
     expect(found.map(({ severity, code }) => `${severity} ${code}`)).toEqual(expected);
-  });
-
-  it('suggests the login for a stage that admits everybody', () => {
-    const textsOf = (more: object) =>
-      openData({
-        session: { app: 'shop_qa' },
-        release: releaseOf('a', { routes: [{ path: '/', process: 'web' }], ...more }),
-        dataSource: { app: 'shop' },
-      } as never).map(({ text }) => text);
-    expect(textsOf({})).toEqual([expect.stringContaining('add "login: team"')]);
-    for (const more of [{ router: { login: 'team' } }, { router: { allow: ['::1'] } }, { routes: [] }])
-      expect(textsOf(more)).toEqual([]);
   });
 });
 

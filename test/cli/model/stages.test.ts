@@ -17,7 +17,9 @@ async function start() {
   const cwd = commands.folder('shop', {
     'compose.yaml': compose,
     '.env': 'PASSWORD=correct-horse\n',
-    'stellwerk.yaml': 'http: shop.example.test\ntls: off\ninstances: 1\n',
+    'stellwerk.yaml':
+      'http: shop.example.test\ntls: off\ninstances: 1\nstages: {"*": {compose: {env-files: stage.env}}}\n',
+    'stage.env': 'PASSWORD=of-stages\n',
   });
   for (const [content, line] of Object.entries({ v1: 'deploy', v2: 'deploy --stage staging' })) {
     await writeArchive(join(cwd, 'image.tar'), { Cmd: ['/server'] }, [{ name: 'server', mode: 0o755, content }]);

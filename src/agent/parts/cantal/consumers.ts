@@ -30,6 +30,7 @@ export function startConsumers(
     // With few series, encoding the newest scans is too short to justify the memory of another thread.
     thread: (isReplay) => (isReplay || scanner.snapshot().seriesCount > fewSeries ? encoding : null),
     folder: options.sinksDir,
+    isMuted: options.isMuted,
     version,
     bootTimeMs: cantal.bootTimeMs,
     moment: () => {

@@ -37,6 +37,8 @@ export interface CantalPartOptions {
   readonly historyDir: string | null;
   /** Folder of the files that name receivers. */
   readonly sinksDir: string;
+  /** Whether the receivers get no metrics. */
+  readonly isMuted?: () => boolean;
   /** Who may read without a token. */
   readonly openTo: OpenReaders;
   /** Null: this node is in no cluster, and has no UDP socket. */

@@ -18,6 +18,7 @@ export const pushOptions = {
   pull: { pull: true },
   'allow-unrelated-histories': { allowUnrelatedHistories: true },
   'allow-version-change': { allowVersionChange: true },
+  'allow-failed-snapshot': { allowFailedSnapshot: true },
 } as const satisfies Readonly<Record<string, BuildOptions>>;
 
 export interface PushName {

@@ -31,13 +31,14 @@ export function topNameOf({ top }: Pick<Selection, 'top'>): string {
 
 /**
  * A folder comes before its content. The top folder keeps its name, because a project may be named after it. `folder` is
- * that of the project, and `record` the result of `recordEntries`.
+ * that of the project, and `record` the result of `recordEntries`. The files in `replaced` are sent with that content.
  */
 export function readSource(
   selection: Selection,
   folder: string,
   record: readonly SourceEntry[],
   cache: BuildCache,
+  replaced: ReadonlyMap<string, string> = new Map(),
 ): readonly SourceEntry[] {
   const top = toBytes(selection.top.replace(/\/$/, ''));
   const prefix = `/${toBytes(topNameOf(selection))}`;
@@ -61,6 +62,12 @@ export function readSource(
     const inGit = inside.startsWith(`${ofProject}/`) ? gitModes.get(inside.slice(ofProject.length)) : undefined;
     if (inGit === 'link') return [hashed({ path, kind: 'link', target: readFileSync(bytesOf(place), 'latin1') })];
     const mode = modeOf(stats.mode, false) | (inGit === 'executable' ? 0o111 : 0);
+    const text = replaced.get(fromBytes(place));
+    if (text !== undefined) {
+      const content = Buffer.from(text);
+      const entry = { path, kind: 'file', mode, size: content.length, mtimeMs: 0 } as const;
+      return [{ ...hashed(entry, digestsOfBytes(content)), content }];
+    }
     const { size, digests } =
       item.kind === 'file' ? item : { size: stats.size, digests: digestsOf(bytesOf(place), stats.size) };
     return [

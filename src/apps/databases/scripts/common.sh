@@ -106,6 +106,39 @@ refuse_size() {
   fail "it needs more than the $((first > 0 ? first >> 10 : 0)) MiB that the volume can spare.${1:+ It had needed $((($1 + 512) >> 10)) MiB when it was stopped.} A load needs room for the old data, the new data and its log. $fix"
 }
 
+# The result of a load lacks whatever is written meanwhile, so the database refuses writes from its start to its swap. The
+# script of the engine defines hold, which does that while is_wanted succeeds, and creates the file $held once it does.
+# Nothing of that is stored, so neither a restart nor a snapshot keeps it.
+holding() {
+  held=$jobs-$1.held idle=0
+  hold "$1"
+}
+
+# It gives up after 3 minutes in which nobody begins or commits the load.
+is_wanted() {
+  sleep 0.2
+  [ ! -e "$jobs-$1.released" ] || return 1
+  if has_begun swap "$1"; then is_running swap "$1"; return; fi
+  ! is_running staging "$1" || return 0
+  idle=$((idle + 1))
+  { ! has_begun staging "$1" || [ "$(cat "$jobs-$1.staging.code")" = 0 ]; } && [ "$idle" -lt 900 ]
+}
+
+do_hold() {
+  forget_jobs
+  start_job holding "$1" < /dev/null
+  until [ -e "$jobs-$1.held" ]; do
+    is_running holding "$1" || { join_job holding "$1"; fail 'the writes to the database could not be stopped'; }
+    sleep 0.05
+  done
+}
+
+allow_writes() {
+  is_running holding "$1" || return 0
+  : > "$jobs-$1.released"
+  while is_running holding "$1"; do sleep 0.05; done
+}
+
 # The script of the engine defines sweep, fill, swap and drop. A server ends if its volume is full, and the size of a dump says
 # little about that of its tables. So this watches the load, and stops it while there is room for twice its last growth.
 staging() {
@@ -158,13 +191,11 @@ interrupt() {
 do_fetch() {
   for name in host port user password database options; do IFS= read -r "from_$name"; done
   export from_host from_port from_user from_password from_database from_options stellwerk_reader=pull
-  forget_jobs
   start_job staging "$@" < /dev/null
 }
 
 do_stage() {
   export stellwerk_packer="${4:-}"
-  forget_jobs
   cat 2> /dev/null | start_job staging "$@"
 }
 
@@ -175,7 +206,10 @@ do_staged() {
 
 do_commit() {
   do_staged "$1"
+  has_begun swap "$1" || is_running holding "$1" || fail 'the database has accepted writes again, which the load would lack'
   start_job swap "$1" < /dev/null
+  while is_running swap "$1"; do sleep 0.1; done
+  allow_writes "$1"
   join_job swap "$1"
 }
 
@@ -189,6 +223,7 @@ do_discard() {
     interrupt "$1" 2> /dev/null || :
     sleep 0.2
   done
+  allow_writes "$1"
   drop "$1"
   rm -f "$jobs-$1".*
 }

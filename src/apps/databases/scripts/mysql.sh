@@ -162,8 +162,6 @@ check_bodies() {
 
 # A dump can name any database, so it is loaded by an account that can change only the new one.
 fill() {
-  needs_database
-  needs_administrator '. Or pass the SQL to "stellwerk db console", which changes the live data directly'
   new=stellwerk_load_$1
   traits=$(sql "$database" -e "SELECT CONCAT('COLLATE ', @@collation_database)")
   sql -e "CREATE DATABASE $new $traits; CREATE USER $new@localhost IDENTIFIED BY 'Aa-$1'; GRANT ALL ON $new.* TO $new@localhost"
@@ -199,6 +197,33 @@ drop_programs() {
   printf '%s\n' "$drops" | sql "$1"
 }
 
+# The read-only mode would stop the load too, and not root. Writers that wait would use up the connections.
+hold() {
+  needs_database
+  needs_administrator '. Or pass the SQL to "stellwerk db console", which changes the live data directly'
+  locks=$(sql "$database" -e "SET group_concat_max_len = 1 << 26; SELECT COALESCE(CONCAT('LOCK TABLES ',
+    GROUP_CONCAT($(quoted table_schema), '.', $(quoted table_name), ' READ')), 'DO 1')
+    FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type NOT IN ('VIEW', 'SEQUENCE')")
+  ticks=0
+  {
+    printf '%s\n' "SET lock_wait_timeout = 30; $locks; SELECT 1;"
+    while is_wanted "$1"; do
+      ticks=$((ticks + 1))
+      if [ -e "$held" ]; then
+        end_sessions QUERY "state LIKE 'Waiting for table%lock'"
+      elif [ "$ticks" -gt 5 ]; then
+        end_sessions CONNECTION TRUE
+      fi
+      echo 'DO 1;' || break
+    done
+  } | sql --unbuffered --skip-reconnect | { read -r _ && : > "$held"; cat; }
+}
+
+end_sessions() {
+  sql "$database" -e "SELECT CONCAT('KILL $1 ', id, ';') FROM information_schema.processlist
+    WHERE $2 AND db = DATABASE() AND id <> CONNECTION_ID()" | sql -f > /dev/null || :
+}
+
 swap() {
   new=stellwerk_load_$1 old=stellwerk_old_$1
   definer='`root`@`localhost`'
@@ -216,10 +241,15 @@ swap() {
     FROM information_schema.tables WHERE table_schema IN (DATABASE(), '$new') AND table_type <> 'VIEW'")
   sql -e "CREATE DATABASE $old"
   drop_programs "$new"
+  # No table can be renamed under the locks of hold, so the read-only mode takes their place.
+  writable="SET GLOBAL read_only = $(sql -e 'SELECT @@read_only')"
+  trap 'sql -e "$writable"' EXIT
+  sql -e 'SET lock_wait_timeout = 20; SET GLOBAL read_only = ON'
+  allow_writes "$1"
   # An open transaction would block the tables.
-  sql "$database" -e "SELECT CONCAT('KILL ', id, ';') FROM information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID()" | sql -f || :
+  end_sessions CONNECTION TRUE
   # From here on, the data may have changed.
-  trap '[ $? = 0 ] || exit 4' EXIT
+  trap 'code=$?; sql -e "$writable" && [ "$code" = 0 ] || exit 4' EXIT
   if ! drop_programs "$database" || ! printf '%s\n' 'SET lock_wait_timeout = 20;' "$moves" | sql "$database"; then
     printf '%s\n' "$before" | sql -f "$database"
     exit 1

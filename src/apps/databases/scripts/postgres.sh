@@ -156,6 +156,27 @@ SQL
   echo 'pg_cron may run no jobs until the database restarts. Check that the columns database and username of cron.job fit this server.'
 }
 
+# A session can override the read-only mode, but no lock. The one on pg_class keeps new tables out. Writers that wait
+# would use up the connections, so they are cancelled.
+hold() {
+  {
+    outlive
+    cat << SQL
+SET application_name = stellwerk_hold_$1; SET deadlock_timeout = '1h'; SET lock_timeout = '30s';
+SELECT set_config(name, '0', false) FROM pg_settings WHERE name LIKE '%transaction%timeout';
+BEGIN READ WRITE ISOLATION LEVEL READ COMMITTED;
+LOCK pg_class, pg_largeobject IN SHARE MODE;
+SELECT format('LOCK ONLY %s IN SHARE MODE', oid::regclass) FROM pg_class WHERE relkind = 'r' AND relpersistence <> 't' AND oid > 16383 \\gexec
+\\! touch $held
+SQL
+    while is_wanted "$1"; do
+      [ -e "$held" ] || aside -c "SELECT pg_terminate_backend(unnest(pg_blocking_pids(pid))) FROM pg_stat_activity
+        WHERE application_name = 'stellwerk_hold_$1' AND xact_start < now() - interval '1 s'" > /dev/null || :
+      echo 'SELECT pg_cancel_backend(pid) FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid));' || break
+    done
+  } | sql > /dev/null
+}
+
 # Waits up to 5 s for the sessions of the old database. New ones wait for its lock. Settings that the dump lacks stay.
 rename() {
   aside -v new="stellwerk_load_$1" -v old="stellwerk_old_$1" << 'SQL'
@@ -179,7 +200,10 @@ swap() {
   old=$(sql -c 'SELECT oid FROM pg_database WHERE datname = current_database()') || exit 1
   rename "$1" &
   while kill -0 $! 2> /dev/null; do
-    aside -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datid = $old" -c 'SELECT pg_sleep(0.1)' > /dev/null || break
+    # The session of hold goes last, when no other one is left or can begin.
+    aside -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datid = $old AND (application_name <> 'stellwerk_hold_$1'
+      OR (SELECT count(*) FROM pg_stat_activity WHERE datid = $old) = 1
+      AND EXISTS (SELECT FROM pg_locks WHERE objid = $old AND mode = 'AccessExclusiveLock' AND granted))" -c 'SELECT pg_sleep(0.1)' > /dev/null || break
   done
   # psql ends with 3 after an error of a statement, and with 2 if the result is unknown.
   wait $! || exit $(($? == 3 ? 1 : 2))

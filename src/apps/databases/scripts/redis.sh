@@ -84,6 +84,16 @@ fill() {
   ! printf '%s\n' "$said" | grep -q ' 0 keys read' || refuse_empty 'has no keys'
 }
 
+# The server answers each write with NOREPLICAS. A killed load may have left the number behind.
+hold() {
+  before=$(config min-slaves-to-write)
+  [ "$before" != 9999 ] || before=0
+  trap 'await $$ ask config set min-slaves-to-write "$before"' EXIT
+  ask config set min-slaves-to-write 9999
+  : > "$held"
+  while is_wanted "$1"; do (ask config set min-slaves-to-write 9999) > /dev/null || :; done
+}
+
 is_other_ready() {
   unset REDISCLI_AUTH
   port=$other

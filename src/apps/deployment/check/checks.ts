@@ -14,13 +14,14 @@ import {
 import { changedTags, droppedStandby, lostAddresses, otherComposeInput } from './differences.ts';
 import type { Finding, Findings } from './finding.ts';
 import { undoneCommits } from './history.ts';
-import { openData, removedLogin } from './login.ts';
+import { removedLogin } from './login.ts';
 import { publishedPrivateFiles, unbuiltSite } from './public-files.ts';
 import { busyApp, distrustedRelease, mistakenName, unfitDataSource, unfitStage } from './request.ts';
 import { endedConnections, heldApp, schedulerObjections } from './scheduler.ts';
 import { ineffectiveVariables, missingSecrets, outdatedSecrets } from './secrets.ts';
 import { unequalImages, unequalSecrets, unequalVariables } from './site-comparison.ts';
 import { changedSites } from './site-doubts.ts';
+import { inheritedFromProduction } from './stage-isolation.ts';
 import { unknownKeys } from './unknown-keys.ts';
 
 type Entry<Facts> = readonly [check: (facts: Facts) => Findings | Promise<Findings>, kinds: readonly ChangeKind[]];
@@ -43,7 +44,7 @@ const ofCandidate: readonly Entry<Candidate>[] = [
   [unknownKeys, deployments],
   [removedLogin, [...deployments, 'rollback']],
   [unfitSourceVolumes, ['project']],
-  [openData, ['project']],
+  [inheritedFromProduction, deployments],
   [staleDatabaseImages, ['promotion']],
   [hiddenDatabaseUrls, [...deployments, 'rollback', 'secrets']],
   [ambiguousLogins, ['project']],

@@ -82,10 +82,12 @@ export async function sendAction(
   }
 }
 
-/** Actions whose effect ends with the command. */
+/** Actions whose effect ends with the command, or that only accompany its change. */
 const passing: ReadonlySet<string> = new Set([
   'check-ui',
   'survey',
+  'copy-data',
+  'stage-password',
   'run',
   'run-isolated',
   'keep-run',

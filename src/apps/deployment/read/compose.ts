@@ -4,8 +4,15 @@ import { formatProblem } from '../../../config/problem.ts';
 import type { Release, SourceEnv } from '../../model/release.ts';
 import type { ComposeCandidate } from '../../project/candidates.ts';
 import { doubtsOf } from '../../project/compose/doubts.ts';
+import { ifOwnValues } from '../../project/compose/keep/promoted.ts';
 import { recordOf } from '../../project/compose/keep/record.ts';
-import { fallbackDoubts, keptNotes, missingFileAdvice, unverifiedDoubts } from '../../project/compose/keep/remarks.ts';
+import {
+  fallbackDoubts,
+  keptNotes,
+  missingFileAdvice,
+  unverifiedDoubts,
+  withheldNotes,
+} from '../../project/compose/keep/remarks.ts';
 import { restoreVariables } from '../../project/compose/keep/restore.ts';
 import type { Stored } from '../../project/compose/keep/restored.ts';
 import { unsealedUses } from '../../project/compose/keep/uses.ts';
@@ -73,8 +80,9 @@ export async function composeDeployment(session: Session, stack: Stack, stage?: 
   );
   const restored = restoreVariables(stack, stored);
   const { loaded } = restored;
+  for (const note of withheldNotes(restored)) report.note(note);
   for (const warning of loaded.warnings) report.warn(formatProblem(warning));
-  const deployed = { ...known, restored };
+  let deployed = { ...known, restored };
   let converted = convertStack(stack, deployed);
   if (
     converted.choices.length > 0 &&
@@ -82,8 +90,10 @@ export async function composeDeployment(session: Session, stack: Stack, stage?: 
     report.prompter &&
     !options.json &&
     !options.strict
-  )
-    converted = convertStack(stack, { ...deployed, routed: [await askForWeb(session, report.prompter, converted)] });
+  ) {
+    deployed = { ...deployed, routed: [await askForWeb(session, report.prompter, converted)] };
+    converted = convertStack(stack, deployed);
+  }
   const { project, conversion, problems } = converted;
   if (project === null)
     throw new ManifestError([errorOf(problems).message, ...missingFileAdvice(app, restored)].join('\n'));
@@ -93,8 +103,12 @@ export async function composeDeployment(session: Session, stack: Stack, stage?: 
   // A record would claim that the kept values were made from the present text.
   const record = unverified.length > 0 ? undefined : recordOf(restored, conversion.kept.forms);
   const isEssential = [...loaded.trace.uses.keys()].some((name) => unsealedUses(loaded, name).length > 0);
+  const promoted =
+    stored.reading &&
+    convertStack(stack, { ...deployed, restored: restoreVariables(stack, { ...stored, reading: 'promotion' }) });
+  if (promoted?.project === null) throw errorOf(promoted.problems);
   return {
-    project,
+    project: promoted ? { ...project, ofProduction: promoted.project } : project,
     ...(record && { env: { record, isEssential } }),
     nameOrigin: loaded.hasName ? conversion.originOf(['name']) : null,
     planned: (settings) => planSettings(settings, conversion, project.manifest),
@@ -110,8 +124,9 @@ export async function composeDeployment(session: Session, stack: Stack, stage?: 
 async function storedOf(session: Session, app: string): Promise<Stored> {
   const own = { ...session, app };
   const [serving, { secrets }] = await Promise.all([servingRelease(own), secretsOf(own)]);
-  const isNewStage = serving === null && app !== session.app;
-  return { serving, secrets: Object.keys(secrets), production: isNewStage ? await servingRelease(session) : null };
+  const names = Object.keys(secrets);
+  if (app === session.app) return { serving, secrets: names };
+  return { serving: ifOwnValues(serving), secrets: names, production: await servingRelease(session), reading: 'stage' };
 }
 
 export async function deployedOf(session: Session, stage: string | undefined): Promise<Deployed> {

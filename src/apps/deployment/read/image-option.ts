@@ -30,7 +30,8 @@ export async function withImage(place: Place, project: Project, given: string): 
     ...others,
   ];
   const originOf = (path: string): string => (path === first.pathOf('image') ? '--image' : manifest.originOf(path));
-  return { ...project, manifest: { ...manifest, processes, originOf } };
+  const ofProduction = project.ofProduction && (await withImage(place, project.ofProduction, given));
+  return { ...project, ...(ofProduction && { ofProduction }), manifest: { ...manifest, processes, originOf } };
 }
 
 async function imageOf(place: Place, given: string): Promise<string> {

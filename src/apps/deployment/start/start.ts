@@ -26,6 +26,7 @@ export async function start(
     ...(takeFrom && { takeFrom }),
     ...(expires && { expiresAfterMs: expires }),
     ...(sites && { sites }),
+    ...(options.allowFailedSnapshot && { allowFailedSnapshot: true }),
     ...more,
   };
   const action = { action: 'deploy', release, ...wishes, ...(allowVersionChange && { allowVersionChange }) } as const;

@@ -2,6 +2,7 @@
 local codes = require 'stellwerk/apps/codes'
 local connections = require 'stellwerk/apps/connections'
 local controls = require 'stellwerk/apps/controls'
+local copied = require 'stellwerk/apps/copied'
 local databases = require 'stellwerk/apps/databases'
 local domains = require 'stellwerk/apps/domains'
 local entries = require 'stellwerk/apps/entries'
@@ -118,6 +119,7 @@ function of_app.deploy(round, app, button, sender)
   connections.resume(round, app, spec, sender)
   leftovers.adopt(round, app, spec)
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release, nil, button.skipsTasks)
+  if not button.allowFailedSnapshot then saving.require(app, update) end
   update.takes, update.history = domains.takings(round, app, takes or {}), guards.history_of(button)
   return { release = number, update = update.id, unused = unused[1] and unused }
 end
@@ -257,6 +259,8 @@ of_app.recovered = standby.hold_recovered
 of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
 of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
 of_app['unremove-volume'], of_app['discard-snapshot'] = naming.unremove, naming.discard
+of_app['copy-data'], of_app['stage-password'] = copied.announce, copied.set_password
+for _, name in ipairs { 'promote', 'reinstate-volume', 'unremove-volume' } do of_app[name] = copied.guarding(of_app[name]) end
 
 function of_app.run(round, app, button, sender)
   local number = button.release or app.release
@@ -370,7 +374,7 @@ local function on_app(round, name, button, roles)
     if parent and (parent.roles or {})[name] then
       return action == 'plan' and button.release and refusal('%s is a name that the scheduler of this cluster uses. Set another name in stellwerk.yaml.', name) or nil
     end
-    if action == 'plan' or action == 'deploy' or action == 'promote' or action == 'connection' then
+    if action == 'plan' or action == 'deploy' or action == 'promote' or action == 'copy-data' or action == 'connection' then
       local problem = entries.name_problem(round, name)
       if problem then return { error = problem } end
     elseif not of_removed_app[action or ''] or not round.apps[name] then

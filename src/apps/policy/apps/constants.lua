@@ -2,6 +2,7 @@
 return {
   any_domain = "_",
   door_address = "10.82.0.1",
+  failed_snapshot_option = "--allow-failed-snapshot",
   first_door = 20000,
   last_door = 24999,
   handover_ms = 60000,
@@ -19,6 +20,7 @@ return {
   max_retries = 10,
   max_sites = 8,
   preparation_ms = 120000,
+  stage_user = "preview",
   state_key = "stellwerk/apps",
   stopped_format = "%s was stopped by %s. Start it first: stellwerk apps start %s",
   stopped_with_reason_format = "%s was stopped by %s for %s. It starts again by itself; try again then.",

@@ -3,6 +3,7 @@ local capabilities = require 'stellwerk/apps/capabilities'
 local connections = require 'stellwerk/apps/connections'
 local cron = require 'stellwerk/cron'
 local doors = require 'stellwerk/apps/doors'
+local drill = require 'stellwerk/apps/drill'
 local explain = require 'stellwerk/explain'
 local func = require 'stellwerk/func'
 local hostnames = require 'stellwerk/apps/hostnames'
@@ -65,6 +66,7 @@ local function process_config(round, app, instance)
     ['secret-files'] = secrets.files(spec, program),
     ['secret-words'] = next(program.sealedWords or {}) and program.sealedWords,
     reaches = reaches[1] and not instance.bare and reaches or nil,
+    offline = drill.is_on(round) or nil,
     -- A tree of version 0.2.0 would refuse the key.
     ['own-name'] = spec.processes[instance.process] and capabilities.has(round.state.hosts[instance.host], 'names') and instance.process or nil,
     aliases = aliases_of(app, instance),

@@ -32,7 +32,7 @@ local function merged(parents)
       for name, host in pairs(found.hosts) do state.hosts[name] = state.hosts[name] or host end
       state.serial, state.domain = math.max(state.serial, found.serial), state.domain or found.domain
       state.side_door, state.images = state.side_door or found.side_door, state.images or found.images
-      state.removed = state.removed or found.removed
+      state.removed, state.drill = state.removed or found.removed, state.drill or found.drill
       if found.ui and (not state.ui or found.ui.mark.since > state.ui.mark.since) then state.ui = found.ui end
       for key, each in pairs(found.connections or {}) do
         state.connections = state.connections or {}

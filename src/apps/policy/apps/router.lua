@@ -1,4 +1,5 @@
 --- Maps domains and paths to doors and static files. The result is the role `router`.
+local copied = require 'stellwerk/apps/copied'
 local domains = require 'stellwerk/apps/domains'
 local pairing = require 'stellwerk/apps/pairing'
 local releases = require 'stellwerk/apps/releases'
@@ -16,7 +17,7 @@ function router.urls(round, app, spec, takes)
     local domain = domain_of(round, app, route)
     local scheme, port, usual = 'http://', http_port, 80
     -- The login refuses plain HTTP.
-    if domain ~= all_names and (spec.router or {}).login then scheme, port, usual = 'https://', (round.state.ui or {}).port or 443, 443 end
+    if domain ~= all_names and (copied.options(round, app, spec, spec.router) or {}).login then scheme, port, usual = 'https://', (round.state.ui or {}).port or 443, 443 end
     if (takes or {})[address(domain, route.path)] or not domains.taker_of(round, app, { domain = domain, path = route.path }) then
       urls[#urls + 1] = scheme .. address((domain == all_names and host or domain) .. (port == usual and '' or ':' .. port), route.path)
     end
@@ -34,8 +35,9 @@ local function target_of(round, app, claim, next_spec)
 end
 
 --- An agent of version 0.2.0 ignores `router`, but omits a location without `limits`. So it serves no restricted app.
-local function location_of(app, process, spec)
-  local location, options = { app = app.name, process = process, door = app.doors[process], router = spec.router }, spec.router or {}
+local function location_of(round, app, process, spec)
+  local location = { app = app.name, process = process, door = app.doors[process], router = copied.options(round, app, spec, spec.router) }
+  local options = location.router or {}
   location[(options.basicAuth or options.allow or options.login) and 'restricted_limits' or 'limits'] = spec.limits
   location.wakes = ((spec.processes[process or ''] or {}).autoscale or {}).sleepAfterMs and true
   return location
@@ -75,7 +77,7 @@ function router.role(round)
       role.sites[claim.domain], site.standby = site, is_standby and site.standby or nil
       if claim.path and not site.redirect then
         local process = target_of(round, app, claim, specs[2])
-        site.locations[claim.path] = location_of(app, process, specs[1])
+        site.locations[claim.path] = location_of(round, app, process, specs[1])
         site.locations[claim.path].forward = forward_of(round, app, specs[1], claim.domain)
         if claim.path == '/' then site.tls = specs[1].tls end
       end

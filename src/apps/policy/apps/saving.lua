@@ -1,4 +1,5 @@
 --- Snapshots before an update that may change the data, and the rollback that returns to them.
+local constants = require 'stellwerk/apps/constants'
 local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
@@ -13,11 +14,12 @@ local wait_ms = 60000
 --- Whether the update runs a migration, or gives a volume to another image.
 ---@param app AppState
 ---@param update UpdateState
+---@param prepares boolean Whether it runs `prepare`, if the release has one.
 ---@return boolean
-local function may_change_data(app, update)
+local function may_change_data(app, update, prepares)
   ---@type Release?, Release
   local old, spec = releases.spec(app, update.from), releases.spec(app, update.release)
-  if update.careful and spec.prepare or update.once then return true end
+  if prepares and spec.prepare or update.once then return true end
   for name, process in pairs(spec.processes) do
     local before = old and old.processes[name]
     if process.volumes[1] and not (before and before.image == process.image) then return true end
@@ -34,12 +36,27 @@ function saving.begin(round, app, update)
   ---@type KeptRelease?
   local left = releases.find(app, update.from)
   if left then left.left = nil end
-  if not may_change_data(app, update) then return end
+  if not may_change_data(app, update, update.careful) then return end
   local old, new = volumes.users(releases.spec(app, update.from)), volumes.users(releases.spec(app, update.release))
   local names = func.filter(func.keys(app.volumes), function(name)
     return (old[name] or new[name]) and stored.has_snapshots(round, app.identities[name])
   end)
   update.saving = names[1] and { label = ('r%d-%d'):format(update.release, round.now // 1), volumes = names }
+end
+
+--- Makes the update depend on its snapshots. A rollback does not, because it is the repair.
+---@param app AppState
+---@param update UpdateState
+function saving.require(app, update)
+  if update.saving then update.saving.required = may_change_data(app, update, update.phase == 'backing') or nil end
+end
+
+--- A volume whose agent is down is still in use, so the update waits for it like for a slow host.
+---@param round Round
+---@param identity VolumeState?
+---@return boolean
+local function is_lost(round, identity)
+  return not identity or identity.lost ~= nil or identity.away ~= nil and not round:host(identity.host).silent
 end
 
 --- The id of the snapshot, or nil and the reason why there is none. Nothing while the host is to answer.
@@ -51,24 +68,29 @@ end
 ---@return string? failure
 local function outcome(round, app, update, name)
   local identity = app.identities[name]
-  -- A volume whose agent is down is still in use, so the update waits for it like for a slow host.
-  if not identity or identity.lost or identity.away and not round:host(identity.host).silent then return nil, 'it is lost' end
+  if is_lost(round, identity) then return nil, 'it is lost' end
   local saved = stored.on(round:host(identity.host), app, name).saved
   if saved and saved.label == update.saving.label then return saved.snapshot, saved.failure end
   return nil, round:reached(update.entered + wait_ms) and ('%s has not answered within a minute'):format(identity.host) or nil
 end
 
---- Returns the text of the step, and whether it has ended. A failure does not stop the update, which may be the repair.
+--- Returns the text of the step, whether it has ended, and whether the update must fail. No migration reaches a lost volume.
 ---@param round Round
 ---@param app AppState
 ---@param update UpdateState
 ---@return string
 ---@return boolean
+---@return boolean?
 function saving.step(round, app, update)
   local snapshots, texts = {}, {}
   for _, name in ipairs(update.saving.volumes) do
     local snapshot, failure = outcome(round, app, update, name)
     if not snapshot and not failure then return ('waits for a snapshot of "%s"'):format(name), false end
+    if failure and update.saving.required and not is_lost(round, app.identities[name]) then
+      update.saving = nil
+      local text = 'no snapshot of "%s": %s. The data is unchanged. Free space (see stellwerk hosts disk), or deploy without that way back: add %s'
+      return text:format(name, failure, constants.failed_snapshot_option), true, true
+    end
     snapshots[name], texts[#texts + 1] = snapshot, failure and ('no snapshot of "%s": %s'):format(name, failure)
   end
   ---@type KeptRelease?

@@ -96,6 +96,7 @@ local release = record {
   sourceFiles = optional(list(any)),
   sourceVolumes = optional(map(name, any)),
   sourceEnv = optional(record {
+    isOwn = flag,
     files = optional(list(record { file = any, variables = optional(recorded), isWhole = flag, isOfSecrets = flag })),
     from = optional(list(any)), shell = optional(recorded), secrets = optional(map(whole(1, 10000), variable)),
     forms = optional(map(name, map(any, id))),
@@ -144,6 +145,7 @@ local release = record {
   limits = record { bodyBytes = number(0, 1 << 50), timeMs = duration },
   tls = name,
   router = optional(router),
+  isPublic = flag,
   promotion = optional(record { images = list(id), variants = wire }),
   storage = optional(map(id, record { copies = optional(whole(0, 100)), failover = optional(text '^auto$'), limitBytes = optional(number(1, 1 << 60)),
     plain = flag, backup = off, log = flag, durability = optional(text '^s%l+$') })),

@@ -1,5 +1,6 @@
 --- The expiry of stages, and the data with which they start. Only an app whose name makes it a stage can have either.
 local constants = require 'stellwerk/apps/constants'
+local copied = require 'stellwerk/apps/copied'
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local leftovers = require 'stellwerk/apps/leftovers'
@@ -16,6 +17,7 @@ local remembered_ms = 30 * 86400000
 ---@class StageButton
 ---@field expiresAfterMs? any
 ---@field data? any
+---@field release? any
 
 --- Whether a living host has files for the volume, or for any volume of the app, that the state does not know.
 ---@param round Round
@@ -93,15 +95,20 @@ function stages.with_wishes(deploy)
     if problem then return { error = problem } end
     local seeds, kept = seeds_of(round, app, button.data)
     if not seeds then return kept end
+    -- The agent that has copied the data has named its source. Other snapshots most likely have that of production.
+    if next(seeds) and (not app.copied or app.copied.dormant) then copied.add(round, app, domains.production_of(app.name)) end
+    local early = next(seeds) and copied.refusal(round, app)
+    if early then return early end
     for name, seed in pairs(seeds) do promote.claim(round, app, name, seed.host, seed.snapshot) end
     local answer = deploy(round, app, button, sender)
     if answer.error then
       for name in pairs(seeds) do app.volumes[name], app.identities[name] = nil, nil end
       return answer
     end
-    -- The volumes have no folder yet, and nothing to lose.
     ---@type UpdateState?
     local update = releases.update(app)
+    if update and type(button.release) == 'string' then copied.note_release(app, releases.spec(app, update.release)) end
+    -- The volumes have no folder yet, and nothing to lose.
     if update and update.saving then
       update.saving.volumes = func.filter(update.saving.volumes, function(name) return not seeds[name] end)
       if not update.saving.volumes[1] then update.saving = nil end
@@ -140,6 +147,7 @@ function stages.step(round, press)
       app.expiry, app.actions[1].expired = nil, true
       round:note(app, 'has expired')
     end
+    copied.follow(round, app)
   end
 end
 

@@ -239,7 +239,8 @@ end
 function updates.step(round, app)
   local update = releases.update(app)
   if update and update.saving then
-    local text, is_done = saving.step(round, app, update)
+    local text, is_done, has_failed = saving.step(round, app, update)
+    if has_failed then return fail(round, app, update, 'save', text) end
     show(update, 'save', text)
     return is_done and enter(round, update, update.phase)
   end

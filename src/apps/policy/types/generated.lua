@@ -145,6 +145,10 @@
 ---@field history? string
 --- Only a stage can have one.
 ---@field expiry? Expiry
+--- Of a stage that has got data from elsewhere.
+---@field copied? CopiedData
+--- Of a stage whose project has `login: off` for it. No rollback brings this back.
+---@field opened? true
 ---@field removing? true
 ---@field wipe? true
 --- Volumes of the app have been deleted, so a new release does not adopt the copies that hosts still have.
@@ -266,6 +270,8 @@
 --- By `APP TARGET`.
 ---@field connections? table<string, ConnectionState>
 ---@field ui? UiState
+--- A host has reported that the cluster is a drill. That never ends.
+---@field drill? true
 
 --- Each target is the load for one instance. Without a target, the process has `max` instances if there is room.
 ---@class Autoscale
@@ -378,6 +384,25 @@
 ---@field ended? true
 ---@field by string
 ---@field at number
+
+--- - `source`: the restrictions of the apps that the data comes from, together with its own.
+--- - `own`: only its own, because these apps have none.
+--- - `login`, `password`: neither has any, so it gets the login of the team, or a generated password.
+--- - `closed`: it needs such a password, and admits nobody until a command has generated one.
+--- - `public`: neither has any, and the project has opened it.
+---@alias CopiedAccess 'closed'|'login'|'own'|'password'|'public'|'source'
+
+---@class CopiedData
+--- By app: its last known restrictions. A dump or an archive has no known source.
+---@field sources table<string, RouterOptions>
+--- Absent until a release has been accepted.
+---@field access? CopiedAccess
+--- The hash of the generated password.
+---@field password? string
+--- The data may arrive when the routers have applied this schedule.
+---@field mark Mark
+--- The volumes were removed. The record applies again if data returns.
+---@field dormant? true
 
 --- - `new`: the host has no copy of this generation yet, or a host that is to drop its copy has a newer one.
 --- - `current`: it has one, so hosts that are not chosen may drop theirs.
@@ -1225,7 +1250,9 @@
 ---@field redirects string[]
 --- URL path → absolute folder in `image`. Applies to all domains of the app.
 ---@field static table<string, string>
---- The keys of `static` whose folders have source or private files, and that the manifest names.
+--- The keys of `static` whose source or private files the user has agreed to publish. Routers withhold those of others.
+---@field confirmedFolders? string[]
+--- Version 0.5.0 has stored this after a mere warning. It has no effect.
 ---@field publicFolders? string[]
 ---@field limits Release.limits
 ---@field tls 'auto'|'off'|'own'
@@ -1234,6 +1261,8 @@
 ---@field storage? table<string, VolumeStorage>
 --- Only in the release of a stage.
 ---@field promotion? Promotion
+--- The entry of the stage has `login: off`, so copied data alone does not restrict it.
+---@field isPublic? true
 --- What its images were made from. Only commands read it. Absent: unknown, as in a release of version 0.3.0.
 ---@field origins? ImageOrigin[]
 
@@ -1458,6 +1487,8 @@
 ---@field resumes? number
 
 ---@class SourceEnv
+--- Of a stage: none of its sealed values comes from a file of production. Up to version 0.5.0, they could.
+---@field isOwn? true
 ---@field files? EnvFileRecord[]
 --- Those of `files` that had the values for the Compose files. A later one wins.
 ---@field from? string[]
@@ -1696,7 +1727,7 @@
 ---@field mark? Mark
 --- Since when each watched instance has not been ready.
 ---@field unready? table<string, number>
---- The phase begins when these volumes have a snapshot with this label.
+--- The phase begins when these volumes have a snapshot with this label. If they are `required`, a failure ends the update.
 ---@field saving? UpdateState.saving
 --- Which of these snapshots have failed, and why.
 ---@field unsaved? string
@@ -1727,6 +1758,7 @@
 ---@class UpdateState.saving
 ---@field label string
 ---@field volumes string[]
+---@field required? true
 
 ---@class UpdateState.successor
 ---@field release number

@@ -8,6 +8,7 @@ import { Conversion, processNameOf, type Service } from './convert/conversion.ts
 import { convertServices } from './convert/convert.ts';
 import { type KnownVolumes, nameVolumes } from './convert/volume-names.ts';
 import type { Restored } from './keep/restored.ts';
+import { redactedFiles } from './keep/withheld.ts';
 import type { ComposeModel, ComposeProblem } from './load/model.ts';
 import { extensionLayers, type Layer, mergeLayers, Overlay } from './overlay.ts';
 import { routingOf, webLine } from './routing.ts';
@@ -77,6 +78,12 @@ export function convertStack(stack: Stack, deployed: Deployed, isPreview = false
       ...stack.readFiles,
       ...(['secrets', 'configs'] as const).flatMap((kind) => mountedFiles(loaded.model, kind)),
     ],
+    ...(deployed.restored?.withheld && {
+      withheld: new Map([
+        ...[...conversion.kept.privatePaths].map((path) => [path, ''] as const),
+        ...redactedFiles(stack, deployed.restored.withheld),
+      ]),
+    }),
     withholds: (top: string, path: string) => path !== '' && withheld.includes(top + path),
   };
   const manifest = manifestOf(base, overlay, conversion, routed);

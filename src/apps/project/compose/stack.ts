@@ -22,6 +22,8 @@ export interface Stack extends ClusterKeys {
   /** The keys of stellwerk.yaml. */
   readonly own: Layer;
   readonly without: readonly string[];
+  /** The selected files with values for the Compose files. Empty: the usual one. */
+  readonly envFiles: readonly string[];
   /** The absolute paths of its Compose files and env files. */
   readonly readFiles: readonly string[];
   /** The problems that may hide the name or the cluster. */
@@ -64,7 +66,8 @@ export function readStack(folder: string, own: Layer, options: ComposeOptions): 
   const cluster = overlay.appValue('cluster') ?? sites?.slice(0, 1) ?? [];
   const loadWith = (standIns: StandIns): LoadedCompose => loadCompose({ ...request, standIns });
   const readFiles = [...contents.keys()];
-  return { folder, name, cluster, sites, stages, loaded, loadWith, own, without: request.without, mistakes, readFiles };
+  const { without, envFiles } = request;
+  return { folder, name, cluster, sites, stages, loaded, loadWith, own, without, envFiles, mistakes, readFiles };
 }
 
 /** The cluster may have the values of that file. */

@@ -1,10 +1,10 @@
 // The key `stages`.
 import { mapping } from '../../../config/record.ts';
-import { checked, matching, type Schema } from '../../../config/schema.ts';
+import { checked, matching, type Schema, text } from '../../../config/schema.ts';
 import { production } from '../../model/stages.ts';
 import { composeKey } from './compose-key.ts';
 import { group, type Key, type Keys, key, schemaOf, type Values } from './declaration.ts';
-import { processName } from './values.ts';
+import { oneOrMore, processName } from './values.ts';
 
 /** They decide what an image contains. */
 export const imageKeys = ['image', 'build', 'command', 'files', 'mounts', 'writable-mounts', 'read-only'] as const;
@@ -35,6 +35,13 @@ const compose = group('compose of a stage', 'Selects the values for the Compose 
   'env-files': composeKey.keys['env-files'],
 });
 
+const shares = key({
+  type: oneOrMore(text),
+  default: null,
+  description: 'The variables whose outside servers the stage may use together with production.',
+  example: '[SENTRY_DSN]',
+});
+
 /** The declarations are parameters, because keys.ts imports this file. */
 export function stagesKey<Top extends Keys, Job extends Keys & { readonly at: Key<string> }>(top: Top, job: Job) {
   const { required: _, ...at } = job.at as Key<string>;
@@ -51,8 +58,14 @@ export function stagesKey<Top extends Keys, Job extends Keys & { readonly at: Ke
     name,
     { type: refusing(reason), default: null, description: 'A stage cannot set this key.' },
   ]);
-  const stage = schemaOf('a stage', { ...top, jobs, compose, ...Object.fromEntries(fixed) });
-  type Stage = Values<Omit<Top, 'jobs' | 'compose'> & { readonly jobs: typeof jobs; readonly compose: typeof compose }>;
+  const stage = schemaOf('a stage', { ...top, jobs, compose, shares, ...Object.fromEntries(fixed) });
+  type Stage = Values<
+    Omit<Top, 'jobs' | 'compose'> & {
+      readonly jobs: typeof jobs;
+      readonly compose: typeof compose;
+      readonly shares: typeof shares;
+    }
+  >;
   return key({
     type: mapping(stageName, stage as Schema<unknown> as Schema<Stage>),
     default: null,

@@ -33,7 +33,8 @@ export function stagedProject(project: Project, name: string): Project {
     throw new ManifestError(mistakes.map(([path, text]) => manifest.errorAt(path, text).message).join('\n'));
   const idleJobs = base.jobs.map((job) => job.name).filter((job) => !layers.some(([, { jobs }]) => jobs?.has(job)));
   const key = matchingKeys(stages.keys(), name).at(-1) ?? anyStage;
-  return { ...project, manifest, stage: { key, idleJobs, notes: notesOf(base, manifest, idleJobs) } };
+  const isPublic = layers.findLast(([, { login }]) => login !== null)?.[1].login === 'off';
+  return { ...project, manifest, stage: { key, idleJobs, isPublic, notes: notesOf(base, manifest, idleJobs) } };
 }
 
 function isOfStage(path: string): boolean {

@@ -15,6 +15,8 @@ export interface Variant {
   readonly required: readonly string[];
   /** The release gets no others. */
   readonly isListed: boolean;
+  /** What such a stage would have of production, as sentences with the fix. */
+  readonly inherited?: readonly string[];
 }
 
 /** By `production`, and by the keys of `stages` including `*`. */

@@ -31,6 +31,7 @@ export interface BackupContext extends Omit<StateSources, 'agents'> {
   readonly keeper: Keeper;
   readonly stops: Pick<Stops, 'obtain'>;
   readonly trial: DatabaseTrial;
+  readonly announceCopy: (app: string, from: string) => Promise<void>;
   readonly secretsKeyFile: string;
   /** Aborts when the agent stops. */
   readonly signal: AbortSignal;

@@ -35,6 +35,8 @@ export function fetcher(context: BackupContext): (request: FetchRequest) => Prom
       fetch.result = inRepository(context, patienceMs.transfer, async (restic) => {
         const catalog = await listBackups(restic);
         const backup = backupNamed(catalog.backups, id);
+        const [app = '', from = ''] = [volume, backup.subject].map((each) => each.split('/')[0]);
+        await context.announceCopy(app, from);
         if (log) return fetchWithLog({ restic, keeper, catalog, volume, backup, untilMs: log.untilMs, onProgress });
         const snapshot = await fetchBackup(restic, keeper, volume, backup, onProgress);
         return { snapshot, base: snapshot };

@@ -46,6 +46,7 @@ export function startBackups(storage: StorageContext): Backups {
     withImage: (path, use) => withBorrowedImage({ images, sync, signal: stopped.signal }, path, use),
     stops: backupStops,
     trial: storage.trial,
+    announceCopy: storage.announceCopy,
     secretsKeyFile: keyFileOf(configDir, 'secrets'),
     folders() {
       const current = settings();

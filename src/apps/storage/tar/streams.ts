@@ -14,6 +14,7 @@ import type { Stream, StreamClient, StreamSocket } from '../../../http/route.ts'
 import { livingHost } from '../../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import { appNamePattern } from '../../model/names.ts';
+import type { AnnounceCopy } from '../context.ts';
 import type { SnapshotPlace } from '../model/operations.ts';
 import { type Keeper, KeeperError } from '../pool/api.ts';
 import { isVolumeName } from '../pool/store.ts';
@@ -26,6 +27,7 @@ export interface TarStreamOptions {
   readonly connector: PeerConnector | undefined;
   readonly keeper: Keeper;
   readonly audit: Audit;
+  readonly announceCopy: AnnounceCopy;
 }
 
 /** The first message to another agent. */
@@ -161,12 +163,34 @@ function transferOn(options: TarStreamOptions, request: TarRequest, post: Post):
     : remoteTransfer(options, node.addr, request, post);
 }
 
+function appOf(volume: string): string {
+  return volume.split('/', 1)[0] ?? '';
+}
+
+/** Begins a transfer when `ready` has resolved. An import reads no data before its own first message. */
+function after(ready: Promise<void>, post: Post, begin: () => StreamClient): StreamClient {
+  let [transfer, hasLeft]: [StreamClient | null, boolean] = [null, false];
+  ready
+    .then(() => {
+      if (!hasLeft) transfer = begin();
+    })
+    .catch((error: unknown) => failed(post, errorText(error)));
+  return {
+    receive: (text) => transfer?.receive(text),
+    leave() {
+      hasLeft = true;
+      transfer?.leave();
+    },
+  };
+}
+
 /** Gives a volume of this host a snapshot with the files of another one. Returns its id. */
-export function copySnapshot(
+export async function copySnapshot(
   options: TarStreamOptions,
   from: SnapshotPlace,
   to: { readonly volume: string; readonly label: string },
 ): Promise<string> {
+  await options.announceCopy(appOf(to.volume), from.app);
   const source = { ...from, volume: `${from.app}/${from.volume}`, direction: 'export' } as const;
   return new Promise((resolve, reject) => {
     copyTransfer(
@@ -197,12 +221,16 @@ function clientTransfer(options: TarStreamOptions, query: URLSearchParams, socke
   if (typeof request === 'string') return failed(post, request);
   if (livingHost(peers, request.host) !== undefined) note(101, null);
   const { from, fromHost = '', ...target } = request;
-  if (from === undefined) return transferOn(options, target, post);
+  if (target.direction === 'export') return transferOn(options, target, post);
+  const announced = options.announceCopy(appOf(target.volume), from);
+  if (from === undefined) return after(announced, post, () => transferOn(options, target, post));
   const volume = target.volume.replace(/^[^/]*/, from);
-  return copyTransfer(
-    (its) => transferOn(options, { volume, direction: 'export', host: fromHost, needsSnapshot: true }, its),
-    (its) => transferOn(options, target, its),
-    (message) => post(JSON.stringify(message)),
+  return after(announced, post, () =>
+    copyTransfer(
+      (its) => transferOn(options, { volume, direction: 'export', host: fromHost, needsSnapshot: true }, its),
+      (its) => transferOn(options, target, its),
+      (message) => post(JSON.stringify(message)),
+    ),
   );
 }
 

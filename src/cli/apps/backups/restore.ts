@@ -1,5 +1,6 @@
 // Restores volumes from their backups into a running cluster.
 
+import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
 import { appView, fetched, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { type AppsState, appsStateOf, identityOf, specOf } from '../../../apps/model/state.ts';
@@ -168,6 +169,7 @@ export async function restoreVolumes(
   }
   const undo = await undoCommand(session, before, app, Object.keys(snapshots));
   if (undo !== null) print({ app, undo }, `To undo it:  ${undo}`);
+  await printCopiedAccess(cluster, app, print);
   const names = ((await appView(cluster, app))?.processes ?? []).flatMap(({ name, volumes: used }) =>
     used.some((each) => Object.hasOwn(snapshots, each.name)) ? name : [],
   );

@@ -16,6 +16,7 @@ import { fetchFrom, stage } from '../../../agent/databases/stage.ts';
 import { containerOf, type ImageReader } from '../../../apps/changes/contents.ts';
 import { originOf } from '../../../apps/databases/origin.ts';
 import { partTitle, type Selected } from '../../../apps/databases/select.ts';
+import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
 import { fetchedOrNull } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import type { ContentsView } from '../../../apps/model/api.ts';
@@ -82,6 +83,7 @@ export async function load(
   await sent.catch(({ message }: Error) => refuse(message));
   const code = await runOperation(session, operation, wish, { onInterrupt: 'cancel', onRefused: refuse });
   if (needsMigration(selected, database)) await noteMigration(session, selected);
+  await printCopiedAccess(session.cluster, app, session.print);
   return code;
 }
 

@@ -3,6 +3,7 @@
 import { locate, requireLog, targetOf } from '../../../agent/databases/plan/restore.ts';
 import { restore as operation } from '../../../agent/databases/restore.ts';
 import { destinationOf, rangeLines, timeRefusal } from '../../../apps/databases/restore.ts';
+import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
 import { production, stageOf } from '../../../apps/model/stages.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { hostsReaching } from '../../../apps/storage/model/log-view.ts';
@@ -61,5 +62,7 @@ export async function restore(session: Session, word: string | undefined, option
       : [`The other volumes stay as they are: ${others.map((each) => `${each.app}/${each.name}`).join(', ')}.`]),
   );
   await announce(session, target.app, [target.volume.name], yes);
-  return runOperation(session, operation, { app, name, atMs, into }, { onInterrupt: 'cancel' });
+  const code = await runOperation(session, operation, { app, name, atMs, into }, { onInterrupt: 'cancel' });
+  await printCopiedAccess(cluster, target.app, print);
+  return code;
 }

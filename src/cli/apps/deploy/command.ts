@@ -1,6 +1,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { allowOption } from '../../../apps/databases/versions.ts';
 import type { PromoteOptions } from '../../../apps/deployment/promote.ts';
+import { failedSnapshotOption } from '../../../apps/model/snapshot-option.ts';
 import { expiryRangeMs, production } from '../../../apps/model/stages.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { parseHumanDuration } from '../../../config/duration.ts';
@@ -45,6 +46,7 @@ export function deployCommand(): Command {
     )
     .addOption(expiresOption())
     .addOption(versionChangeOption())
+    .addOption(snapshotOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .addOption(strictOption())
     .action(async (app: string | undefined, options: DeployOptions) =>
@@ -83,6 +85,7 @@ export function promoteCommand(): Command {
     .option('--dry-run, --plan', 'print the addresses and the placement; send nothing', false)
     .addOption(expiresOption())
     .addOption(versionChangeOption())
+    .addOption(snapshotOption())
     .option('-y, --yes', 'do not ask after a warning, such as that of an unused volume', false)
     .addOption(strictOption())
     .action(async (from: string, to: string, options: ReleaseOptions & PromoteOptions, self: Command) =>
@@ -106,6 +109,10 @@ function strictOption(): Option {
 
 function versionChangeOption(): Option {
   return new Option(allowOption, 'give a database another major version without "stellwerk db upgrade"');
+}
+
+function snapshotOption(): Option {
+  return new Option(failedSnapshotOption, 'continue if the snapshot before a migration fails, as on a full disk');
 }
 
 function expiresOption(): Option {

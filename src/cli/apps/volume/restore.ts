@@ -1,5 +1,6 @@
 // Makes snapshots the content of their volumes, and tells the user how to undo that.
 
+import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
 import { appView, requireActive, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { keptIds, type Moment, skewText, takenWith } from '../../../apps/storage/model/choose.ts';
@@ -106,6 +107,7 @@ export async function promote(
     `The files of ${names.map((name) => `${app}/${name}`).join(', ')} are in place.`,
     ...(undo === null ? [] : [`To undo it:  ${undo}`]),
   );
+  await printCopiedAccess(cluster, app, print);
   const users = usersOf(await appView(cluster, app), names);
   const code = users.length === 0 ? exits.fine : await settle(session, { app, revision, names: users, deadline });
   if (refusal !== null) throw refusal;

@@ -26,9 +26,15 @@ export function addSecretFile(
   const { loaded, kept } = service.conversion;
   const isPath = typeof content === 'string';
   const name = isPath ? relative(loaded.folder, content) : source;
-  const old = isPath && !existsSync(content) ? kept.file(service, target, name) : undefined;
-  const bytes = isPath ? (old?.bytes ?? readRegularFile(content)) : content;
-  if (isPath) kept.noteFile(service, target, name);
+  const { reading } = kept.restored;
+  const contentOf = (path: string): Uint8Array | string | null => {
+    // The file belongs to production. A stage needs a secret in its place, and a promotion only the name.
+    if (reading !== undefined) return reading === 'stage' ? null : new Uint8Array();
+    return (existsSync(path) ? undefined : kept.file(service, target, name))?.bytes ?? readRegularFile(path);
+  };
+  const bytes = isPath ? contentOf(content) : content;
+  if (isPath) kept.privatePaths.add(content);
+  if (isPath && reading === undefined) kept.noteFile(service, target, name);
   if (typeof bytes === 'string') service.refuse(from, `${name}: ${bytes}`, 'missing-file');
   else if (bytes !== null && bytes.length > maxBytes)
     service.refuse(from, `${name} is too large to be sealed: it has more than ${maxBytes / 1024} KiB`);

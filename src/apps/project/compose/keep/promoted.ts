@@ -1,10 +1,17 @@
 // The record of a promoted release: its images and settings are those of the stage, and its sealed values those of the target.
-import type { Release, SourceEnv, VariableRecord } from '../../../model/release.ts';
+import type { Program, Release, SourceEnv, VariableRecord } from '../../../model/release.ts';
 import { inOrder } from './record.ts';
 import { projectVariables } from './restored.ts';
 
 function hasSealedValues({ processes }: Release): boolean {
   return Object.values(processes).some(({ sealed, sealedWords, secretFiles }) => sealed || sealedWords || secretFiles);
+}
+
+/** Null if the release of a stage may have sealed values of production, which no later release must keep. */
+export function ifOwnValues(serving: Release | null): Release | null {
+  const has = ({ sealed, sealedWords, secretFiles = {} }: Program): boolean =>
+    Boolean(sealed || sealedWords) || Object.values(secretFiles).some((file) => file.sealed !== undefined);
+  return serving?.sourceEnv?.isOwn || !Object.values(serving?.processes ?? {}).some(has) ? serving : null;
 }
 
 /** `old` serves in the target. */

@@ -24,7 +24,7 @@ function fileRecord(file: string, variables: readonly VariableRecord[] = [], isW
 
 /** The result is the same with and without the env files. Undefined: there is nothing to record. */
 export function recordOf(
-  { loaded, kept, ofSecrets, fileOfSecrets }: Restored,
+  { loaded, kept, ofSecrets, fileOfSecrets, reading }: Restored,
   forms: NonNullable<SourceEnv['forms']>,
 ): SourceEnv | undefined {
   const { trace } = loaded;
@@ -60,5 +60,5 @@ export function recordOf(
     ...(ofSecrets.length > 0 && { secrets: ofSecrets.toSorted() }),
     ...(Object.keys(forms).length > 0 && { forms }),
   };
-  return Object.keys(record).length > 0 ? inOrder(record) : undefined;
+  return Object.keys(record).length > 0 ? inOrder({ ...record, ...(reading && { isOwn: true }) }) : undefined;
 }

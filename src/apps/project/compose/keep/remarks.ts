@@ -27,6 +27,16 @@ export function keptNotes(values: KeptValues): readonly string[] {
   ].filter((note) => note !== false);
 }
 
+/** Names the variables that a stage does without. */
+export function withheldNotes({ withheld }: Restored): readonly string[] {
+  const files = [...(withheld?.files ?? [])];
+  const names = withheld?.names.filter((name) => files.some(([, values]) => values.get(name) === null)) ?? [];
+  if (names.length === 0) return [];
+  return [
+    `The stage does not get ${listText(names)} from the env files of production. For values of its own, use --env-file, or "environ" below "stages".`,
+  ];
+}
+
 /** Completes the problems of a project that lacks an env file. `app` is the one that is deployed. */
 export function missingFileAdvice(app: string, { loaded }: Restored): readonly string[] {
   const lacks = (kind: string): boolean => loaded.problems.some((each) => each.kind === kind);
@@ -72,7 +82,7 @@ function unexplainedFiles({ loaded: { trace, model }, serving }: Restored): read
 
 /** Complete sentences about variables that may fall back to their defaults. */
 export function fallbackDoubts(app: string, restored: Restored): readonly string[] {
-  const { loaded, record, kept, isGuessed, production, secrets } = restored;
+  const { loaded, record, kept, isGuessed, production, secrets, withheld } = restored;
   const { trace } = loaded;
   const [before = [], now] = [record.from, trace.filesWith('project', 'read', 'replaced')];
   const isOther = kept.from?.length === 0 && before.some((file) => !now.includes(file));
@@ -81,7 +91,8 @@ export function fallbackDoubts(app: string, restored: Restored): readonly string
   );
   const lacking = projectVariables(production ?? {})
     .filter(({ name, value }) => value === undefined && trace.unset.has(name) && !secrets.includes(name))
-    .map(({ name }) => name);
+    .map(({ name }) => name)
+    .filter((name) => !withheld?.names.includes(name));
   const replaced = replacedVariables(restored);
   const unexplained = isGuessed ? unexplainedFiles(restored) : [];
   return [

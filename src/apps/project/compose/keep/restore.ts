@@ -8,6 +8,7 @@ import { guessedRecord } from './guess.ts';
 import { placeholderOf } from './placeholders.ts';
 import { projectVariables, type Restored, type Stored } from './restored.ts';
 import { unsealedUses } from './uses.ts';
+import { withheldFrom } from './withheld.ts';
 
 function valuesOf(variables: readonly VariableRecord[] = []): ReadonlyMap<string, string> {
   return new Map(variables.map(({ name, value }) => [name, value ?? placeholderOf(name)]));
@@ -30,7 +31,7 @@ export function importableFile({ trace }: LoadedCompose): string | undefined {
 }
 
 export function restoreVariables(stack: Stack, stored: Stored): Restored {
-  const { serving, secrets } = stored;
+  const { serving, secrets, reading } = stored;
   const recordIn = (release?: Release | null): SourceEnv =>
     release ? (release.sourceEnv ?? guessedRecord(stack, release)) : {};
   const isGuessed = serving !== null && serving.sourceEnv === undefined;
@@ -41,16 +42,33 @@ export function restoreVariables(stack: Stack, stored: Stored): Restored {
     kept.files?.map(({ file, variables, isWhole = false }) => [file, { values: valuesOf(variables), isWhole }]),
   );
   const variables = new Map(valuesOf(projectVariables(kept)));
-  const standIns: StandIns = { files, variables };
-  const first = files.size + variables.size > 0 ? stack.loadWith(standIns) : stack.loaded;
+  const isForPromotion = reading === 'promotion';
+  const withheld = reading && withheldFrom(stack, production, (name) => isForPromotion || secrets.includes(name));
+  // The record of a stage lacks the variables that it does without.
+  for (const { file, variables: all = [] } of isForPromotion ? (production.files ?? []) : []) {
+    const own = files.get(file);
+    const sealed = valuesOf(
+      all.filter(({ name, value }) => value === undefined && unsealedUses(stack.loaded, name).length === 0),
+    );
+    if (own !== undefined) files.set(file, { ...own, values: new Map([...sealed, ...own.values]) });
+  }
+  const standIns: StandIns = {
+    files,
+    variables,
+    ...(withheld && { replaced: withheld.files, ignored: withheld.ofShell }),
+  };
+  const first = files.size + variables.size + (withheld?.files.size ?? 0) > 0 ? stack.loadWith(standIns) : stack.loaded;
 
   // In a running app, a secret must not replace a default that is in use.
   const { trace } = first;
   const isNew = serving === null && trace.filesWith('project', 'read').length === 0;
+  const isWithheld = (name: string): boolean =>
+    reading === 'stage' &&
+    (withheld?.names.includes(name) || (variables.has(name) && record.secrets?.includes(name))) === true;
   const ofSecrets = secrets.filter(
     (name) =>
-      trace.unset.has(name) &&
-      (isNew || trace.lacking.has(name) || record.secrets?.includes(name)) &&
+      (isWithheld(name) ||
+        (trace.unset.has(name) && (isNew || trace.lacking.has(name) || record.secrets?.includes(name)))) &&
       unsealedUses(first, name).length === 0,
   );
   for (const name of ofSecrets) variables.set(name, placeholderOf(name));
@@ -64,7 +82,8 @@ export function restoreVariables(stack: Stack, stored: Stored): Restored {
   return {
     serving,
     secrets,
-    production,
+    ...(serving === null && { production }),
+    ...(reading && withheld && { reading, withheld }),
     loaded,
     record,
     isGuessed,

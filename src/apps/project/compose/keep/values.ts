@@ -41,6 +41,8 @@ export class KeptValues {
   readonly files = new Set<string>();
   /** The kept values with text around a variable, of which the serving release does not record that text. */
   readonly unverified = new Set<string>();
+  /** The files of this machine that are sealed for production. */
+  readonly privatePaths = new Set<string>();
   readonly restored: Restored;
   readonly #words = new Map<string, string[]>();
   readonly #forms = new Map<string, Map<string, string>>();
@@ -169,7 +171,7 @@ export class KeptValues {
     return [...new Set(names)].map((name) => {
       const [key = ''] = unsealedUses(loaded, name);
       const place = loaded.placeOf(key.split(/[.[\]]+/).filter(Boolean));
-      const message = `${key === '' ? 'the build' : 'this'} needs the value of ${name}, which the cluster does not have in clear text. ${this.#fix([name])}`;
+      const message = `${key === '' ? 'the build' : 'this'} needs the value of ${name}, which ${this.#isWithheld([name]) ? 'the stage lacks' : 'the cluster does not have in clear text'}. ${this.#fix([name])}`;
       return { ...place, key, message, kind: 'required-variable' };
     });
   }
@@ -215,7 +217,13 @@ export class KeptValues {
     );
   }
 
+  #isWithheld(names: readonly string[]): boolean {
+    return names.some((name) => this.restored.withheld?.names.includes(name));
+  }
+
   #fix(names: readonly string[]): string {
+    if (this.#isWithheld(names))
+      return `A stage gets no values from the env files of production. Put its own into another file, and name that with --env-file, or with "compose: {env-files: FILE}" below "stages".`;
     const files = this.filesOf(names).join(' and ') || '.env';
     return `Deploy from a checkout whose ${files} has ${names.join(', ')}, or set that in the environment.`;
   }
@@ -223,7 +231,8 @@ export class KeptValues {
   #text(service: Service, path: ComposePath, names: readonly string[], sealed?: string, variable?: string): string {
     if (sealed !== undefined) return this.#register({ sealed });
     const what = `${variable ?? path[0]} of ${service.name}`;
-    const refusal = `${what} needs ${names.join(', ')}, and no serving release has this value as it is written now. ${this.#fix(names)}`;
+    const reason = this.#isWithheld(names) ? '' : ', and no serving release has this value as it is written now';
+    const refusal = `${what} needs ${names.join(', ')}${reason}. ${this.#fix(names)}`;
     return this.#register({ refusal, ...(variable !== undefined && { variable }) });
   }
 

@@ -61,8 +61,15 @@ export class Files {
       }
       return trace;
     }
+    const before = new Map(values);
     if (this.addVariables(path, values, outer, options)) trace.state = 'read';
     else if (role === 'service') trace.state = 'missing';
+    for (const [name, other] of this.#request.standIns?.replaced?.get(file) ?? []) {
+      const own = values.get(name);
+      const next = other === null ? before.get(name) : own && scalar(own, variableText(name, other));
+      if (next === undefined) values.delete(name);
+      else values.set(name, next);
+    }
     for (const [name, value] of values) if (value.origin.file === file) trace.values.set(name, stringOf(value));
     return trace;
   }

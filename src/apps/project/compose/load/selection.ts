@@ -20,7 +20,8 @@ export interface Selection {
 export function select(request: ComposeRequest, files: Files, report: Report): Selection {
   const pathOf = (name: string, option = ''): Scalar => scalar(wholeFile(name, option), resolve(request.folder, name));
   let lookup: Lookup = (name) => {
-    const value = Object.hasOwn(request.env, name) ? request.env[name] : undefined;
+    const isSet = Object.hasOwn(request.env, name) && !request.standIns?.ignored?.includes(name);
+    const value = isSet ? request.env[name] : undefined;
     if (value !== undefined) report.trace.shell.set(name, value);
     const found = value ?? request.standIns?.variables.get(name);
     return found === undefined ? undefined : variableText(name, found);

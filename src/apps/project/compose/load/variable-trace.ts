@@ -9,6 +9,10 @@ export interface StandIns {
   readonly files: ReadonlyMap<string, { readonly values: Variables; readonly isWhole: boolean }>;
   /** These come directly after the environment. */
   readonly variables: ReadonlyMap<string, string>;
+  /** By the name of an env file that exists: values in place of its own. Null removes the variable. */
+  readonly replaced?: ReadonlyMap<string, Variables>;
+  /** These variables of the environment count as unset. */
+  readonly ignored?: readonly string[];
 }
 
 /** `project`: the file has values for the Compose files, as .env does. `include`: for an included project. */
