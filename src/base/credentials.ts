@@ -5,6 +5,13 @@ const mask = '***';
 const secretParameter = /pass|pwd|secret|token|key|sig|auth|credential|^(?:p|code|jwt)$/i;
 /** A shorter value, such as the tenant 1, would match unrelated parts of a text. */
 const minSecretLetters = 4;
+const credentialName =
+  /pass(?!enger)|pwd|secret|token|credential|salt|apikey|(?:^|_)(?:keys?|pw|pin|dsn|auth|seed)(?:_|$)/i;
+
+/** Whether a variable with this name usually has a credential. */
+export function isCredentialName(name: string): boolean {
+  return credentialName.test(name) && !/public|publishable/i.test(name);
+}
 
 /**
  * Masks the user, the password and the secret parameters of each URL in a text, also of an invalid one. `secrets` are

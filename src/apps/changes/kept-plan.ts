@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { withKeptDatabases } from '../databases/own-release.ts';
 import type { KeptPlan, KeptWish, SecretsView } from '../model/api.ts';
-import { credentialNamePattern } from '../model/names.ts';
+import { isCredentialName } from '../../base/credentials.ts';
 import type { Release } from '../model/release.ts';
 import { removedRestrictions, withRestrictionsOf } from '../model/restrictions.ts';
 import { hashOf } from '../model/secret-release.ts';
@@ -112,7 +112,7 @@ function doubtsOf(app: string, number: number, own: Release, release: Release, s
     Object.entries(sealed).flatMap(([name, value]) => {
       const now = present.get(program);
       const isFormer = now !== undefined && hashOf(now.sealed?.[name] ?? '') !== hashOf(value);
-      return isFormer && (credentialNamePattern.test(name) || /_UR[LI]$/.test(name)) && !Object.hasOwn(release.secrets, name) ? name : [];
+      return isFormer && (isCredentialName(name) || /_UR[LI]$/.test(name)) && !Object.hasOwn(release.secrets, name) ? name : [];
     }),
   );
   return [

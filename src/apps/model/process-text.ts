@@ -1,5 +1,5 @@
 // The words for a process that the commands and the web UI share.
-import type { AppView, AppView, ProcessUsage, ProcessView, ReleaseView, UsageView } from './api.ts';
+import type { AppView, ProcessUsage, ProcessView, ReleaseView, UsageView } from './api.ts';
 import type { Program } from './release.ts';
 import { isAppAsleep } from './sleep-view.ts';
 

@@ -359,7 +359,6 @@ export interface OneOffState {
   readonly since?: number;
 }
 
-/** Of an instance whose written files outlast a restart. */
 /** The files of an instance that has ended. */
 export interface FormerFiles {
   /** Its name in lithos. */
@@ -367,6 +366,7 @@ export interface FormerFiles {
   readonly id: string;
 }
 
+/** Of an instance whose written files outlast a restart. */
 export interface KeptFiles {
   /** Tells them from those of an earlier instance with its name. */
   readonly id: string;

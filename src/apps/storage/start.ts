@@ -13,7 +13,7 @@ export type Storage = ReturnType<typeof startStorage>;
 
 /** Starts all work of the agent on volumes: promotions, snapshots, copies, leases, backups and tar streams. */
 export function startStorage(options: StorageOptions, host: StorageHost, { stops, warn }: Lifetime) {
-  const { cluster: peers, http, keys, connector, audit } = options;
+  const { cluster: peers, http, keys, connector, audit, announceCopy } = options;
   const keeper = keeperOf(options.lithosMaster);
   const context: StorageContext = { ...options, ...host, keeper, stops, warn };
   const replication = startReplication(context);
@@ -25,6 +25,7 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
     connector,
     keeper,
     discardedTar: (app, id) => discardedTar(context, app, id),
+    announceCopy,
     audit: (entry) => audit.note(entry),
   };
   const tar = tarStreams(transfers);

@@ -14,7 +14,6 @@ import {
 import { changedTags, droppedStandby, lostAddresses, otherComposeInput } from './differences.ts';
 import type { Finding, Findings } from './finding.ts';
 import { undoneCommits } from './history.ts';
-import { openData } from './login.ts';
 import { publishedPrivateFiles, unbuiltSite } from './public-files.ts';
 import { busyApp, distrustedRelease, mistakenName, unfitDataSource, unfitStage } from './request.ts';
 import { liftedRestrictions } from './restrictions.ts';
@@ -22,6 +21,7 @@ import { endedConnections, heldApp, schedulerObjections } from './scheduler.ts';
 import { ineffectiveVariables, keptDoubts, missingSecrets, replacedSecrets } from './secrets.ts';
 import { unequalImages, unequalSecrets, unequalVariables } from './site-comparison.ts';
 import { changedSites } from './site-doubts.ts';
+import { inheritedFromProduction } from './stage-isolation.ts';
 import { unknownKeys } from './unknown-keys.ts';
 
 type Entry<Facts> = readonly [check: (facts: Facts) => Findings | Promise<Findings>, kinds: readonly ChangeKind[]];
@@ -45,7 +45,7 @@ const ofCandidate: readonly Entry<Candidate>[] = [
   // The others get the present restrictions.
   [liftedRestrictions, ['project', 'promotion']],
   [unfitSourceVolumes, ['project']],
-  [openData, ['project']],
+  [inheritedFromProduction, deployments],
   [staleDatabaseImages, ['promotion']],
   [hiddenDatabaseUrls, [...deployments, 'rollback', 'secrets']],
   [ambiguousLogins, ['project']],

@@ -1,13 +1,12 @@
 --- Decides whom the routers admit while several releases of an app can answer: only those whom all of them admit.
 local func = require 'stellwerk/func'
 local json = require 'stellwerk/json'
+local networks = require 'stellwerk/apps/networks'
 local releases = require 'stellwerk/apps/releases'
 local silence = require 'stellwerk/apps/silence'
 local restrictions = {}
 
 local fields = { 'basicAuth', 'allow', 'login', 'loginExempt' }
---- No client has this address. An empty list would be no restriction.
-local nobody = '0.0.0.0'
 --- For the routers to reload, or for the agent of one to return.
 local confirm_ms = 30000
 
@@ -25,13 +24,33 @@ end
 ---@return boolean
 function restrictions.differ(a, b) return json.encode(restrictions.of(a)) ~= json.encode(restrictions.of(b)) end
 
----@param old string[]?
----@param new string[]?
----@return string[]
-local function common(old, new)
-  local known = {}
-  for _, each in ipairs(old or {}) do known[each] = true end
-  return func.filter(new or {}, function(each) return known[each] end)
+--- The restrictions that admit only the visitors whom both admit.
+---@param a RouterOptions
+---@param b RouterOptions
+---@return RouterOptions
+function restrictions.both(a, b)
+  ---@type RouterOptions
+  local result = { basicAuth = a.basicAuth or b.basicAuth, allow = a.allow or b.allow, login = a.login or b.login }
+  if a.allow and b.allow then result.allow = networks.common(a.allow, b.allow) end
+  if a.basicAuth and b.basicAuth then
+    result.basicAuth = {}
+    for user, hash in pairs(a.basicAuth) do result.basicAuth[user] = b.basicAuth[user] == hash and hash or nil end
+  end
+  local exempt = a.login and a.loginExempt or b.login and b.loginExempt or {}
+  if a.login and b.login then exempt = networks.overlap(a.loginExempt or {}, b.loginExempt or {}, function(path) return path .. '/' end) end
+  result.loginExempt = exempt[1] and exempt or nil
+  return result
+end
+
+--- `options` with the restrictions of `other` in place of its own.
+---@param options RouterOptions?
+---@param other RouterOptions
+---@return RouterOptions?
+function restrictions.replaced(options, other)
+  ---@type table, table
+  local result, given = func.copy(options or {}), func.copy(other)
+  for _, field in ipairs(fields) do result[field] = given[field] end
+  return next(result) and result or nil
 end
 
 --- `old` with the restrictions of both. A user whose password changes needs the new one, because the old one may have leaked.
@@ -40,21 +59,9 @@ end
 ---@return RouterOptions?
 local function of_both(old, new)
   if not restrictions.differ(old, new) then return old end
-  ---@type table, table
-  local both, other = func.copy(old or {}), restrictions.of(new)
-  if both.basicAuth and other.basicAuth then
-    for user in pairs(both.basicAuth) do both.basicAuth[user] = other.basicAuth[user] end
-  end
-  if both.allow and other.allow then
-    both.allow = common(both.allow, other.allow)
-    both.allow[1] = both.allow[1] or nobody
-  end
-  if other.login then
-    local exempt = both.login and common(both.loginExempt, other.loginExempt) or other.loginExempt or {}
-    both.loginExempt = exempt[1] and exempt or nil
-  end
-  both.basicAuth, both.allow, both.login = both.basicAuth or other.basicAuth, both.allow or other.allow, both.login or other.login
-  return next(both) and both or nil
+  local both = restrictions.both(old or {}, new or {})
+  for user in pairs(old and new and new.basicAuth and old.basicAuth or {}) do both.basicAuth[user] = assert(new).basicAuth[user] end
+  return restrictions.replaced(old, both)
 end
 
 --- The options for the routes of an app, given those of its serving release.

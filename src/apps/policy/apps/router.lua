@@ -1,4 +1,5 @@
 --- Maps domains and paths to doors and static files. The result is the role `router`.
+local copied = require 'stellwerk/apps/copied'
 local domains = require 'stellwerk/apps/domains'
 local pairing = require 'stellwerk/apps/pairing'
 local releases = require 'stellwerk/apps/releases'
@@ -17,7 +18,7 @@ function router.urls(round, app, spec, takes)
     local domain = domain_of(round, app, route)
     local scheme, port, usual = 'http://', http_port, 80
     -- The login refuses plain HTTP.
-    if domain ~= all_names and (spec.router or {}).login then scheme, port, usual = 'https://', (round.state.ui or {}).port or 443, 443 end
+    if domain ~= all_names and (copied.options(round, app, spec, spec.router) or {}).login then scheme, port, usual = 'https://', (round.state.ui or {}).port or 443, 443 end
     if (takes or {})[address(domain, route.path)] or not domains.taker_of(round, app, { domain = domain, path = route.path }) then
       urls[#urls + 1] = scheme .. address((domain == all_names and host or domain) .. (port == usual and '' or ':' .. port), route.path)
     end
@@ -73,7 +74,7 @@ function router.role(round)
     local specs, files, is_standby = specs_of(app), {}, app.standby and app.standby.role == 'standby'
     local own, is_stopped = specs[1] and domains.routed(round, app, specs[1]) or {}, not app.release and releases.held(app)
     if is_stopped then specs[1] = addresses_only(specs[1]) end
-    local options = specs[1] and restrictions.in_force(app, specs[1].router)
+    local options = specs[1] and copied.options(round, app, specs[1], restrictions.in_force(app, specs[1].router))
     for _, claim in ipairs(own) do
       local site = role.sites[claim.domain] or { tls = specs[1].tls, redirect = claim.redirect, locations = {}, standby = true }
       role.sites[claim.domain], site.standby = site, is_standby and site.standby or nil

@@ -1,5 +1,5 @@
 // Finds the values of `environ` that refer to secrets.
-import { credentialNamePattern } from '../../model/names.ts';
+import { isCredentialName } from '../../../base/credentials.ts';
 import { referencesIn } from '../../../lithos/secrets/references.ts';
 import { appVariables } from '../../model/app-variables.ts';
 import type { Project } from '../locate.ts';
@@ -41,7 +41,7 @@ export function referencesOf(
       (each) => /^[A-Z_][A-Z\d_]*$/.test(each) && !secrets.includes(each) && !replaced.includes(each),
     ))
       // Everybody who has the project would know such a password.
-      (credentialNamePattern.test(name) ? doubt : warn)(
+      (isCredentialName(name) ? doubt : warn)(
         `\${${name}} stays as it is in ${variable}, because no secret or address has this name. For a secret, run "stellwerk secrets set ${name}", and deploy again.`,
       );
     const known = names.filter((each) => secrets.includes(each));
