@@ -47,7 +47,13 @@ class Copies extends Shop {
   async send(app: string, more: Partial<Release> = {}): Promise<void> {
     const image = `i${this.#count++}`;
     const web = processOf(image, { update: { ...processOf(image).update, watchMs: 0 } });
-    const release = releaseOf(image, { app, routes: [{ path: '/', process: 'web' }], processes: { web }, tls: 'auto', ...more });
+    const release = releaseOf(image, {
+      app,
+      routes: [{ path: '/', process: 'web' }],
+      processes: { web },
+      tls: 'auto',
+      ...more,
+    });
     expect(await this.act(app, this.upload(release))).toBeUndefined();
   }
 

@@ -323,6 +323,7 @@ describe('a process', () => {
       ownName: null,
       hostnameStem: null,
       keepFiles: null,
+      fillVolumes: null,
       aliases: new Map(),
       restart: 'always',
       volumes: new Map(),

@@ -1,9 +1,9 @@
 // Decides what runs when a kept release is started again: its code and settings, with the present secrets, restrictions
 // and databases of the app.
 import { isDeepStrictEqual } from 'node:util';
+import { isCredentialName } from '../../base/credentials.ts';
 import { withKeptDatabases } from '../databases/own-release.ts';
 import type { KeptPlan, KeptWish, SecretsView } from '../model/api.ts';
-import { isCredentialName } from '../../base/credentials.ts';
 import type { Release } from '../model/release.ts';
 import { removedRestrictions, withRestrictionsOf } from '../model/restrictions.ts';
 import { hashOf } from '../model/secret-release.ts';
@@ -112,7 +112,9 @@ function doubtsOf(app: string, number: number, own: Release, release: Release, s
     Object.entries(sealed).flatMap(([name, value]) => {
       const now = present.get(program);
       const isFormer = now !== undefined && hashOf(now.sealed?.[name] ?? '') !== hashOf(value);
-      return isFormer && (isCredentialName(name) || /_UR[LI]$/.test(name)) && !Object.hasOwn(release.secrets, name) ? name : [];
+      return isFormer && (isCredentialName(name) || /_UR[LI]$/.test(name)) && !Object.hasOwn(release.secrets, name)
+        ? name
+        : [];
     }),
   );
   return [

@@ -9,8 +9,8 @@ import type { Identity } from './identity.ts';
 import { imageView, pathInImage } from './mount-points.ts';
 import type { MountPlan } from './mounts.ts';
 import { appPattern, patternOf } from './pattern.ts';
-import type { ProcessConfig } from './process.ts';
-import { imageNameProblem, type SandboxConfig } from './sandbox.ts';
+import { imageNameProblem, type ProcessConfig } from './process.ts';
+import type { SandboxConfig } from './sandbox.ts';
 
 export interface VolumeUser {
   readonly sandboxName: string;

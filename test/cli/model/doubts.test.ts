@@ -13,7 +13,10 @@ it.each([
   ['Pointers of Git LFS', { 'index.html': '', 'logo.png': pointer }],
   ['ADMIN_PASSWORD is empty', { 'compose.yaml': service(`environment: {PASSWORD: ${reference('ADMIN_PASSWORD')}}`) }],
   ['starts a development server (vite)', { 'compose.yaml': service('command: [/bin/vite]') }],
-  ['stays as it is in PASSWORD', { 'stellwerk.yaml': `image: ./image.tar\nenviron: {PASSWORD: ${reference('ADMIN_PASSWORD')}}\n` }],
+  [
+    'stays as it is in PASSWORD',
+    { 'stellwerk.yaml': `image: ./image.tar\nenviron: {PASSWORD: ${reference('ADMIN_PASSWORD')}}\n` },
+  ],
 ])('a script needs --yes for: %s', async (text, files) => {
   const { exits, folder, model } = await modelCommands(new ModelCluster(1));
   const cwd = folder('shop', files);
@@ -26,7 +29,9 @@ it.each([
 
 it('a domain loses https only with consent', async () => {
   const { exits, folder } = await modelCommands(new ModelCluster(1));
-  const site = (name: string, keys: string) => ({ cwd: folder(name, { 'index.html': name, 'stellwerk.yaml': `http: shop.example.com\n${keys}` }) });
+  const site = (name: string, keys: string) => ({
+    cwd: folder(name, { 'index.html': name, 'stellwerk.yaml': `http: shop.example.com\n${keys}` }),
+  });
   await exits(0, 'deploy', site('old', ''));
   expect(await exits(1, 'deploy --take-from old', site('new', 'tls: off'))).toContain('shop.example.com loses https');
 });

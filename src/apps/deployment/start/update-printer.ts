@@ -35,7 +35,8 @@ interface Log extends Pick<LogAnswer, 'notes'> {
 const logEveryMs = 1_000;
 /** For the final read of a log. A failed start often overloads its host, but a dead host must not hold up the result. */
 const logPatienceMs = 20_000;
-const unfinishedText = 'The first start of a database has ended early, so it may lack its initial data. The release stays.';
+const unfinishedText =
+  'The first start of a database has ended early, so it may lack its initial data. The release stays.';
 
 /** Prints what is new in the successive views of one update. */
 export class UpdatePrinter {

@@ -125,7 +125,7 @@
 ---@field stopped? number
 --- Somebody has run `apps stop`. Unlike with `stopped`, the app keeps its `release`.
 ---@field halt? AppState.halt
---- During a halt, by name: the instances with `files`. They return to their hosts at the start.
+--- By name: the instances with `files` that a halt or the present update has ended. Their hosts keep the files.
 ---@field parked? table<string, InstanceState>
 --- From `apps start` until its instances are ready. It `serves` once all hosts have applied `mark`.
 ---@field starting? AppState.starting
@@ -187,6 +187,8 @@
 ---@field side_doors? table<string, number>
 --- `manifest` and `range` are what the key `instances` said at that time.
 ---@field scaled table<string, AppState.scaled>
+--- The processes that had two instances without the key `instances` in version 0.5.0, and keep them. Absent in its state.
+---@field doubled? table<string, true>
 --- By the name of a process with a range.
 ---@field sizes? table<string, SizeState>
 --- The last ones, newest first.
@@ -394,7 +396,7 @@
 
 ---@class CopiedData
 --- By app: its last known restrictions. A dump or an archive has no known source.
----@field sources table<string, CopiedData.sources>
+---@field sources table<string, RouterOptions>
 --- Absent until a release has been accepted.
 ---@field access? CopiedAccess
 --- The hash of the generated password.
@@ -403,16 +405,6 @@
 ---@field mark Mark
 --- The volumes were removed. The record applies again if data returns.
 ---@field dormant? true
-
----@class CopiedData.sources
---- The hash of a password, by user.
----@field basicAuth? table<string, string>
---- The addresses and networks of the clients that may ask.
----@field allow? string[]
---- Visitors log in as people of the cluster.
----@field login? 'team'
---- The URL paths that need no login, each with all below it.
----@field loginExempt? string[]
 
 --- - `new`: the host has no copy of this generation yet, or a host that is to drop its copy has a newer one.
 --- - `current`: it has one, so hosts that are not chosen may drop theirs.
@@ -508,6 +500,12 @@
 ---@field at number
 --- The time of the copy. Absent for a restore.
 ---@field up_to? number
+
+--- The files of an instance that has ended.
+---@class FormerFiles
+--- Its name in lithos.
+---@field process string
+---@field id string
 
 --- A copy from after `up_to` and before `until` has writes that the volume has continued without.
 ---@class Gap: Fork
@@ -623,6 +621,8 @@
 ---@field damaged_image? true
 --- `files.run` of the instance, once its former run has ended.
 ---@field run? number
+--- Whether its written files look like data. Absent: the state of the instance is right, or they are not known yet.
+---@field has_data? boolean
 ---@field ends? number
 ---@field last_end? string
 --- Of `last_end`, or of a `result` that is a failure.
@@ -801,6 +801,10 @@
 ---@field id string
 --- The number of restarts that were asked for.
 ---@field run number
+--- Until it is ready: the instances whose files it takes over. The first one that has any counts.
+---@field from? FormerFiles[]
+--- Its host has found what looks like data among them.
+---@field has_data? true
 --- It is to restart.
 ---@field due? true
 --- It restarts when all hosts have taken it out of their doors.
@@ -1301,7 +1305,7 @@
 --- Its id in a release without the container configs of stages, if that differs. An instance of either may stay.
 ---@field plainImage? string
 ---@field database? DatabaseFacts
---- Absent: 2 if a route leads to it and there are several hosts, otherwise 1.
+--- Absent: 1, unless `doubled` in the state of the app names the process.
 ---@field instances? number
 --- With it, `instances` is its minimum, but at least 1.
 ---@field autoscale? Autoscale
@@ -1336,8 +1340,8 @@
 ---@field once? true
 --- If `port` answers in another protocol, the first of these that speaks HTTP takes its place.
 ---@field otherPorts? number[]
---- The files that an instance writes outside its volumes outlast a restart.
----@field keepsFiles? true
+--- The files that an instance writes outside its volumes outlast a restart. Absent: they do in the image mode.
+---@field keepsFiles? boolean
 --- The paths at which it may change files of the project.
 ---@field writableMounts? string[]
 --- An instance that exits with 0 is finished. Absent: every instance that ends is restarted.
@@ -1852,6 +1856,8 @@
 ---@field used? number
 --- Present until the host has written the record of this generation.
 ---@field claim? Claim
+--- Until a release with the volume serves: the instance whose written files fill it, and the update that has chosen it.
+---@field first_files? VolumeState.first_files
 --- For the claim `promote`.
 ---@field snapshot? string
 --- The promotion waits until all hosts know it. A new leader would not expect its folder otherwise.
@@ -1907,6 +1913,12 @@
 ---@field basis? LogBasis
 --- For the claim that takes a failover back: the generation whose data the folder has.
 ---@field resumes? number
+
+---@class VolumeState.first_files
+---@field process string
+---@field id string
+---@field image string
+---@field update number
 
 ---@class VolumeState.inspection
 ---@field token string

@@ -28,6 +28,12 @@ export function developmentWarnings(
     .find((each) => each !== undefined);
   return server === undefined
     ? []
-    : [{ text: `${process} starts a development server (${server.name}). Such a server is slow, and may show source code and settings to visitors. ` +
-          'Change the command or the build target of the service, or select a Compose file for production with -f.', isLeak: server.kind !== 'watcher' }];
+    : [
+        {
+          text:
+            `${process} starts a development server (${server.name}). Such a server is slow, and may show source code and settings to visitors. ` +
+            'Change the command or the build target of the service, or select a Compose file for production with -f.',
+          isLeak: server.kind !== 'watcher',
+        },
+      ];
 }

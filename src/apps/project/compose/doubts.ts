@@ -12,13 +12,20 @@ export function doubtsOf(
   release: Release,
   old: Release | undefined,
 ): readonly string[] {
-  return [...otherSelection(loaded, old), ...lostVariables(release, old), ...partlyOverridden(project, release), ...emptyCredentials(loaded, release)];
+  return [
+    ...otherSelection(loaded, old),
+    ...lostVariables(release, old),
+    ...partlyOverridden(project, release),
+    ...emptyCredentials(loaded, release),
+  ];
 }
 
 /** Compose makes an unset variable empty, and many programs then admit everybody. */
 function emptyCredentials({ trace }: LoadedCompose, { secrets }: Release): readonly string[] {
   const names = [...trace.lacking].filter((name) => isCredentialName(name) && !Object.hasOwn(secrets, name));
-  return names.map((name) => `${name} is empty. Set it in .env or as a secret. If it may be empty, write:  \${${name}:-}`);
+  return names.map(
+    (name) => `${name} is empty. Set it in .env or as a secret. If it may be empty, write:  \${${name}:-}`,
+  );
 }
 
 /** A forgotten option would deploy the files for development, or remove services. */

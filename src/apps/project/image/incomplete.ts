@@ -5,7 +5,6 @@ import { posix } from 'node:path';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { dirname, join, relative, withSlashes } from '../../../base/local-path.ts';
 import { isBelow } from '../../../config/paths.ts';
-import type { BuildContext } from '../sources/source.ts';
 
 /** The sizes of a pointer file of Git LFS. */
 const pointerBytes = { min: 126, max: 1023 };
@@ -24,7 +23,11 @@ export function someOf(names: readonly string[]): string {
  * `paths` are the files,
  * links and folders that are sent. Each begins with a slash, is relative to `folder`, and has one character per byte.
  */
-export function warnOfIncompleteFiles(folder: string, paths: readonly string[], { warn, doubt = warn }: Pick<BuildContext, 'warn' | 'doubt'>): void {
+export function warnOfIncompleteFiles(
+  folder: string,
+  paths: readonly string[],
+  { warn, doubt = warn }: { warn(text: string): void; doubt?(text: string): void },
+): void {
   const top = withSlashes(realpathSync(folder));
   const submodules = submodulesOf(top);
   const empty: string[] = [];

@@ -37,10 +37,10 @@ export function referencesOf(
   for (const [variable, text] of writtenVariables(project, declared)) {
     const names = environ.has(variable) ? referencesIn(text) : [];
     // Lower case is the style of templates that the program fills in itself.
+    // Everybody who has the project would know such a password.
     for (const name of names.filter(
       (each) => /^[A-Z_][A-Z\d_]*$/.test(each) && !secrets.includes(each) && !replaced.includes(each),
     ))
-      // Everybody who has the project would know such a password.
       (isCredentialName(name) ? doubt : warn)(
         `\${${name}} stays as it is in ${variable}, because no secret or address has this name. For a secret, run "stellwerk secrets set ${name}", and deploy again.`,
       );

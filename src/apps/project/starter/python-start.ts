@@ -165,7 +165,10 @@ function plainScript(files: Files, path: string): PythonProgram {
   return {
     title: 'Python',
     start: `python ${path}`,
-    doubts: [debugged !== undefined && `${debugged} starts a debugger, which shows source code to visitors. Remove debug=True there.`],
+    doubts: [
+      debugged !== undefined &&
+        `${debugged} starts a debugger, which shows source code to visitors. Remove debug=True there.`,
+    ],
     notes: [
       place !== undefined && `${place} starts a development server. Remove debug=True and reload=True there.`,
       ofFlask !== undefined &&

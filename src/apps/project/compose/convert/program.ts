@@ -112,7 +112,9 @@ export function warnOfDevelopment({ process, model, conversion }: Service): void
   };
   const words = [...(entrypoint ?? []), ...(command ?? [])];
   if (words.length > 0)
-    conversion.warnings.push(...developmentWarnings(process, words, new Map(Object.entries(environment)), read).map(({ text }) => text));
+    conversion.warnings.push(
+      ...developmentWarnings(process, words, new Map(Object.entries(environment)), read).map(({ text }) => text),
+    );
 }
 
 export function convertUser(service: Service): void {
