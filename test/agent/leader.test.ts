@@ -60,7 +60,10 @@ function cluster(leader: Leader) {
         : leader === name
           ? { role: 'leader', epoch: 1 }
           : { role: 'follower', epoch: 1, leaderId: leader, schedule: null };
-    const verwalter: Pick<Verwalter, 'policy' | 'schedule' | 'act' | 'actionState' | 'decideHeld'> = {
+    const verwalter: Pick<Verwalter, 'policy' | 'schedule' | 'act' | 'actionState' | 'decideHeld'> & {
+      status(): { phase: string };
+    } = {
+      status: () => ({ phase: leadership.role === 'leader' ? 'leading' : 'following' }),
       policy: appsPolicy,
       schedule: () => null,
       async act({ value, wait, deadlineMs, sender, idempotencyKey }) {

@@ -334,7 +334,7 @@ describe('a rollback with data', () => {
 
   it.each([
     ['a migration', migration],
-    ['another image', {}],
+    ['another image', { processes: releaseFrom({ db: ['data'], web: ['data'] }, 'second').processes }],
   ])('is not needed after a snapshot has failed, because %s then gets no data', async (_, more) => {
     const { app } = await afterFailedSnapshot(more);
     const failure = { text: expect.stringMatching(/the pool is full.*add --allow-failed-snapshot/) };

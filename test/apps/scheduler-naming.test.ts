@@ -38,7 +38,8 @@ describe('the action rename-volume', () => {
     home.disk.set('store', home.disk.get('data')!);
     home.disk.delete('data');
     await cluster.round();
-    await cluster.round(cluster.upload(releaseFrom({ db: ['store'] }, 'second', { prepare: programOf('second') })));
+    const deploy = cluster.upload(releaseFrom({ db: ['store'] }, 'second', { prepare: programOf('second') }));
+    await cluster.round({ ...deploy, allowFailedSnapshot: true });
     // The update waits this long for a snapshot, which the model does not take.
     cluster.nowMs += 60_000;
     const processes = () => Object.values(cluster.app?.instances ?? {}).map(({ process }) => process);

@@ -45,7 +45,8 @@ describe('the action promote', () => {
     const host = cluster.machines[2]!;
     const { id, writes } = host.pool!.receive('data', source.pool!.take('data', 'backup'));
     await cluster.round({ action: 'promote', host: host.name, snapshots: { data: id }, ids: { data: 'former' } });
-    await cluster.round(cluster.upload(releaseFrom({ db: ['data'] }, 'first')));
+    // The model takes no snapshot before an update.
+    await cluster.round({ ...cluster.upload(releaseFrom({ db: ['data'] }, 'first')), allowFailedSnapshot: true });
     await cluster.settle();
     expect(host.holds('data')).toBe(true);
     expect(host.disk.get('data')).toMatchObject({

@@ -4,7 +4,7 @@ import type { AppsState } from '../../src/apps/model/state.ts';
 
 const watching = (entered: number, since = entered) =>
   ({
-    apps: { shop: { name: 'shop', updates: [{ phase: 'watch', entered, since }], processes: { web: {} } } },
+    apps: { shop: { name: 'shop', updates: [{ phase: 'watch', entered, since, steps: [] }], processes: { web: {} } } },
   }) as unknown as AppsState;
 
 /** One request per second. Until the time 104 000, the router answers itself with 503. */

@@ -6,7 +6,6 @@ import { answering } from './answering.ts';
 
 vi.mock('../../src/cli/remote/connect.ts');
 vi.mock('../../src/apps/deployment/start/follow.ts', () => ({ rollOut: async () => 0 }));
-vi.mock('../../src/apps/deployment/cluster/written.ts', () => ({ possibleLosses: async () => [] }));
 vi.mock('../../src/cli/apps/deploy/secret-input.ts', () => ({ readValue: async () => 'value' }));
 vi.mock('../../src/apps/deployment/build/release-secrets.ts', async (original) => ({
   ...(await original<object>()),

@@ -7,6 +7,7 @@ import type { BuildContext } from '../../src/apps/project/sources/source.ts';
 const moved = 'The tag postgres:17 has moved, so db restarts with another image on its data.';
 const releaseWith = (digest: string) =>
   ({
+    routes: [],
     processes: { db: { image: digest, pulled: `postgres:17@sha256:${digest}`, volumes: ['db'] } },
   }) as unknown as Release;
 
@@ -34,10 +35,16 @@ it.each([{ pull: true }, { keys: { pull: 'always' } }])('a moved tag is only not
 
 it.each([
   ['promotion', 'doubt'],
-  ['kept', 'warning'],
-  ['rollback', 'warning'],
+  ['kept', 'doubt'],
+  ['rollback', 'doubt'],
 ])('a moved tag in a change of the kind %s is a %s', (kind, severity) => {
   expect(changedTags({ kind, release: releaseWith('b'), old: releaseWith('a') } as Candidate)).toEqual([
     { code: 'tag-moved', severity, text: moved },
   ]);
+});
+
+it('a rollback only warns of the tag of a process that gets requests', () => {
+  const release = { ...releaseWith('b'), routes: [{ path: '/', process: 'db' }] };
+  const found = changedTags({ kind: 'rollback', release, old: releaseWith('a') } as unknown as Candidate);
+  expect(found.map(({ severity }) => severity)).toEqual(['warning']);
 });

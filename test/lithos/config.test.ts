@@ -50,7 +50,7 @@ describe('the keys of the configuration files', () => {
     );
     expect(Object.keys(processSchema.fields).sort()).toEqual(
       names(
-        `${specified.process} argv bare environ secret-environ secret-references secret-files secret-words aliases own-name hostname-stem keep-files restart door reaches offline volumes`,
+        `${specified.process} argv bare environ secret-environ secret-references secret-files secret-words aliases own-name hostname-stem keep-files fill-volumes restart door reaches offline volumes`,
       ),
     );
     expect(Object.keys(containerSchema.fields).sort()).toEqual(

@@ -64,7 +64,7 @@ it('reads the folder of a plan, and never from the arguments of its program', ()
   expect([choiceIn(['state-dir', '/s', ...wordsOf(choice), ...own]), choiceIn(own)]).toEqual([choice, null]);
 });
 
-it('keeps the unused files of a kept instance for a day, unless the disk is short', () => {
+it('keeps the unused files of a kept instance for a week, unless the disk is short', () => {
   const root = mkdtempSync(join(tmpdir(), 'written-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const [old, used, ended] = ['web.0@kept-1', 'web.0@kept-2', 'job.0@run-f'].map((name) => join(root, 'app@a', name));
@@ -76,6 +76,8 @@ it('keeps the unused files of a kept instance for a day, unless the disk is shor
       isShort,
       nowMs: Date.now() + hours * 3_600_000,
     }).toSorted();
-  expect([sweep(48), sweep(23), sweep(25), sweep(0, true)]).toEqual([[ended], [ended], [ended, old], [ended, old]]);
-  expect([sweep(25, false, [used, old]), existsSync(join(old!, 'unused'))]).toEqual([[ended], false]);
+  expect([sweep(200), sweep(167), sweep(169), sweep(0, true)]).toEqual([[ended], [ended], [ended, old], [ended]]);
+  rmSync(ended!, { recursive: true });
+  expect(sweep(0, true)).toEqual([old]);
+  expect([sweep(169, false, [used, old]), existsSync(join(old!, 'unused'))]).toEqual([[], false]);
 });

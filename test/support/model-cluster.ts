@@ -53,12 +53,15 @@ export interface ModelHost {
   serial: number;
   /** The image of each `APP/LITHOS-PROCESS`. */
   running: Map<string, string>;
+  /** How often each has been restarted in place. */
+  runs?: Map<string, number>;
 }
 
 /** A key of a button, for what the agent adds to its action: the rights of the sender. */
 export const besideButton = Symbol('beside the button');
 
-type Nodes = Record<string, { roles: Record<string, { processes?: Record<string, { image: string }> }> }>;
+type Entry = { image: string; instances?: number; 'keep-files'?: { run: number } };
+type Nodes = Record<string, { roles: Record<string, { processes?: Record<string, Entry> }> }>;
 
 /** The included scheduler with simulated hosts and time, for its benchmark and its tests. */
 export class ModelCluster {
@@ -149,17 +152,19 @@ export class ModelCluster {
     for (const [name, host] of this.hosts) {
       if (host.isDead || host.isStuck) continue;
       const roles = Object.entries((outcome.data.nodes as Nodes)[name]?.roles ?? {});
-      host.running = new Map(
-        roles.flatMap(([app, { processes = {} }]) =>
-          Object.entries(processes).map(([process, { image }]) => [`${app}/${process}`, image]),
+      const entries = roles.flatMap(([app, { processes = {} }]) =>
+        Object.entries(processes).flatMap(([process, entry]) =>
+          entry.instances === 0 ? [] : [[`${app}/${process}`, entry] as const],
         ),
       );
+      host.running = new Map(entries.map(([name, { image }]) => [name, image]));
+      host.runs = new Map(entries.map(([name, entry]) => [name, entry['keep-files']?.run ?? 0]));
       host.serial = this.state.serial;
     }
     return buttons.map((_, index) => outcome.answers[index + 1]);
   }
 
-  #factsOf({ serial, running, more }: ModelHost, name: string): AppFacts {
+  #factsOf({ serial, running, runs, more }: ModelHost, name: string): AppFacts {
     const apps = appsOf(this.state);
     const { requests } = this;
     return {
@@ -167,7 +172,12 @@ export class ModelCluster {
       router: 80,
       problem: undefined,
       applied: { doors: serial, roles: serial, routes: serial },
-      instances: Object.fromEntries([...running].map(([instance, image]) => [instance, this.behave(image, instance)])),
+      instances: Object.fromEntries(
+        [...running].map(([instance, image]) => [
+          instance,
+          { ...(runs?.get(instance) && { run: runs.get(instance) }), ...this.behave(image, instance) } as InstanceFacts,
+        ]),
+      ),
       volumes: undefined,
       requests: Object.fromEntries(
         apps.flatMap((app) => {

@@ -30,7 +30,7 @@ export function overflowFindings({ tree }: Pick<NodeFacts, 'tree'>): readonly Fi
 export function splitDataFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
   return appsOf(apps?.state ?? null).flatMap(({ name: app, instances }) => {
     const writers = Object.values(instances).filter(
-      ({ files, leaving, replace }) => files?.has_data && !leaving && !replace,
+      ({ files, leaving, replace }) => files?.written === 'data' && !leaving && !replace,
     );
     return [...groupBy(writers, ({ process }) => process)].flatMap(([process, all]) => {
       if (all.length < 2) return [];

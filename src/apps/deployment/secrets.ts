@@ -49,11 +49,9 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
   if (refusal !== null) throw new UsageError(refusal);
   const kept = view.release ?? 0;
   const origin = `r${kept} with ${release.note}`;
-  // A leaked value must be replaced without delay, so doubts only warn.
-  const unasked = { ...session, options: { ...session.options, yes: true } };
   const { over } = await checkRelease({
     kind: 'secrets',
-    session: unasked,
+    session,
     view,
     old,
     release,

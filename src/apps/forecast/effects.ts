@@ -59,7 +59,7 @@ function processEffect(comparison: Comparison, app: AppState, process: string): 
     (each) =>
       each.process === process &&
       each.host === host &&
-      each.files?.has_data &&
+      each.files?.written === 'data' &&
       !each.leaving &&
       (event === 'drain' || wanted === 1),
   );

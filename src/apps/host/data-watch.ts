@@ -1,4 +1,4 @@
-// Tells the scheduler which instances have written what looks like data. It searches only after their folders have changed.
+// Tells the scheduler what each instance has written. It searches only after their folders have changed.
 import { type FSWatcher, watch } from 'node:fs';
 import { join } from 'node:path';
 import { scaled } from '../../base/time-scale.ts';
@@ -18,7 +18,7 @@ const mostFolders = 200;
 
 /** Follows the upper folder of one instance. */
 class Search {
-  hasData: boolean | undefined;
+  content: InstanceFacts['written'];
   readonly #upper: string;
   readonly #mounts: readonly string[] | undefined;
   readonly #onChange: () => void;
@@ -48,6 +48,8 @@ class Search {
   #plan(): void {
     this.#unwatch();
     if (this.#isClosed || this.#timer !== undefined) return;
+    // A successor that starts before the search must get the new file.
+    if (this.content === 'nothing') this.#report('files');
     const isBusy = performance.now() - this.#searchedMs < this.#pauseMs * 4;
     this.#pauseMs = isBusy ? Math.min(2 * this.#pauseMs, longestPauseMs) : firstPauseMs;
     this.#timer = setTimeout(() => void this.#search().catch(() => this.#plan()), this.#pauseMs).unref();
@@ -57,12 +59,17 @@ class Search {
   async #search(): Promise<void> {
     [this.#timer, this.#searchedMs] = [undefined, performance.now()];
     const [watched, isComplete] = [this.#folders, this.#watch()];
-    const { files, folders } = await listWritten(this.#upper);
+    const { files, folders, isBlank } = await listWritten(this.#upper);
     this.#folders = folders.filter((path) => !isScratchFolder(path));
     if (!isComplete || this.#folders.some((path) => !watched.includes(path))) this.#plan();
-    const hasData = dataFolders(files, this.#mounts).length > 0;
-    if (hasData === this.hasData || folders.length === 0) return;
-    this.hasData = hasData;
+    const isCertain = isBlank && this.#timer === undefined;
+    if (folders.length > 0)
+      this.#report(dataFolders(files, this.#mounts).length > 0 ? 'data' : isCertain ? 'nothing' : 'files');
+  }
+
+  #report(content: InstanceFacts['written']): void {
+    if (content === this.content) return;
+    this.content = content;
     this.#onChange();
   }
 
@@ -89,7 +96,7 @@ export class DataWatch {
     this.#onChange = onChange;
   }
 
-  /** Adds `has_data` wherever the state of an instance is out of date. */
+  /** Adds `written` wherever the state of an instance is out of date. */
   complete(
     facts: Table<InstanceFacts>,
     locals: readonly LocalInstance[],
@@ -103,9 +110,9 @@ export class DataWatch {
       const mounts = specOf(app, instance.release)?.processes[instance.process]?.writableMounts;
       const search = this.#searches.get(upper) ?? new Search(upper, mounts, this.#onChange);
       searches.set(upper, search);
-      const { hasData: has_data } = search;
-      const isNews = has_data !== undefined && has_data !== (instance.files.has_data ?? false);
-      return isNews && facts[key] ? [[key, { ...facts[key], has_data }] as const] : [];
+      const { content: written } = search;
+      const isNews = written !== undefined && written !== instance.files.written;
+      return isNews && facts[key] ? [[key, { ...facts[key], written }] as const] : [];
     });
     this.#keep(searches);
     return changed.length === 0 ? facts : { ...facts, ...Object.fromEntries(changed) };

@@ -6,6 +6,7 @@ import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts'
 import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
 import type { Sighting } from '../model/sighting.ts';
 import type { StandbyFacts } from '../model/standby.ts';
+import type { WrittenContent } from '../model/state.ts';
 import type { LogFacts } from '../storage/model/durability.ts';
 import type { OrderReport } from '../storage/model/orders.ts';
 import type { StopRequest } from '../storage/model/state.ts';
@@ -193,8 +194,8 @@ export interface InstanceFacts {
   readonly damaged_image?: true;
   /** `files.run` of the instance, once its former run has ended. */
   readonly run?: number;
-  /** Whether its written files look like data. Absent: the state of the instance is right, or they are not known yet. */
-  readonly has_data?: boolean;
+  /** Absent: the state of the instance is right, or its files are not known yet. */
+  readonly written?: WrittenContent;
   readonly ends?: number;
   readonly last_end?: string;
   /** Of `last_end`, or of a `result` that is a failure. */

@@ -475,6 +475,8 @@ export interface InstanceView {
   readonly asleep?: number;
   /** A restart keeps the instance, and the files that it has written. */
   readonly keepsFiles?: true;
+  /** It has written nothing to keep, so a restart replaces it without a pause after all. */
+  readonly isBlank?: true;
   /** Its host has found what looks like data among these files, and nobody has given it up. */
   readonly hasData?: true;
   /** Its host may still run it, but takes no commands. */

@@ -332,6 +332,8 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor' | 
   readonly unready?: Table<number>;
   /** Nothing starts until the routers have this schedule, which has the new restrictions. */
   readonly restricting?: Mark;
+  /** The processes that had no files to pass on when it began. Their new instances start first. */
+  readonly blank?: Table<true>;
   /** The phase begins when these volumes have a snapshot with this label. If they are `required`, a failure ends the update. */
   readonly saving?: { readonly label: string; readonly volumes: readonly string[]; readonly required?: true };
   /** Which of these snapshots have failed, and why. */
@@ -359,6 +361,9 @@ export interface OneOffState {
   readonly since?: number;
 }
 
+/** What an instance has written outside its volumes: only scratch files, other files, or what looks like data. */
+export type WrittenContent = 'nothing' | 'files' | 'data';
+
 /** The files of an instance that has ended. */
 export interface FormerFiles {
   /** Its name in lithos. */
@@ -374,8 +379,8 @@ export interface KeptFiles {
   readonly run: number;
   /** Until it is ready: the instances whose files it takes over. The first one that has any counts. */
   readonly from?: readonly FormerFiles[];
-  /** Its host has found what looks like data among them. */
-  readonly has_data?: true;
+  /** Absent: its host has not reported yet. */
+  readonly written?: WrittenContent;
   /** It is to restart. */
   readonly due?: true;
   /** It restarts when all hosts have taken it out of their doors. */

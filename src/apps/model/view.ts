@@ -181,7 +181,9 @@ function instanceViews(app: AppState, belongs: (instance: InstanceState) => bool
         port,
         since,
         ...(instance.files && { keepsFiles: true as const }),
-        ...(instance.files?.has_data && !instance.replace && { hasData: true as const }),
+        ...(instance.files?.written === 'nothing' &&
+          !specOf(app, instance.release)?.processes[instance.process]?.keepsFiles && { isBlank: true as const }),
+        ...(instance.files?.written === 'data' && !instance.replace && { hasData: true as const }),
         ...(instance.kind === 'run' &&
           !(instance.argv ?? instance.of ?? instance.leaving) && { attached: true as const }),
         ...(instance.by !== undefined && { by: instance.by }),

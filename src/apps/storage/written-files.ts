@@ -1,7 +1,7 @@
 // Reads the files that an instance has written outside its volumes.
 import { statSync } from 'node:fs';
 import { pipeline, Readable, type Writable } from 'node:stream';
-import type { WrittenFile } from './model/written.ts';
+import { isScratch, type WrittenFile } from './model/written.ts';
 import { outputOf, start } from './pool/programs.ts';
 
 /** Commands wait for the answer, so a large folder is read only in part. */
@@ -37,6 +37,8 @@ export interface Listing {
   readonly files: readonly WrittenFile[];
   /** In the container. */
   readonly folders: readonly string[];
+  /** A new instance would lack nothing but scratch files. */
+  readonly isBlank: boolean;
 }
 
 /** `upper` has the files as the container sees them. */
@@ -44,17 +46,19 @@ export async function listWritten(upper: string): Promise<Listing> {
   const { child } = start(['find', upper, '-xdev', '-regex', manyFiles, '-prune', '-o', '-printf', entryFormat]);
   const timer = setTimeout(() => child.kill(), listMs);
   const [files, folders]: [WrittenFile[], string[]] = [[], []];
-  let listed = 0;
+  let [listed, isBlank] = [0, true];
   for await (const { type, path, bytes, blocks, isOld } of entriesOf(child.stdout as Readable, upper, 'utf8')) {
     if (type === 'd') folders.push(path);
+    else if (!isScratch(path) && !(isOld && type === 'f')) isBlank = false;
     // A file of the image that has only a new owner or mode keeps its time, and takes at most a block for its marks.
     if (type === 'f' && blocks > 0 && !(isOld && blocks <= 8)) files.push({ path, bytes });
     listed += path.length;
     if (listed > mostListedBytes) break;
   }
   clearTimeout(timer);
+  isBlank &&= !child.killed && listed <= mostListedBytes;
   child.kill();
-  return { files, folders };
+  return { files, folders, isBlank };
 }
 
 /** A tar stream of a folder that no container uses. It lacks the marks for deleted files and for changed owners. */

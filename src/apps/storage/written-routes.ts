@@ -161,7 +161,7 @@ export function writtenRoutes(context: StorageContext): readonly Route[] {
       answers.flatMap(([host, answer]) => (typeof answer === 'string' ? [[host, answer]] : [])),
     );
     const unlisted = writers
-      .filter(({ host, files }) => files?.has_data && Object.hasOwn(silent, host))
+      .filter(({ host, files }) => files?.written === 'data' && Object.hasOwn(silent, host))
       .map(({ process, index, host }) => ({ process, name: `${process}.${index}`, host, isKept: false, folders: [] }));
     const cannotKeep = found.flatMap((answer) => answer.cannotKeep ?? []);
     const discarded = found.flatMap((answer) => answer.discarded).sort((a, b) => b.discardedAt - a.discardedAt);

@@ -253,7 +253,8 @@ export async function settle(
   return isDone ? exits.fine : exits.partly;
 }
 
-function fateOf({ isAgentDown, keepsFiles }: InstanceView, { volumes }: ProcessView): string {
+function fateOf({ isAgentDown, isBlank, ...instance }: InstanceView, { volumes }: ProcessView): string {
+  const keepsFiles = instance.keepsFiles && !isBlank;
   if (volumes.length === 0 && !isAgentDown && keepsFiles)
     return 'waits for the instances before it, an update or its host; see: stellwerk status';
   if (volumes.length === 0 && !keepsFiles) return 'runs until its successor is ready';

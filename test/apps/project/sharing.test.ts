@@ -25,7 +25,8 @@ async function built(manifest: string) {
 
 describe('a shared volume', () => {
   it('names the other processes in each config, and makes the rest guests', async () => {
-    const { processes, jobs, prepare, shell, sharing } = await built(`volumes: {/a: files, /b: own}
+    const { processes, jobs, prepare, shell, sharing } = await built(`image-volumes: false
+volumes: {/a: files, /b: own}
 prepare: [/bin/app]
 processes: {worker: {volumes: {/c: files}}}
 jobs: {dump: {${job}, volumes: {/a: files}}}`);
@@ -60,12 +61,14 @@ jobs: {dump: {${job}, volumes: {/a: files}}}`);
     expect(processes.db).toEqual((await built(manifest)).processes.db);
   });
 
-  it('is not given to a job unasked, which gets a warning unless it declines', async () => {
-    const withJob = (keys: string) => built(`volumes: {/db: data}\njobs: {dump: {${job}, ${keys}}}`);
-    const { jobs, warnings } = await withJob('');
-    expect(jobs.dump).not.toHaveProperty('volumes');
-    expect(warnings).toEqual([expect.stringMatching(/job dump does not get.*add volumes: \{\/db: data\}/)]);
-    expect((await withJob('volumes: {}')).warnings).toEqual([]);
+  it('is given to a job unless it names others', async () => {
+    const withJob = async (keys: string) =>
+      (await built(`volumes: {/db: data}\njobs: {dump: {${job}, ${keys}}}`)).jobs.dump?.volumes;
+    expect([await withJob(''), await withJob('volumes: {}'), await withJob('volumes: {/a: own}')]).toEqual([
+      ['data'],
+      undefined,
+      ['own'],
+    ]);
   });
 });
 
@@ -87,18 +90,24 @@ describe('with a host of version 0.2.0', () => {
 });
 
 describe('the VOLUME of an image', () => {
-  it.each(['/var/lib/db', '/var/lib', '/db'])('gets no warning with a volume at %s', async (path) => {
-    expect((await built(`volumes: {${path}: data}`)).warnings).toEqual([]);
+  it.each(['/var/lib/db', '/var/lib', '/db'])('gets no second volume beside one at %s', async (path) => {
+    const { processes, warnings } = await built(`volumes: {${path}: data}`);
+    expect([processes.web?.volumes, warnings]).toEqual([['data'], []]);
   });
 
   it.each([
-    ['', /^web loses the content of \/var\/lib\/db\/ at each restart. To keep it, add volumes/],
-    ['volumes: {/var/lib/d: data}', /at each restart. To keep it, add volumes/],
-    [
-      'volumes: {/var/lib/db/16: data}',
-      /except \/var\/lib\/db\/16. To keep it, mount a volume at \/var\/lib\/db\/ instead/,
-    ],
-  ])('gets a warning with %j', async (manifest, warning) => {
-    expect((await built(manifest)).warnings).toEqual([expect.stringMatching(warning)]);
+    ['', ['web-var-lib-db']],
+    ['volumes: {/var/lib/d: data}', ['data', 'web-var-lib-db']],
+    ['volumes: {/var/lib/db/16: data}', ['data', 'web-var-lib-db']],
+    ['image-volumes: false', []],
+  ])('with %j has the volumes %j', async (manifest, volumes) => {
+    const { processes, warnings } = await built(manifest);
+    expect([processes.web?.volumes, warnings]).toEqual([volumes, []]);
+  });
+
+  it('gets a warning if the process has several instances', async () => {
+    expect((await built('instances: 2')).warnings).toEqual([
+      expect.stringMatching(/^web loses the content of \/var\/lib\/db\/ whenever it is replaced/),
+    ]);
   });
 });

@@ -185,8 +185,8 @@ describe('a distrust in the standby', () => {
     pair.muted.clear();
     await pair.until('the stop', () => pair.writers(ams).length === 0);
     expect(ams.app?.releases.filter(({ distrusted }) => !distrusted)).toEqual([]);
-    // Another key signs the same content.
-    await pair.tick(ams, ams.upload(release(isHeard ? 'a' : 'd')));
+    // Another key signs the same content. The model takes no snapshot before an update.
+    await pair.tick(ams, { ...ams.upload(release(isHeard ? 'a' : 'd')), allowFailedSnapshot: true });
     expect(await pair.settle()).toBe(ams);
     expect(fra.app?.release).toBe(ams.app?.release);
   });

@@ -86,16 +86,18 @@ it.each(['rollback shop r9', 'rollback --with-data', 'rollback nothing', 'deploy
 
 it('a second rollback checks the release to which it returns', async () => {
   const { exits, write } = await deployed('http: a.example.test\n');
-  write('http: [a.example.test, b.example.test]\n');
-  await exits(0, 'deploy');
-  await exits(0, 'secrets set KEY', 'one');
+  for (const more of ['', 'environ: {A: b}\n']) {
+    write(`http: [a.example.test, b.example.test]\n${more}`);
+    await exits(0, 'deploy');
+  }
   await exits(0, 'rollback');
   expect(await exits(0, 'rollback')).toContain('shop loses the address b.example.test.');
 });
 
 it('a lock holds a kept release, but neither its repetition nor a rollback', async () => {
-  const { exits } = await deployed();
-  await exits(0, 'secrets set KEY', 'one');
+  const { exits, write } = await deployed();
+  write('environ: {A: b}\n');
+  await exits(0, 'deploy');
   await exits(0, 'apps lock --reason audit');
   expect(await exits(1, 'deploy --release r1')).toContain('shop is locked by root');
   await exits(0, 'deploy --release r2');
@@ -118,8 +120,9 @@ it('an unchanged promotion warns of an ended connection', async () => {
 
 it.each(['secrets set OTHER', 'rollback', 'deploy --release r1'])('"%s" needs sound images', async (line) => {
   const lost: string[] = [];
-  const { exits, app } = await deployed('', [verification(() => ({ lost }))]);
-  await exits(0, 'secrets set KEY', 'one');
+  const { exits, app, write } = await deployed('', [verification(() => ({ lost }))]);
+  write('environ: {A: b}\n');
+  await exits(0, 'deploy');
   lost.push('/apps/shop/image');
   expect(await exits(1, line, 'two')).toContain('No host has a sound copy');
   expect((await app('shop')).release).toBe(2);
@@ -162,16 +165,6 @@ it.each([
 });
 
 describe('a change of secrets', () => {
-  it('warns of the other former values that a rollback has brought back', async () => {
-    const { exits } = await deployed();
-    await exits(0, 'secrets import', 'A=leaked\nB=leaked\n');
-    await exits(0, 'secrets import', 'A=new\nB=new\n');
-    await exits(0, 'rollback');
-    expect((await exits(0, 'secrets set A', 'new')).match(/former value of the secret \w+/g)).toEqual([
-      'former value of the secret B',
-    ]);
-  });
-
   it('that the scheduler would refuse uploads nothing', async () => {
     const { exits, write, model } = await deployed();
     await exits(0, 'secrets set KEY', 'one');
@@ -184,8 +177,9 @@ describe('a change of secrets', () => {
 
   it('does not undo an update that begins during its checks', async () => {
     let meanwhile = async (): Promise<unknown> => ({});
-    const { exits, clock } = await deployed('', [verification(() => meanwhile())]);
-    await exits(0, 'secrets set KEY', 'one');
+    const { exits, clock, write } = await deployed('', [verification(() => meanwhile())]);
+    write('environ: {A: b}\n');
+    await exits(0, 'deploy');
     meanwhile = () => clock.press({ role: 'shop', action: 'deploy', release: 1 });
     expect(await exits(1, 'secrets set KEY', 'two')).toContain('r1 of shop is being deployed');
   });

@@ -64,7 +64,9 @@ function copied.follow(round, app)
   for name in pairs(record.sources) do
     local source = round.apps[name]
     local spec = source and domains.specs_of(source)[1]
-    if source and spec then record.sources[name] = func.copy(both({}, copied.options(round, source, spec, restrictions.in_force(source, spec.router)) or {})) end
+    if source and spec then
+      record.sources[name] = func.copy(both({}, copied.options(round, source, spec, restrictions.in_force(source, spec.router)) or {}))
+    end
   end
   local spec = domains.specs_of(app)[1]
   record.access = spec and select(2, decide(round, app, record, spec, spec.router or {}))

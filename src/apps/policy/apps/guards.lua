@@ -84,7 +84,7 @@ function guards.overtaken(app, button)
 end
 
 ---@param button GuardButton
----@return Lineage?
+---@return { at: number, ancestors: string }?
 function guards.lineage_of(button)
   local given = type(button.lineage) == 'table' and button.lineage or {}
   return type(given.at) == 'number' and { at = given.at, ancestors = text_of(given.ancestors) or '' } or nil

@@ -195,7 +195,7 @@ function instances.observe(round, app)
       -- Until the restart, the facts describe the former run.
       local files = instance.files
       local is_former = files and files.run > 0 and facts.run ~= files.run and not facts.fatal and capabilities.has(host.facts, 'kept-files')
-      if files and facts.has_data ~= nil then files.has_data = facts.has_data or nil end
+      if files then files.written = facts.written or files.written end
       if files and files.leaving or is_former then facts = { port = instance.port, detail = 'restarts' } end
       instance.ready, instance.port, instance.detail, instance.cause = facts.ready, facts.port, facts.detail, codes.given(round, facts.cause)
       if host.facts.shutting_down and not facts.ready then instance.detail, instance.cause = 'was stopped, because its host shuts down', nil end

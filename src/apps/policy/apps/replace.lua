@@ -158,7 +158,7 @@ end
 
 local function order_of(app, goal, group)
   if wanted.stops_first(goal.program) then return stop_first end
-  for _, instance in ipairs(releases.update(app) and group.outdated or {}) do
+  for _, instance in ipairs(written.is_parked(app, goal.name) and group.outdated or {}) do
     local is_whole = instance.files and not (instance.lost or instance.replace or matches(app, instance, goal))
     if is_whole and written.passes(releases.spec(app, instance.release), goal.spec, goal.name) then return in_turn end
   end
@@ -167,7 +167,7 @@ end
 
 --- Keeps the files of the instances that an update has just retired, for a successor or for the way back.
 local function park(round, app, goal, all)
-  for _, instance in ipairs(releases.update(app) and all or {}) do
+  for _, instance in ipairs(written.is_parked(app, goal.name) and all or {}) do
     local is_whole = instance.files and not (instance.lost or instance.replace or instance.finished)
     if is_whole and instance.leaving and instance.leaving.since == round.now and (goal.has_yielded or not matches(app, instance, goal)) then
       app.parked = app.parked or {}

@@ -70,7 +70,7 @@ function restarts.ask(app, button)
   if refusal then return refusal end
   for _, instance in pairs(app.instances) do
     if is_meant(app, button, instance) then
-      if instance.files and not button.fresh then instance.files.due = true else instance.replace = true end
+      if instance.files and not (button.fresh or written.is_blank(app, instance)) then instance.files.due = true else instance.replace = true end
     end
   end
   return {}

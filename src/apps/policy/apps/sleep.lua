@@ -59,7 +59,8 @@ function sleep.relieve(round)
     local app, instance = each.app, each.instance
     ---@type ReleaseProcess
     local program = instances.program(app, instance)
-    local can_move = not (is_relieved[instance.host] or program.keepsFiles or written.has_data(instance)) and not place.home(app, program) and program.update.order ~= 'stop-first'
+    local can_move = not (is_relieved[instance.host] or program.keepsFiles or written.has_data(instance))
+      and not place.home(app, program) and program.update.order ~= 'stop-first'
     if can_move and place.choose(round, app, instances.room(app, instance), {}) then
       instance.replace, is_relieved[instance.host] = true, true
       local text = 'An instance of %s has woken and leaves %s, where others have taken its room'

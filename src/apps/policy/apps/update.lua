@@ -21,6 +21,7 @@ local sites = require 'stellwerk/apps/sites'
 local variables = require 'stellwerk/apps/variables'
 local verdict = require 'stellwerk/apps/verdict'
 local wanted = require 'stellwerk/apps/wanted'
+local written = require 'stellwerk/apps/written'
 local updates = {}
 
 local usual_prepare_ms, serve_ms, back_ms = constants.usual_prepare_ms, 30000, 120000
@@ -232,6 +233,7 @@ function updates.begin(round, app, number, spec, by, careful, snapshots, skips_t
   updates.cancel(round, app, { release = number, by = by })
   variables.load_release(round, app, number, spec)
   local update = { id = app.revision + 1, release = number, from = app.release, careful = careful, since = round.now }
+  update.blank = written.blank_processes(app)
   local runs_tasks = careful and not skips_tasks
   if skips_tasks then releases.find(app, number).prepare = nil end
   update.outcome, update.steps, update.once = 'running', json.array {}, runs_tasks and once.runs(spec) or nil

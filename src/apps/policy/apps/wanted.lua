@@ -107,7 +107,9 @@ local function yields_to_prepare(round, app, update, old)
 end
 
 --- Whether the new instances get the written files of the old ones, and so cannot start beside them.
-local function is_handed_over(old, spec) return written.passes(old.spec, spec, old.name) and not releases.alike(old.spec, spec, old.name) end
+local function is_handed_over(app, old, spec)
+  return written.is_parked(app, old.name) and written.passes(old.spec, spec, old.name) and not releases.alike(old.spec, spec, old.name)
+end
 
 --- The one-offs that run in this phase or have run before it, as a set. Those that a database needs run before `prepare`.
 function wanted.one_offs(app, update)
@@ -146,7 +148,7 @@ function wanted.goals(round, app)
       goals[name] = old or spec.prepare and backing(app, spec)[name] and new or nil
     elseif update.phase == 'rest' or not old or old.has_yielded then
       goals[name] = new
-    elseif wanted.stops_first(process) or wanted.stops_first(old.program) or is_handed_over(old, spec) then
+    elseif wanted.stops_first(process) or wanted.stops_first(old.program) or is_handed_over(app, old, spec) then
       -- A release that does not even start must not interrupt the database.
       old.is_deferred = not releases.alike(old.spec, spec, name)
       -- The first new instances would wait in vain for an old one that this release is to repair.

@@ -18,7 +18,37 @@ end
 
 ---@param instance InstanceState
 ---@return boolean
-function written.has_data(instance) return instance.files ~= nil and instance.files.has_data == true and not instance.leaving end
+function written.has_data(instance) return instance.files ~= nil and instance.files.written == 'data' and not instance.leaving end
+
+--- Whether a new instance can take its place without a pause, because it would lack nothing. The key asks for more.
+---@param app AppState
+---@param instance InstanceState
+---@return boolean
+function written.is_blank(app, instance)
+  local process = releases.spec(app, instance.release).processes[instance.process]
+  return instance.files ~= nil and instance.files.written == 'nothing' and not process.keepsFiles
+end
+
+--- The value of `blank` for an update that begins.
+---@param app AppState
+---@return table<string, true>?
+function written.blank_processes(app)
+  local found = {}
+  for _, instance in pairs(app.instances) do
+    if not (instance.kind or instance.leaving) then found[instance.process] = found[instance.process] ~= false and written.is_blank(app, instance) end
+  end
+  for name, is_blank in pairs(found) do found[name] = is_blank or nil end
+  return next(found) and found or nil
+end
+
+--- Whether the running update keeps the files of the process, for its successors or for the way back.
+---@param app AppState
+---@param name string
+---@return boolean
+function written.is_parked(app, name)
+  local update = releases.update(app)
+  return update ~= nil and not (update.blank or {})[name]
+end
 
 ---@param before ReleaseProcess
 ---@param after ReleaseProcess
@@ -58,7 +88,7 @@ function written.parked_copy(instance)
   local files = assert(instance.files)
   return { process = instance.process, release = instance.release, index = instance.index, host = instance.host, since = instance.since,
     reason = instance.reason, hostname_stem = instance.hostname_stem,
-    files = { id = files.id, run = files.run, from = files.from, has_data = files.has_data } }
+    files = { id = files.id, run = files.run, from = files.from, written = files.written } }
 end
 
 --- The names of the parked instances whose files an instance of the goal can take. Those with data come first.
@@ -94,7 +124,7 @@ function written.inherit(round, app, name)
   local files = assert(app.parked[name].files)
   local from = table.move(files.from or {}, 1, most_formers - 1, 2, { { process = name, id = files.id } })
   app.parked[name] = nil
-  return { id = ('%.0f'):format(round.now), run = 0, from = from, has_data = files.has_data }
+  return { id = ('%.0f'):format(round.now), run = 0, from = from, written = files.written }
 end
 
 --- The instance of the process whose files are most worth keeping.

@@ -621,8 +621,8 @@
 ---@field damaged_image? true
 --- `files.run` of the instance, once its former run has ended.
 ---@field run? number
---- Whether its written files look like data. Absent: the state of the instance is right, or they are not known yet.
----@field has_data? boolean
+--- Absent: the state of the instance is right, or its files are not known yet.
+---@field written? WrittenContent
 ---@field ends? number
 ---@field last_end? string
 --- Of `last_end`, or of a `result` that is a failure.
@@ -803,8 +803,8 @@
 ---@field run number
 --- Until it is ready: the instances whose files it takes over. The first one that has any counts.
 ---@field from? FormerFiles[]
---- Its host has found what looks like data among them.
----@field has_data? true
+--- Absent: its host has not reported yet.
+---@field written? WrittenContent
 --- It is to restart.
 ---@field due? true
 --- It restarts when all hosts have taken it out of their doors.
@@ -1752,6 +1752,8 @@
 ---@field unready? table<string, number>
 --- Nothing starts until the routers have this schedule, which has the new restrictions.
 ---@field restricting? Mark
+--- The processes that had no files to pass on when it began. Their new instances start first.
+---@field blank? table<string, true>
 --- The phase begins when these volumes have a snapshot with this label. If they are `required`, a failure ends the update.
 ---@field saving? UpdateState.saving
 --- Which of these snapshots have failed, and why.
@@ -1950,3 +1952,6 @@
 ---@field log? true
 --- Commits wait until another host has that log. With `strict`, also while there is no such host.
 ---@field durability? 'strict'|'synchronous'
+
+--- What an instance has written outside its volumes: only scratch files, other files, or what looks like data.
+---@alias WrittenContent 'data'|'files'|'nothing'

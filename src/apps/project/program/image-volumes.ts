@@ -1,5 +1,6 @@
 // The keys `image-volumes` and `image-volumes-from`.
 import { isBelow, normalPath } from '../../../config/paths.ts';
+import { Tree } from '../image/tree.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import { maxOf } from '../manifest/scaling-keys.ts';
 import { nameFrom } from '../manifest/values.ts';
@@ -41,18 +42,23 @@ export async function borrowedVolumes(
 }
 
 /** Adds the borrowed volumes, and one for each other `VOLUME` of the image at or above which nothing is mounted. */
-export function withImageVolumes(declared: Declared, { data = [] }: Source, borrowed: Borrowed = new Map()): Declared {
+export function withImageVolumes(
+  declared: Declared,
+  { data = [], root }: Source,
+  borrowed: Borrowed = new Map(),
+): Declared {
   const { name, keys, pathOf, database } = declared;
   // An entry of `databases` has all its data in one volume, and a one-off keeps nothing.
   const isWanted = keys.imageVolumes ?? !(database || keys.once);
   const mayHaveVolumes = maxOf(keys.instances) <= 1 && keys.update?.order !== 'start-first';
   const taken = [keys.volumes, keys.mounts, keys.tmpfs].flatMap((points) => [...(points?.keys() ?? [])]);
   const shared = [...borrowed].filter(([path]) => !taken.includes(path));
-  const own = (isWanted && mayHaveVolumes ? data : [])
-    .map(normalPath)
-    .filter(
-      (path) => path !== '/' && !isScratch(path) && !borrowed.has(path) && !taken.some((other) => isBelow(path, other)),
-    )
+  const wanted = (isWanted && mayHaveVolumes ? data : []).map(normalPath);
+  // A second volume at the same place, named through a link, would hide the data of the first.
+  const tree = new Tree(wanted.length > 0 && taken.length > 0 ? root : []);
+  const isTaken = (path: string): boolean => taken.some((other) => isBelow(tree.resolve(path), tree.resolve(other)));
+  const own = wanted
+    .filter((path) => path !== '/' && !isScratch(path) && !borrowed.has(path) && !isTaken(path))
     .map((path) => [path, nameFrom(`${name}${path}`)] as const);
   const added = new Map([...(mayHaveVolumes ? shared : []), ...own]);
   if (added.size === 0) return declared;

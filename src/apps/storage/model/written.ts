@@ -75,6 +75,12 @@ export function isScratchFolder(path: string): boolean {
   return scratchPlace.test(`${path}/`) || path.split('/').some((name) => scratchFolder.test(name));
 }
 
+/** Whether the program can do without the file, or creates it again. */
+export function isScratch(path: string): boolean {
+  const file = posix.basename(path);
+  return isScratchFolder(posix.dirname(path)) || (scratchFile.test(file) && !writeAheadLog.test(file));
+}
+
 /** The topmost folder above the file that looks like a place for data, or null. `mounts` have files of the project. */
 function dataFolderOf(path: string, mounts: readonly string[]): string | null {
   const names = path.split('/').slice(1, -1);

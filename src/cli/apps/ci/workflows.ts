@@ -52,7 +52,7 @@ function scripts({ app, target, host, hostKeys }: Pipeline, sudo: string) {
     ],
     // The stage may have expired.
     remove: [
-      `if said=$(exec 2>&1; stellwerk apps remove ${app} --stage "$STAGE" --volumes --to ${to}); then code=0; else code=$?; fi`,
+      `if said=$(exec 2>&1; stellwerk apps remove ${app} --stage "$STAGE" --volumes --yes --to ${to}); then code=0; else code=$?; fi`,
       'echo "$said"',
       `case $said in *'There is no app'*) ;; *) [ $code = 0 ] ;; esac`,
     ],

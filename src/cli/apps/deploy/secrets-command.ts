@@ -58,6 +58,7 @@ function withAppAndName(command: Command): Command {
 }
 
 function changing(command: Command, { text = [], examples }: CommandNotes): Command {
+  command.option('-y, --yes', 'do not ask after a warning, such as that of discarded files', false);
   return withNotes(withRelease(command), {
     ...releaseNotes,
     text: [...text, deployed, unconfirmed],

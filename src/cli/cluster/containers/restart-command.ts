@@ -44,7 +44,7 @@ export function restartCommand(): Command {
   return withNotes(command, {
     text: [
       'A database restarts only if you name its process. Otherwise an app gets new instances of the same release, and each old one stops when its successor is ready. With .N, --host or --all-at-once, its containers are restarted in place.',
-      'An instance that keeps its written files, as those of images and Dockerfiles do, is not replaced. It stops and starts again while the others of its process serve. A single one does not serve meanwhile.',
+      'An instance that has written files outside its volumes is not replaced, and neither is one of Compose. It stops and starts again while the others of its process serve. A single one does not serve meanwhile.',
       'In place, the next container is restarted when the program of the one before has run for 2 s. The command stops at the first that does not come back.',
     ],
     exitStatus: [

@@ -80,6 +80,8 @@ describe('a process that is named after its program', () => {
     expect(await omitted('ollama')).toEqual(['OLLAMA_HOST', 'OLLAMA_PORT']);
     expect(await omitted('ollama', `environ: {SELF: "\${OLLAMA_PORT}"}`)).toEqual(['OLLAMA_HOST']);
     expect([await omitted('app'), await omitted('llm')]).toEqual([undefined, undefined]);
-    expect(await omitted('ollama', '', { processes: { ollama: {} } } as unknown as Release)).toBeUndefined();
+    expect(
+      await omitted('ollama', '', { processes: { ollama: { volumes: [] } }, routes: [] } as unknown as Release),
+    ).toBeUndefined();
   });
 });

@@ -121,6 +121,7 @@ secrets: {token: {file: token.txt}}
       'The app was deployed from prod.yaml, and now from compose.yaml.',
       'db will be removed. To keep it, add: --profile data',
       expect.stringMatching(/^web no longer gets URL from an env file/),
+      expect.stringMatching(/^PASSWORD is empty/),
     ]);
   });
 

@@ -10,6 +10,7 @@ import type { Overview } from '../../client/api.ts';
 import { crashWatch, processLines, updateResult } from './results.ts';
 
 const stepTitles: Readonly<Record<UpdateStep['name'], string>> = {
+  access: 'Applying the restrictions',
   save: 'Taking snapshots',
   prepare: 'Running prepare',
   once: 'Running the one-off processes',

@@ -85,7 +85,7 @@ export function restart(app: AppView, process?: string): Action {
       effects: [
         ...chosen.map(({ name, volumes, instances }) => {
           if (volumes.length > 0) return `${name} has a volume, so it stops before it starts again.`;
-          return instances.some(({ keepsFiles }) => keepsFiles)
+          return instances.some(({ keepsFiles, isBlank }) => keepsFiles && !isBlank)
             ? `Each instance of ${name} keeps its written files, so it stops before it starts again.`
             : `New instances of ${name} replace the present ones.`;
         }),

@@ -75,7 +75,7 @@ const supports: readonly Support[] = [
   ),
   converted(
     'pull_policy',
-    "`never` takes the image of your machine's Docker. `missing` keeps the image that serves until `deploy --pull`. Otherwise each deployment [resolves the tag](deploy-manifest.md#tags-that-move)",
+    "`never` takes the image of your machine's Docker. `missing` keeps the image that serves until `deploy --pull`. Otherwise, the rules for [tags that move](deploy-manifest.md#tags-that-move) apply",
   ),
   converted('command entrypoint', '`args`, or `run`'),
   converted('environment env_file', '`environ`, or [sealed values](#variables-and-secrets)'),
