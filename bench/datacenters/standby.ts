@@ -107,7 +107,7 @@ async function* takeover({ fra, ams }: Sites): AsyncIterable<BenchRow> {
   await sleep(5_000);
   filter(ams, 'drop');
   const value = await secondsOf(async () => {
-    await Promise.all([fra.entry.switchOff(), command(ams, `sites takeover ${app}`)]);
+    await Promise.all([fra.entry.switchOff(), command(ams, `sites takeover ${app} --yes`)]);
     await ams.untilPasses('a write', () => query(ams.entry, postgres, 0));
   });
   yield benchRow({ bench, figure: 'standby, from the loss of a site to a write', value, unit: 's' }, { maxValue: 60 });

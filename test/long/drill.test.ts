@@ -44,7 +44,10 @@ it.skipIf(skipped(reason === null, title, reason ?? ''))(
       stellwerk exec -- /bin/sh -c 'echo sound > /data/rows'; stellwerk backups setup /mnt/backups; stellwerk backups run`,
     );
     const { tasks } = JSON.parse(await on(original, 'stellwerk backups status --json'));
-    await on(original, 'cd /srv/shop; stellwerk apps remove shop --volumes; stellwerk deploy; stellwerk backups run');
+    await on(
+      original,
+      'cd /srv/shop; stellwerk apps remove shop --volumes --yes; stellwerk deploy; stellwerk backups run',
+    );
     await on(original, 'systemctl stop stellwerk-agent');
 
     const drill = await start();

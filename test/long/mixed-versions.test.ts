@@ -169,7 +169,7 @@ describe.skipIf(isSkipped).each(versions)('hosts of version %s', (version) => {
   });
 
   step('restore the snapshot of the released version', async () => {
-    await shop.run(current, 1, ['volume restore', 'data', '--at', snapshot.id]);
+    await shop.run(current, 1, ['volume restore', 'data', '--at', snapshot.id, '--yes']);
     shop.written = [...snapshot.lines];
     await shop.expectData(current, 1);
     // The volume must differ from the backup before the next test.
@@ -177,7 +177,7 @@ describe.skipIf(isSkipped).each(versions)('hosts of version %s', (version) => {
   });
 
   step('restore the backup of the released version', async () => {
-    await shop.run(current, 1, ['backups restore', 'shop/data', '--backup', backup.id]);
+    await shop.run(current, 1, ['backups restore', 'shop/data', '--backup', backup.id, '--yes']);
     shop.written = [...backup.lines];
     await shop.expectData(current, 1);
   });

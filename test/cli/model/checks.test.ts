@@ -181,7 +181,7 @@ describe('a change of secrets', () => {
     write('environ: {A: b}\n');
     await exits(0, 'deploy');
     meanwhile = () => clock.press({ role: 'shop', action: 'deploy', release: 1 });
-    expect(await exits(1, 'secrets set KEY', 'two')).toContain('r1 of shop is being deployed');
+    expect(await exits(1, 'secrets set KEY', 'two')).toContain('r1 of shop by root has come first');
   });
 });
 

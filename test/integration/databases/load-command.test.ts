@@ -32,7 +32,7 @@ describe.each(installed(...engines))('$title', (engine) => {
     for (let round = 0; round < 20; round++) await model.round();
     const { exits } = await modelCommands(model, { routes: [operations] });
     const load = () =>
-      exits(1, 'db load shop/db', { input: engine.family === 'redis' ? 'REDIS0009' : 'CREATE TABLE t (a int);' });
+      exits(1, 'db load shop/db --yes', { input: engine.family === 'redis' ? 'REDIS0009' : 'CREATE TABLE t (a int);' });
 
     expect(await load()).toMatch(
       /the input was not loaded: .*(?:Connection refused|does not listen).*\nThe data of shop\/db is unchanged\.\n$/s,

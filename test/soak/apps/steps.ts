@@ -116,7 +116,7 @@ async function leaveVolume(operator: Operator, { lastsMs }: Step, name: string |
   await sleep(lastsMs / 2);
   await operator.run(`rollback ledger r${release}`);
   // A restore of the app would include it.
-  if (name !== null) await operator.run(`volume remove ledger/${name}`);
+  if (name !== null) await operator.run(`volume remove ledger/${name} --yes`);
   if (!new RegExp(`^warning: .*\\b${volume}\\b`, 'm').test(output))
     throw new Error(`deploy did not warn of the unused volume:\n${output}`);
 }

@@ -107,7 +107,7 @@ update: {watch: 0s, drain: 0s}
       await output('rollback shop r1');
       expect(await ask("SELECT * FROM mails WHERE mail = 'a'")).toBe('A');
       ensureText(at('page'), page, 0o755);
-      const back = await output('rollback shop r1 --with-data');
+      const back = await output('rollback shop r1 --with-data --yes');
       await run(/data back: +stellwerk (.*)/.exec(back)![1]!);
       await output(/then run: +stellwerk (.*)/.exec(back)![1]!);
       expect(await ask("SELECT * FROM mails WHERE mail = 'a'")).toBe('A');
@@ -131,10 +131,10 @@ update: {watch: 0s, drain: 0s}
         output: expect.stringContaining('stellwerk db upgrade shop/db'),
       });
       expect(await found()).toBe('2000');
-      await output('db upgrade');
+      await output('db upgrade --yes');
       expect([await ask("SELECT 'B' < 'a'"), await found()]).toEqual(['t', '2000']);
 
-      expect(await run(`volumes restore shop/db-17 --at ${snapshot} --deadline 1h`)).toMatchObject({
+      expect(await run(`volumes restore shop/db-17 --at ${snapshot} --deadline 1h --yes`)).toMatchObject({
         code: 4,
         output: expect.stringContaining('db reindex shop/db'),
       });

@@ -77,7 +77,9 @@ ${useKey('keys/tls.pem')}`);
   const step = story();
 
   step('returns to the old version if the new server does not start with the settings', async () => {
-    await expect(withVersion(16, 'db upgrade')).rejects.toThrow(/settings of ALTER SYSTEM.*still has PostgreSQL 15/s);
+    await expect(withVersion(16, 'db upgrade --yes')).rejects.toThrow(
+      /settings of ALTER SYSTEM.*still has PostgreSQL 15/s,
+    );
     await cluster.untilPasses('the former data', async () => expect(await contents()).toBe(before));
     await sql(useKey('./tls.pem'));
   });
@@ -85,14 +87,14 @@ ${useKey('keys/tls.pem')}`);
   step('is replaced by a dump if it refuses the data', async () => {
     await sql("CREATE TABLE hooks AS SELECT 'now'::regproc");
     await sql('CREATE DATABASE stellwerk_load_1');
-    expect(await withVersion(16, 'db upgrade')).toMatch(/dumped and loaded: .*reg\* data types.*B compressed/s);
+    expect(await withVersion(16, 'db upgrade --yes')).toMatch(/dumped and loaded: .*reg\* data types.*B compressed/s);
     expect(await contents()).toBe(before);
     await sql('DROP TABLE hooks');
   });
 
   step('keeps the files of the tables, and leaves the old volume as it was', async () => {
     const file = await sql("VACUUM FULL orders; SELECT pg_relation_filenode('orders')");
-    expect(await withVersion(18, 'db upgrade')).toMatch(/copy +with pg_upgrade.*2 tables with 1001 rows/s);
+    expect(await withVersion(18, 'db upgrade --yes')).toMatch(/copy +with pg_upgrade.*2 tables with 1001 rows/s);
     expect([await contents(), await fileOfOrders()]).toEqual([before, file]);
 
     const { host } = (await cluster.app('shop')).storage?.find(({ name }) => name === 'db-18') ?? {};
@@ -100,7 +102,7 @@ ${useKey('keys/tls.pem')}`);
     await cluster.untilPasses('the moved data', async () => expect(await contents()).toBe(before));
 
     await sql('DELETE FROM orders');
-    await output('db upgrade --undo');
+    await output('db upgrade --undo --yes');
     await cluster.untilPasses('the former data', async () => expect(await contents()).toBe(before));
   });
 
@@ -111,7 +113,7 @@ ${useKey('keys/tls.pem')}`);
       `user: "1234:1234", environ: {POSTGRES_INITDB_ARGS: --wal-segsize=64}, volumes: {${volumes}}`;
     await withVersion(16, 'deploy', entry('/var/lib/postgresql/data: db/a/b/c'));
     await sql('CREATE TABLE posts AS SELECT 7');
-    expect(await withVersion(18, 'db upgrade', entry('/var/lib/postgresql: db-18/pg'))).toMatch(
+    expect(await withVersion(18, 'db upgrade --yes', entry('/var/lib/postgresql: db-18/pg'))).toMatch(
       /copy +with pg_upgrade/,
     );
     expect(await sql('SELECT * FROM posts; SHOW wal_segment_size')).toBe('7\n64MB');

@@ -96,7 +96,7 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
     times.afterDrop = await second();
     expect(await output('db restore')).toMatch(/shop\/db can return to each second from:\n {2}\d{4}-.* to now/);
     expect(await output('db list')).toMatch(/shop\/db .* \d{4}-\d\d-\d\d \d\d:\d\d:\d\d/);
-    const said = await output(`db restore --at ${times.beforeDrop}`);
+    const said = await output(`db restore --at ${times.beforeDrop} --yes`);
     expect(await orders()).toBe('1 2');
     const lastCommitMs = Date.parse(`${/Its last commit is from (.*) UTC/.exec(said)?.[1]}Z`);
     expect(lastCommitMs, said).toBeGreaterThan(Date.parse(times.first));
@@ -106,14 +106,14 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
   });
 
   step('returns to times before and after a restore', async () => {
-    await output(`db restore --at ${times.first}`);
+    await output(`db restore --at ${times.first} --yes`);
     expect(await orders()).toBe('1');
     await ask('INSERT INTO orders VALUES (3)');
     const later = await second();
     await ask('INSERT INTO orders VALUES (4)');
-    await output(`db restore --at ${times.afterDrop}`);
+    await output(`db restore --at ${times.afterDrop} --yes`);
     expect(await orders()).toBe('9');
-    await output(`db restore --at ${later}`);
+    await output(`db restore --at ${later} --yes`);
     expect(await orders()).toBe('1 3');
   });
 
@@ -121,7 +121,7 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
     await second();
     await ask('INSERT INTO orders VALUES (5)');
     await second();
-    await output(`db restore --at ${await second()}`);
+    await output(`db restore --at ${await second()} --yes`);
     expect(await orders()).toBe('1 3 5');
   });
 
@@ -130,7 +130,7 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
       .exec(await output('db restore'))
       ?.slice(1)
       .join('T');
-    const said = await output(`db restore --at ${first}`);
+    const said = await output(`db restore --at ${first} --yes`);
     expect(await ask('SELECT pg_is_in_recovery()')).toBe('f');
     await undo(said);
   });
@@ -141,7 +141,7 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
       ['2020-01-01', 'backups restore shop/db-17'],
       ['2999-01-01', 'is in the future'],
     ] as const) {
-      const { code, stderr } = await run(`db restore --at ${time}`);
+      const { code, stderr } = await run(`db restore --at ${time} --yes`);
       expect([code, stderr]).toEqual([1, expect.stringContaining(advice)]);
       expect(stderr).toContain('can return to each second from');
     }
@@ -149,7 +149,7 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
   });
 
   step('gives a stage the former data, and leaves production running', async () => {
-    const words = `db restore --at ${times.beforeDrop} --into staging`;
+    const words = `db restore --at ${times.beforeDrop} --into staging --yes`;
     expect(await run(words)).toMatchObject({ code: 1, stderr: expect.stringContaining('deploy --stage staging') });
     await output('deploy --stage staging');
     await ask('CREATE TABLE orders AS SELECT 7 AS id', 'shop_staging');
@@ -160,7 +160,7 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
     expect([await ask('SELECT pg_postmaster_start_time()'), await imports()]).toEqual(before);
     await undo(said);
     expect(await orders('shop_staging')).toBe('7');
-    await output('apps remove shop_staging --volumes');
+    await output('apps remove shop_staging --volumes --yes');
   });
 
   step.skipIf(noBrowser('the restore of a database'))('restores a second in the browser, and undoes that', async () => {
@@ -207,16 +207,22 @@ describe.skipIf(isSkipped)('the log of a database on several hosts', { timeout: 
   }
 
   step('converts a release without the mark, once', async () => {
-    expect(await run('db convert')).toMatchObject({ code: 1, stderr: expect.stringContaining('snapshots: false') });
+    expect(await run('db convert --yes')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('snapshots: false'),
+    });
     writeManifest('copies: 0');
     await output('deploy');
     await move();
     await cluster().until('snapshots', async () => (await volume()).obstacle === null);
     expect(await output('db list')).toContain('stellwerk db convert shop/db');
-    expect(await run('db restore --at 1s')).toMatchObject({ code: 1, stderr: expect.stringContaining('db convert') });
-    expect(await output('db convert')).toContain('The log of shop/db is outside the pool');
+    expect(await run('db restore --at 1s --yes')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('db convert'),
+    });
+    expect(await output('db convert --yes')).toContain('The log of shop/db is outside the pool');
     const started = await startTime();
-    expect(await output('db convert')).toContain('The log of shop/db is outside the pool');
+    expect(await output('db convert --yes')).toContain('The log of shop/db is outside the pool');
     expect(await output('deploy')).toContain('Nothing has changed');
     expect([await startTime(), await orders()]).toEqual([started, '1']);
     expect(await output('db list')).not.toContain('db convert');
@@ -232,7 +238,7 @@ describe.skipIf(isSkipped)('the log of a database on several hosts', { timeout: 
     const other = await move();
     await ask('DROP TABLE orders; CREATE TABLE orders AS SELECT 9 AS id;');
     expect(hostsReaching((await volume()).log, Date.parse(before), null)).toEqual([host]);
-    const said = await output(`db restore --at ${before}`);
+    const said = await output(`db restore --at ${before} --yes`);
     expect(said).toContain(`returns to ${timeText(Date.parse(before))}`);
     expect([await orders(), (await volume()).host]).toEqual(['1 2', other]);
     await undo(said);
@@ -265,7 +271,7 @@ describe.skipIf(isSkipped)('the log of a database on several hosts', { timeout: 
       return state === 'ready' && host !== holder.name;
     };
     await cluster().until('the failover', hasFailedOver, { limitMs: 240_000 });
-    await output(`db restore --at ${before}`);
+    await output(`db restore --at ${before} --yes`);
     expect(await orders()).toBe('9 10');
     await holder.switchOn();
   });
@@ -273,7 +279,7 @@ describe.skipIf(isSkipped)('the log of a database on several hosts', { timeout: 
   step('continues a lost volume on the host that has the time', async () => {
     const { before, holder } = await loseHolder('copies: 2', 11);
     await cluster().until('the loss', async () => (await volume()).state === 'lost', { limitMs: 240_000 });
-    const said = await cluster().until('the restore', () => output(`db restore --at ${before}`));
+    const said = await cluster().until('the restore', () => output(`db restore --at ${before} --yes`));
     expect(said).toContain(`The present files stay on ${holder.name}`);
     expect(await orders()).toBe('9 10 11');
   });

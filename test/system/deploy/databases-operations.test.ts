@@ -128,13 +128,13 @@ ${quick}
     });
 
     step('loads, upgrades and returns with hosts of the last release, and builds only the database', async () => {
-      await output('db load', orders(100));
+      await output('db load --yes', orders(100));
       writeManifest(17);
       ensureText(at('Dockerfile'), 'FROM psql:17\nRUN false\n');
-      expect(await output('db upgrade')).toContain('both have 1 table with 100 rows');
+      expect(await output('db upgrade --yes')).toContain('both have 1 table with 100 rows');
       await untilOrders(100);
       await ask('DELETE FROM orders');
-      await output('db upgrade --undo');
+      await output('db upgrade --undo --yes');
       await untilOrders(100);
       for (const host of cluster.hosts) await host.installVersion(packageRoot());
       await cluster.leader();
@@ -142,8 +142,8 @@ ${quick}
     });
 
     step('discards a load that is cancelled after its upload', async () => {
-      const id = await abandoned('db load', 'load', `${orders(5)}${gate} SELECT gate();`);
-      expect((await run('db load', orders(6))).stderr).toContain(`stellwerk operations follow ${id}`);
+      const id = await abandoned('db load --yes', 'load', `${orders(5)}${gate} SELECT gate();`);
+      expect((await run('db load --yes', orders(6))).stderr).toContain(`stellwerk operations follow ${id}`);
       await run(`operations cancel ${id}`);
       expect(await run(`operations follow ${id}`)).toMatchObject({
         code: 1,
@@ -155,7 +155,7 @@ ${quick}
 
     step('completes a load without its command and its leader', async () => {
       const held = 'CREATE TABLE held (a int CHECK (gate())); INSERT INTO held VALUES (1);';
-      const id = await abandoned('db load', 'load', orders(1000) + gate + held);
+      const id = await abandoned('db load --yes', 'load', orders(1000) + gate + held);
       await replaceLeader();
       await openGate('db');
       expect(await output(`operations follow ${id}`)).toContain('volumes restore shop/db-16 --at');
@@ -163,7 +163,7 @@ ${quick}
     });
 
     step('returns to the old version if an upgrade is cancelled during the copy', async () => {
-      const id = await abandoned('db upgrade', 'copy');
+      const id = await abandoned('db upgrade --yes', 'copy');
       await run(`operations cancel ${id}`);
       expect(await run(`operations follow ${id}`)).toMatchObject({
         code: 1,
@@ -183,9 +183,9 @@ ${quick}
         }
       })();
       try {
-        await abandoned('db upgrade', 'copy');
+        await abandoned('db upgrade --yes', 'copy');
         await replaceLeader();
-        const again = run('db upgrade');
+        const again = run('db upgrade --yes');
         await operationAt('copy', 2, again.output);
         await openCopyGate();
         expect((await succeed(again)).output).toMatch(/the copy begins again.*has PostgreSQL 17.*db-16 is kept/s);
@@ -199,7 +199,7 @@ ${quick}
 
     step('completes the return from an upgrade without its command and its leader', async () => {
       await ask('DELETE FROM orders');
-      const id = await abandoned('db upgrade --undo', 'restore');
+      const id = await abandoned('db upgrade --undo --yes', 'restore');
       await replaceLeader();
       expect(await output(`operations follow ${id}`)).toContain('has PostgreSQL 16 again');
       await cluster.until('the old data', async () => Number(await ask('SELECT count(*) FROM orders')) > 1000);
@@ -209,7 +209,7 @@ ${quick}
       const hostOf = async (volume: string) =>
         (await cluster.app('shop')).storage?.find(({ name }) => name === volume)?.host;
       const [host, count] = [await hostOf('db-16'), Number(await ask('SELECT count(*) FROM orders'))];
-      const upgrade = run('db upgrade');
+      const upgrade = run('db upgrade --yes');
       await operationAt('copy', 1, upgrade.output);
       const drain = run(`hosts drain ${host} --deadline 10m`);
       const waits = 'The drain waits for "db upgrade shop/db".';

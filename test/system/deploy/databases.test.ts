@@ -115,21 +115,21 @@ stages: {"*": {environ: {MODE: test}}}
     };
     for (const [file, content] of Object.entries(bad)) {
       writeFileSync(at(file), content);
-      expect(await run(`db load ${file}`), file).toMatchObject({
+      expect(await run(`db load ${file} --yes`), file).toMatchObject({
         code: 1,
         stderr: expect.stringContaining('is unchanged'),
       });
     }
     expect(await count()).toBe('10');
     const advised = /To run the migration: {2}stellwerk (.*)/.exec(
-      await output('db load', 'CREATE TABLE older ();'),
+      await output('db load --yes', 'CREATE TABLE older ();'),
     )?.[1];
     await succeed(cluster.exec(['sh', '-c', `"$@" ${advised}`, 'sh', ...stellwerk], { cwd: at(''), env }));
     expect(await count()).toBe('0');
-    await output('db load shop.dump');
+    await output('db load shop.dump --yes');
     expect(await count()).toBe('1000');
     await ask('DROP TABLE orders');
-    expect(await output('db load', sql.replaceAll('OWNER TO postgres', 'OWNER TO u4711'))).toContain(
+    expect(await output('db load --yes', sql.replaceAll('OWNER TO postgres', 'OWNER TO u4711'))).toContain(
       'volumes restore shop/db-16 --at',
     );
     expect(await count()).toBe('1000');
@@ -142,7 +142,7 @@ stages: {"*": {environ: {MODE: test}}}
       "CREATE USER u1 PASSWORD 'very-secret'; CREATE DATABASE old TEMPLATE app; GRANT pg_read_all_data TO u1;",
     );
     await ask('DELETE FROM orders');
-    const said = await output('db load --from -', 'postgres://u1:very-secret@db/old\n');
+    const said = await output('db load --from - --yes', 'postgres://u1:very-secret@db/old\n');
     expect([said, await count()]).toEqual([expect.stringContaining('has the data of postgres://db/old'), '1000']);
     expect(
       said + cluster.entry.log('agent') + cluster.entry.log('tree') + (await output('logs shop/db')),
@@ -154,7 +154,7 @@ stages: {"*": {environ: {MODE: test}}}
     const started = await ask('SELECT pg_postmaster_start_time()');
     const rows = `${'0'.repeat(1000)}\n`.repeat(110_000);
     writeFileSync(at('../big.sql'), `CREATE TABLE big (t text);\nCOPY big FROM stdin;\n${rows}\\.\n`);
-    expect(await run('db load ../big.sql')).toMatchObject({
+    expect(await run('db load ../big.sql --yes')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('Raise its limit of 200 MiB'),
     });
@@ -166,9 +166,9 @@ stages: {"*": {environ: {MODE: test}}}
     await output('db console cache -- set kept 1');
     await output('db dump cache cache.rdb');
     await output('db console cache -- set later 2');
-    expect(await run('db load cache cache.rdb --database 2')).toMatchObject({ code: 2 });
+    expect(await run('db load cache cache.rdb --database 2 --yes')).toMatchObject({ code: 2 });
     await output('exec shop/cache touch -t 202001010000 /data/stellwerk-swap-0.rdb');
-    await output('db load cache cache.rdb');
+    await output('db load cache cache.rdb --yes');
     expect(await output('exec shop/cache ls /data')).not.toContain('stellwerk-');
     expect((await succeed(run('db console cache', 'set third 3\nexists kept later\n'))).stdout).toBe('OK\n1\n');
   });
@@ -204,7 +204,7 @@ stages: {"*": {environ: {MODE: test}}}
       );
       expect(other?.stdout).not.toBe(own?.stdout);
       await output('releases promote staging');
-      await output('apps remove shop_staging --volumes');
+      await output('apps remove shop_staging --volumes --yes');
       expect(await containerOf('db')).toEqual(before);
     },
   );
@@ -248,10 +248,10 @@ stages: {"*": {environ: {MODE: test}}}
         '$&, environ: {POSTGRES_DB: b}',
       );
       writeFileSync(at('stellwerk.yaml'), renamed);
-      expect((await run('db upgrade')).stderr).toMatch(/POSTGRES_DB: app.*\nNothing was changed/);
+      expect((await run('db upgrade --yes')).stderr).toMatch(/POSTGRES_DB: app.*\nNothing was changed/);
       writeManifest(17);
       await ask('CREATE DATABASE closed ALLOW_CONNECTIONS false');
-      expect((await run('db upgrade')).stderr).toMatch(/closed allows no connections.*\nNothing was changed/);
+      expect((await run('db upgrade --yes')).stderr).toMatch(/closed allows no connections.*\nNothing was changed/);
       await ask('DROP DATABASE closed');
       // The copy cannot get past this row.
       const slow = (body: string) =>
@@ -259,7 +259,7 @@ stages: {"*": {environ: {MODE: test}}}
       await ask(
         `${slow('')}; CREATE TABLE held (a int CHECK (slow())); INSERT INTO held VALUES (1); ${slow('FROM pg_sleep(600)')}`,
       );
-      const upgrading = run('db upgrade');
+      const upgrading = run('db upgrade --yes');
       await until(async () => (await cluster.app('shop')).stopped !== undefined, {
         limitMs: 200_000,
         tell: upgrading.output,
@@ -281,7 +281,7 @@ stages: {"*": {environ: {MODE: test}}}
       }
     })();
     await ask("SELECT pg_create_physical_replication_slot('feed')");
-    const text = await output('db upgrade').finally(() => {
+    const text = await output('db upgrade --yes').finally(() => {
       isDone = true;
     });
     await writing;
@@ -295,10 +295,12 @@ stages: {"*": {environ: {MODE: test}}}
     expect((await run('rollback shop r1 --yes')).stderr).toContain('has another version of db');
 
     await ask("INSERT INTO orders (note) VALUES ('given up')");
-    expect(await output('db upgrade --undo')).toContain('All writes to shop/db since the upgrade at');
+    expect(await output('db upgrade --undo --yes')).toContain('All writes to shop/db since the upgrade at');
     await cluster.until('the old data', async () => Number(await count()) === copied);
 
-    await output('volumes remove shop/db-17 --undo');
-    expect((await run('db upgrade')).stderr).toMatch(/"db-17" exists, and may have writes.*\nNothing was changed/);
+    await output('volumes remove shop/db-17 --undo --yes');
+    expect((await run('db upgrade --yes')).stderr).toMatch(
+      /"db-17" exists, and may have writes.*\nNothing was changed/,
+    );
   });
 });

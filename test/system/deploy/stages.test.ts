@@ -246,7 +246,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
       /send +.*\d\d(\.\d)? MiB( were new| {2})/,
     );
     expect([await ask('qa'), await ask('qa', 'SELECT 1')]).toEqual(['v2 test', '1']);
-    await output('remove', '--stage', 'qa', '--volumes');
+    await output('remove', '--stage', 'qa', '--volumes', '--yes');
   });
 
   step('removes a preview when it expires, and can bring its data back', async () => {
@@ -260,7 +260,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     expect(await output('events', '--stage', 'pr-7')).toContain('The stage has expired');
     await cluster.until('the removed volume', async () => (await volumesOf('shop_pr-7'))[0]?.state === 'removed');
     await succeed(
-      cluster.exec([...stellwerk, 'volume', 'remove', 'shop_pr-7/db', '--undo', '--to', cluster.entry.addr]),
+      cluster.exec([...stellwerk, 'volume', 'remove', 'shop_pr-7/db', '--undo', '--to', cluster.entry.addr, '--yes']),
     );
     await output('deploy', '--stage', 'pr-7');
     expect([await rows('pr-7'), await rows('staging')]).toEqual([3, 10]);

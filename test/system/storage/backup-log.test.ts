@@ -181,17 +181,17 @@ processes: {}
 SELECT extract(epoch FROM date_trunc('second', now())); DROP TABLE orders`);
       const at = utcText(1000 * Number(second));
       await saved('INSERT INTO other DEFAULT VALUES');
-      const { output } = await succeed(backups('restore', volume, '--at', at));
+      const { output } = await succeed(backups('restore', '--yes', volume, '--at', at));
       expect(output).toContain(`${volume} has the commits up to ${at}.`);
       expect(await notes()).toBe('full logged last');
       await logContinues();
       await add('next');
-      await succeed(backups('restore', volume));
+      await succeed(backups('restore', '--yes', volume));
       expect(await notes()).toBe('full logged last next');
       const first = (await catalog()).backups.findLast(({ subject }) => subject === volume)?.id.slice(0, 8) ?? '';
-      await succeed(backups('restore', volume, '--backup', first));
+      await succeed(backups('restore', '--yes', volume, '--backup', first));
       expect(await notes()).toBe('full');
-      await succeed(backups('restore', volume, '--backup', first, '--at', at));
+      await succeed(backups('restore', '--yes', volume, '--backup', first, '--at', at));
       expect(await notes()).toBe('full logged last');
       await logContinues();
     });
@@ -208,7 +208,7 @@ SELECT extract(epoch FROM date_trunc('second', now())); DROP TABLE orders`);
       expect(await backups('verify')).toMatchObject({ code: 1, output: expect.stringContaining('has a gap after') });
       await inRepository((restic) => saveLogPart(restic, lost, Readable.from([Buffer.alloc(5)])));
       execFileSync('chmod', ['-R', 'a+rwX', folder]);
-      const refused = await backups('restore', volume);
+      const refused = await backups('restore', '--yes', volume);
       expect(refused).toMatchObject({
         code: 1,
         output: expect.stringMatching(/is damaged after .* nothing was changed/),
@@ -222,7 +222,7 @@ SELECT extract(epoch FROM date_trunc('second', now())); DROP TABLE orders`);
       await succeed(backups('run'));
       expect((await succeed(backups('verify'))).output).toMatch(/missing or damaged:\n +shop.db-17 +from /);
       await expect.poll(problems, patiently).toEqual(['backup-log-gap']);
-      await succeed(backups('restore', volume, '--at', advised));
+      await succeed(backups('restore', '--yes', volume, '--at', advised));
       expect(await notes()).toContain('last before');
       await logContinues();
     });
@@ -250,7 +250,7 @@ SELECT extract(epoch FROM date_trunc('second', now())); DROP TABLE orders`);
       // As if all hosts were lost before the last part of the backlog.
       const reached = await recovered(awayMs);
       expect(reached.atMs).toBeGreaterThanOrEqual(awayMs);
-      await succeed(backups('restore', volume));
+      await succeed(backups('restore', '--yes', volume));
       expect(await notes()).toBe('backlog');
       await logContinues();
     });
@@ -284,7 +284,7 @@ SELECT extract(epoch FROM date_trunc('second', now())); DROP TABLE orders`);
       await expect.poll(problems, patiently).toEqual(['backup-log-gap']);
       expect((await task())?.last?.id).not.toBe(before);
       const gap = (await task())?.log?.gap;
-      const refused = await backups('restore', volume, '--at', utcText((gap?.toMs ?? 0) - 2000));
+      const refused = await backups('restore', '--yes', volume, '--at', utcText((gap?.toMs ?? 0) - 2000));
       expect(refused).toMatchObject({ code: 1, output: expect.stringContaining('has a gap after') });
       await add('healed');
       await succeed(backups('verify'));

@@ -172,7 +172,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
 
   step('take a volume back, and keep its present files', async () => {
     await inApp('echo second > /data/note');
-    await succeed(backups('restore', 'notes/data'));
+    await succeed(backups('restore', '--yes', 'notes/data'));
     expect(await inApp('cat /data/note; echo third > /data/note')).toBe('first\n');
     const { snapshots = [] } = (await host.keeper.list()).volumes['notes/data'] ?? {};
     const kept = snapshots.find(({ marks }) => marks.some(({ reason }) => reason === 'restore'));
@@ -261,12 +261,12 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       expect(before.match(/^\w+(?=.*from before a reset)/gm)?.sort()).toEqual([ofVolume, ofState].sort());
       await succeed(backups('prune'));
       expect((await succeed(backups('list'))).output).toContain(before);
-      expect(await backups('restore', 'notes/data')).toMatchObject({
+      expect(await backups('restore', '--yes', 'notes/data')).toMatchObject({
         code: 1,
         output: expect.stringContaining(ofVolume),
       });
 
-      await succeed(backups('restore', 'notes/data', '--backup', ofVolume));
+      await succeed(backups('restore', '--yes', 'notes/data', '--backup', ofVolume));
       expect(await inApp('cat /data/note; echo third > /data/note')).toBe('newer\n');
       await succeed(backups('accept', 'state'));
       await expect.poll(problems, patiently).toEqual([]);
@@ -466,7 +466,7 @@ it.skipIf(obstacle !== null)(
     expect(await task()).toMatchObject({ last: { hasStopped: true }, failure: null });
     await expect.poll(log, patiently).toBe('started\nended\nstarted\n');
     await succeed(cluster.run(['exec', '--', 'sh', '-c', 'echo later >> /data/log'], { cwd }));
-    await backups('restore', 'diary/data');
+    await backups('restore', '--yes', 'diary/data');
     await expect.poll(log, patiently).toBe('started\nended\nstarted\n');
   },
   240_000,

@@ -98,7 +98,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await write('first');
     first = JSON.parse((await output('volume', 'snapshot', '--json')).split('\n')[0] ?? '');
     await write('second');
-    const restored = await output('volume', 'restore', 'shop', '--at', first.snapshot);
+    const restored = await output('volume', 'restore', 'shop', '--at', first.snapshot, '--yes');
     expect(restored).toContain('This stops web for a moment.');
     expect([note(), note('files')]).toEqual(['first', 'first']);
     await follow(restored);
@@ -130,19 +130,19 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await output('volume', 'export', 'data', at('data.tar'));
     await write('third');
     writeFileSync(at('cut.tar'), readFileSync(at('data.tar')).subarray(0, 2 ** 21));
-    await refusal('volume', 'import', 'data', at('cut.tar'));
+    await refusal('volume', 'import', 'data', at('cut.tar'), '--yes');
     writeFileSync(at('empty.tar'), Buffer.alloc(10_240));
-    expect(await refusal('volume', 'import', 'data', at('empty.tar'))).toContain('--allow-empty');
+    expect(await refusal('volume', 'import', 'data', at('empty.tar'), '--yes')).toContain('--allow-empty');
     expect(note()).toBe('third');
     execFileSync('gzip', ['-1', at('data.tar')]);
-    expect(await output('volume', 'import', 'data', at('data.tar.gz'))).toContain('To undo it');
+    expect(await output('volume', 'import', 'data', at('data.tar.gz'), '--yes')).toContain('To undo it');
     expect([note(), readFileSync(live('data/large')).equals(large)]).toEqual(['second', true]);
   });
 
   step('gives no files to an unencrypted connection, or for another app', async () => {
     const clear = await cluster.exec([...stellwerk, 'volume', 'export', 'shop/data', '--to', home.addr]);
     expect(clear).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('unencrypted connection') });
-    const foreign = await refusal('volume', 'import', 'wiki/data', at('data.tar.gz'), '--host', home.name);
+    const foreign = await refusal('volume', 'import', 'wiki/data', at('data.tar.gz'), '--yes', '--host', home.name);
     expect(foreign).toMatch(/you may act on .* only/);
   });
 
@@ -157,7 +157,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect([note(), await exec('shop_pr-1', 'cat', '/tmp/note')]).toEqual(['second', 'preview\n']);
 
     await output('promote', '-i', at('anna'), 'pr-1', 'qa', '--expires', '1s', '--no-wait');
-    await output('remove', '--stage', 'pr-1', '--volumes');
+    await output('remove', '--stage', 'pr-1', '--volumes', '--yes');
     await until(async () => (await output('events', '--stage', 'qa')).includes('The stage has expired'));
     await until(async () => JSON.parse((await run('status', '--all', '--json')).stdout).apps.length === 1);
     expect(await refusal('deploy', '-i', at('anna'), 'shop-admin', '--stage', 'qa')).toContain('may act on shop only');
@@ -232,7 +232,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
   step('renames a volume with its snapshots, and refuses releases with the old name', async () => {
     const before = note();
-    expect(await output('volume', 'rename', 'data', 'store')).toContain('Stopped: web.');
+    expect(await output('volume', 'rename', 'data', 'store', '--yes')).toContain('Stopped: web.');
     expect((await deploy('/tmp: data, /files: files')).output).toContain('which is now called "store"');
     await succeed(deploy('/tmp: store, /files: files'));
     expect((await succeed(cluster.run(['exec', 'shop', '--', 'cat', '/tmp/note']))).stdout).toBe(`${before}\n`);
@@ -241,15 +241,15 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
   });
 
   step('deletes a single snapshot', async () => {
-    await output('volume', 'remove', 'store', '--snapshot', first.snapshot);
+    await output('volume', 'remove', 'store', '--snapshot', first.snapshot, '--yes');
     expect(await output('volume', 'snapshots', 'store')).not.toContain(first.snapshot);
   });
 
   step('removes a volume that is not in use, and undoes that', async () => {
     const before = note('files');
-    expect(await refusal('volume', 'remove', 'files')).toContain('Deploy a release without it first');
+    expect(await refusal('volume', 'remove', 'files', '--yes')).toContain('Deploy a release without it first');
     await succeed(deploy('/tmp: store'));
-    const removed = await output('volume', 'remove', 'files');
+    const removed = await output('volume', 'remove', 'files', '--yes');
     expect(readdirSync(live(''))).not.toContain('files');
     expect(await output('volume', 'list')).toContain('shop/files (removed)');
     expect(await refusal('rollback')).toContain('which was removed');
@@ -296,17 +296,17 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
     // This keeper misses the rename, and gets only the removal.
     await other.killKeeper();
-    await output('volume', 'rename', 'papers', 'sheets');
-    await output('volume', 'remove', 'sheets');
+    await output('volume', 'rename', 'papers', 'sheets', '--yes');
+    await output('volume', 'remove', 'sheets', '--yes');
     await cluster.until('the order to arrive', async () =>
       JSON.stringify(await other.get('/v1/schedule')).includes('"kind":"remove"'),
     );
     await other.startKeeper();
     await finds('sheets', 'removed');
     expect(await output('volume', 'list')).not.toContain('shop/papers');
-    await output('volume', 'remove', 'sheets', '--undo');
+    await output('volume', 'remove', 'sheets', '--undo', '--yes');
     await finds('sheets', 'ready');
-    await output('volume', 'rename', 'sheets', 'papers');
+    await output('volume', 'rename', 'sheets', 'papers', '--yes');
     await finds('papers', 'ready');
     expect(note('papers')).toBe(before);
 
@@ -331,10 +331,12 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await succeed(deploy('/tmp: store, /files: files'));
     await succeed(cluster.run(['exec', 'shop', '--', 'sh', '-c', 'echo old > /files/age']));
     await succeed(deploy('/tmp: store'));
-    await output('volume', 'remove', 'files');
+    await output('volume', 'remove', 'files', '--yes');
     await succeed(deploy('/tmp: store, /files: files'));
-    await output('volume', 'rename', 'files', 'newer');
-    expect(await output('volume', 'remove', 'files', '--undo')).toContain('starts web with the data that returns');
+    await output('volume', 'rename', 'files', 'newer', '--yes');
+    expect(await output('volume', 'remove', 'files', '--undo', '--yes')).toContain(
+      'starts web with the data that returns',
+    );
     await cluster.until(
       'the old data',
       async () => (await cluster.run(['exec', 'shop', '--', 'cat', '/files/age'])).stdout === 'old\n',
@@ -346,7 +348,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     const folder = home.path('data/volumes/ghost/data');
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, 'note'), 'left');
-    await succeed(cluster.exec([...stellwerk, 'volume', 'remove', 'ghost/data', '--to', other.addr]));
+    await succeed(cluster.exec([...stellwerk, 'volume', 'remove', 'ghost/data', '--to', other.addr, '--yes']));
     expect(readdirSync(home.path('data/volumes/ghost'))).toEqual([]);
   });
 

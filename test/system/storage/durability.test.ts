@@ -44,7 +44,7 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
     await ledger.run('secrets set DB_PASSWORD', 'another one');
     await ledger.resumed();
     await ledger.run('db dump ../ledger.dump');
-    await ledger.run('db load ../ledger.dump');
+    await ledger.run('db load ../ledger.dump --yes');
     await ledger.underWrites(() => holder.restartAgent().then(() => ledger.resumed()));
     expect(await awaited()).toBe(before);
     await ledger.underWrites(() => receiver.restartAgent().then(() => ledger.resumed()));

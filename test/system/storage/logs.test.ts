@@ -104,7 +104,7 @@ describe.skipIf(skipped(obstacle === null, 'logs outside the pool', obstacle ?? 
       await onHost('export');
       await output('deploy --stage staging --data-from shop');
       expect(await output('db console --stage staging -- -At', 'SELECT count(*) FROM orders')).toBe(`${rows}`);
-      await output('apps remove shop_staging --volumes');
+      await output('apps remove shop_staging --volumes --yes');
       await sql('INSERT INTO orders DEFAULT VALUES');
       const undo = /To undo it: {2}stellwerk (.*)/.exec(await onHost('import'))?.[1];
       await expectRows();
@@ -116,9 +116,9 @@ describe.skipIf(skipped(obstacle === null, 'logs outside the pool', obstacle ?? 
     step('returns with the volume of a removed app', async () => {
       const host = await holder();
       await insert();
-      await output('apps remove shop --volumes');
+      await output('apps remove shop --volumes --yes');
       await cluster.until('the removal of the log', () => logsOn(host).length === 0);
-      await output('volumes remove shop/db-17 --undo');
+      await output('volumes remove shop/db-17 --undo --yes');
       await output('deploy');
       await expectRows();
     });

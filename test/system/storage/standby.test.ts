@@ -199,7 +199,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
         code: 1,
         stderr: expect.stringContaining('standby'),
       });
-      expect(await run('volumes restore ledger/data --at now --to ams')).toMatchObject({ code: 1, stdout: '' });
+      expect(await run('volumes restore ledger/data --at now --to ams --yes')).toMatchObject({ code: 1, stdout: '' });
     });
 
     step.skipIf(noBrowser('the standby on the page of an app'))('is shown on the page of the app', async () => {
@@ -286,7 +286,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
       cluster.network.partition(1);
       await cluster.until('a write', () => write(fra.ip));
       await fra.switchOff();
-      const { dataUpTo } = JSON.parse((await succeed(run('sites takeover ledger --to ams --json'))).stdout);
+      const { dataUpTo } = JSON.parse((await succeed(run('sites takeover ledger --to ams --json --yes'))).stdout);
       await leadsTo(amsIps());
       const lost = await lostWrites();
       expect([lost.length, Math.min(...lost) > dataUpTo]).toEqual([1, true]);

@@ -261,7 +261,7 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
     step(
       'completes a copy after a power cut, and gives the volume to a job',
       async () => {
-        await wiki('remove wiki --volumes');
+        await wiki('remove wiki --volumes --yes');
         const job = 'jobs: { dump: { run: [/data/note, job], at: "* * * * *", volumes: { /data: files } } }';
         await writeProject(1000, 5_000, job);
         await wiki('deploy');

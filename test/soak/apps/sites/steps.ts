@@ -50,7 +50,7 @@ async function loseSite(operator: Operator, { pick }: Step): Promise<string> {
   await sleep(pick * 8_000);
   await remote.cutPower();
   const cutMs = operator.nowMs();
-  const output = await operator.run(`sites takeover ${pairedApp}`).finally(() => remote.switchOn());
+  const output = await operator.run(`sites takeover ${pairedApp} --yes`).finally(() => remote.switchOn());
   const upToMs = dataUpToIn(output);
   if (upToMs === null) throw new Error(`the takeover reports no time: ${output}`);
   const fromMs = upToMs - operator.startMs;

@@ -56,7 +56,7 @@ async function restore(operator: Operator, step: Step): Promise<string> {
   const later = await operator.nextWrite(app);
   const loss = { app, fromMs, toMs: Infinity };
   operator.history.losses.push(loss);
-  const output = await operator.run(`volume restore ${app} --at ${moment}`).finally(() => {
+  const output = await operator.run(`volume restore ${app} --at ${moment} --yes`).finally(() => {
     loss.toMs = operator.nowMs();
   });
   if (output.includes('may not show one moment')) throw new Error(`the restore has mixed snapshots: ${output}`);
