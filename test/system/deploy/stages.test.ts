@@ -38,7 +38,7 @@ const compose = `services:
     build: .
     command: httpd -f -p 8000 -h /www
     ports: ["8000:8000"]
-    environment: {PGHOST: db, PGUSER: postgres, PGPASSWORD: "\${PASSWORD}", MODE: live}
+    environment: {PGHOST: db, PGUSER: postgres, PGPASSWORD: "\${PASSWORD}", MODE: live, PAYMENT_KEY: "\${PAYMENT_KEY:-}"}
     depends_on: {db: {condition: service_healthy}}
   db:
     image: postgres:17
@@ -58,7 +58,7 @@ instances: 1
 update: {watch: 0s, drain: 10s}
 processes: {db: {${quick}}}
 stages:
-  "*": {environ: {MODE: test}}
+  "*": {environ: {MODE: test}, compose: {env-files: stages.env}}
 `;
 const page = (version: string): string => `#!/bin/sh
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
@@ -74,11 +74,20 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
   let env: NodeJS.ProcessEnv;
   const at = (name: string): string => join(cluster.home, name);
   const run = (...words: readonly string[]) => cluster.run(words, { cwd: at('shop'), env });
-  const output = async (...words: readonly string[]) => (await succeed(run(...words))).output;
+  /** By domain. */
+  const logins = new Map<string, string>();
+  const noteLogin = (text: string): string => {
+    const [, app = '', login = ''] = /(\S+) has copied data.* (preview:\w+)/.exec(text) ?? [];
+    logins.set(`${app.replace('_', '--')}.apps.test`, `Basic ${btoa(login)}`);
+    return text;
+  };
+  const output = async (...words: readonly string[]) => noteLogin((await succeed(run(...words))).output);
   const ask = async (stage: string | null, sql = '') => {
     const domain = stage === null ? 'shop.example.test' : `shop--${stage}.apps.test`;
     const url = `http://${domain}/cgi-bin/page${sql && `?${encodeURIComponent(sql)}`}`;
-    return (await cluster.entry.http(url, { method: 'POST' })).body.trim();
+    return (
+      await cluster.entry.http(url, { method: 'POST', headers: { authorization: logins.get(domain) ?? '' } })
+    ).body.trim();
   };
   const rows = async (stage: string | null) => Number(await ask(stage, 'SELECT count(*) FROM orders'));
   const releaseOf = async (app: string) =>
@@ -101,7 +110,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     const guide = readFileSync(join(packageRoot(), 'docs/reference/deploy-stages.md'), 'utf8');
     const { jobs } = parse(/```yaml\n(name: Preview.*?)```/s.exec(guide)?.[1] ?? '');
     const script = jobs.preview.steps.find((each: { name?: string }) => each.name === name).run;
-    await succeed(inJob(script, more));
+    noteLogin((await succeed(inJob(script, more))).output);
   }
 
   /** Returns the token of the same person. */
@@ -140,7 +149,9 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     ]);
     ensureText(at('shop/compose.yaml'), compose);
     ensureText(at('shop/stellwerk.yaml'), `cluster: ssh://root@${cluster.entry.ip}\n${manifest}`);
-    ensureText(at('shop/.env'), 'PASSWORD=correct-horse\n');
+    ensureText(at('shop/.env'), 'PASSWORD=correct-horse\nPAYMENT_KEY=sk_live_1\n');
+    // A copy of the database has the password of the original.
+    ensureText(at('shop/stages.env'), 'PASSWORD=correct-horse\n');
     ensureText(at('shop/Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
     writeVersion('v1');
     await succeed(cluster.run(['secret', 'shop', 'TOKEN'], { input: 'of-production' }));
@@ -179,6 +190,9 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
       return writer;
     });
     expect(text).toContain('http://shop--staging.apps.test');
+    const { status, headers } = await cluster.entry.http('http://shop--staging.apps.test/cgi-bin/page');
+    expect([status, headers['x-robots-tag']]).toEqual([401, 'noindex']);
+    expect(await output('exec', 'shop_staging/web', 'env')).not.toContain('sk_live');
     const copied = await rows('staging');
     expect(copied).toBeGreaterThan(100_000);
     expect(Number(await ask('staging', 'SELECT max(id) FROM orders'))).toBe(copied);
