@@ -273,7 +273,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       const home = (await webOf('diary')).volumes[0]?.host;
       const other = cluster.hosts.find(({ name }) => name !== home)!;
       expect(await run(1, `move diary/web ${other.name}`)).toContain('--force');
-      expect(await run(0, `move diary/web ${other.name} --force`)).toContain(`1 of 1 ready   ${other.name}`);
+      expect(await run(0, `move diary/web ${other.name} --force --yes`)).toContain(`1 of 1 ready   ${other.name}`);
       expect(existsSync(other.path('data/volumes/diary/data'))).toBe(true);
       await run(0, 'remove diary --volumes');
       expect(existsSync(other.path('data/volumes/diary/data'))).toBe(false);

@@ -108,7 +108,7 @@ update: {watch: 0s, drain: 0s}
       expect(await ask("SELECT * FROM mails WHERE mail = 'a'")).toBe('A');
       ensureText(at('page'), page, 0o755);
       const back = await output('rollback shop r1 --with-data --yes');
-      await run(/data back: +stellwerk (.*)/.exec(back)![1]!);
+      await run(`${/data back: +stellwerk (.*)/.exec(back)![1]} --yes`);
       await output(/then run: +stellwerk (.*)/.exec(back)![1]!);
       expect(await ask("SELECT * FROM mails WHERE mail = 'a'")).toBe('A');
     });

@@ -77,7 +77,7 @@ stages: {"*": {environ: {MODE: test}}}
     ...{ run, output, ask, volume, second, writeManifest },
     cluster: () => cluster,
     orders: (app?: string) => ask("SELECT string_agg(id::text, ' ' ORDER BY id) FROM orders", app),
-    undo: (said: string) => output(/To undo it: {2}stellwerk (.*)/.exec(said)?.[1] ?? said),
+    undo: (said: string) => output(`${/To undo it: {2}stellwerk (.*)/.exec(said)?.[1] ?? said} --yes`),
   };
 }
 

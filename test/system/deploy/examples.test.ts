@@ -253,8 +253,10 @@ describe.skipIf(noCluster)('on several hosts', () => {
     });
 
     step('returns to a kept release without waiting', async () => {
-      expect(await output('shop', 'deploy', '--release', 'r1', '--no-wait')).toContain('r1 is being deployed');
-      await cluster.until('r1', async () => (await cluster.app('shop')).release === 1);
+      expect(await output('shop', 'deploy', '--release', 'r1', '--no-wait')).toMatch(
+        /r1 with the present secrets.*r4 is being deployed/s,
+      );
+      await cluster.until('r4', async () => (await cluster.app('shop')).release === 4);
     });
   });
 

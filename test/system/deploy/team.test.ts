@@ -154,7 +154,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       'git clone -q ../blog; git -C blog reset -q --hard HEAD^; mkdir shallow; git clone -q --depth 1 "file://$PWD/blog" shallow/blog',
     );
     expect((await succeed(deploy('ben', 'old/blog', '--plan'))).output).toContain('lacks 1 commit of r3 by ben');
-    expect((await succeed(deploy('ben', 'old/shallow/blog', '--plan'))).output).not.toContain('warning');
+    expect((await succeed(deploy('ben', 'old/shallow/blog', '--plan'))).output).toContain('does not follow r3 by ben');
   });
 
   step('runs the steps of the workflow for GitHub, until the app is locked', async () => {
@@ -354,7 +354,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       ]);
       expect(refused.output).toContain('may not upload');
 
-      const { output } = await succeed(cluster.as('ada', 'users distrust', ['ben']));
+      const { output } = await succeed(cluster.as('ada', 'users distrust', ['ben', '--yes']));
       expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
       expect(output).toContain('stellwerk secrets remove blog_x EVIL');
       expect((await cluster.run(['allow', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');

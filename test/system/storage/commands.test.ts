@@ -46,7 +46,8 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
   }
 
   /** Runs the command that ends a line of the text. */
-  const follow = (text: string): Promise<string> => output(...(/: {2}stellwerk (.*)/.exec(text)?.[1] ?? '').split(' '));
+  const follow = (text: string): Promise<string> =>
+    output(...(/: {2}stellwerk (.*)/.exec(text)?.[1] ?? '').split(' '), '--yes');
 
   function deploy(volumes: string, more = '') {
     const manifest = `memory: 32Mi\nvolumes: {${volumes}}\nupdate: {watch: 0s, drain: 0s}\n${more}`;

@@ -219,7 +219,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       const report = /error .* went back to an earlier state.*?stellwerk (volumes restore ledger\/data --at [\w-]+)/s;
       const [, restore = ''] = await cluster.until('the report', async () => report.exec(await status()));
       await cluster.until('a copy of the old files', async () => (await volume()).copies[0]?.state === 'current');
-      await run(restore);
+      await run(`${restore} --yes`);
       expect(await lostWrites()).toEqual([]);
       await expect.poll(status, patiently).not.toContain('went back');
       await copied();

@@ -100,7 +100,11 @@ describe.skipIf(skipped(obstacle === null, 'logs outside the pool', obstacle ?? 
       // Files travel only over encrypted connections, or within a host.
       const file = join(cluster.home, 'db.tar');
       const onHost = async (verb: string) =>
-        (await succeed(cluster.entry.run(['volumes', verb, 'shop/db-17', file]))).stdout;
+        (
+          await succeed(
+            cluster.entry.run(['volumes', verb, 'shop/db-17', file, ...(verb === 'import' ? ['--yes'] : [])]),
+          )
+        ).stdout;
       await onHost('export');
       await output('deploy --stage staging --data-from shop');
       expect(await output('db console --stage staging -- -At', 'SELECT count(*) FROM orders')).toBe(`${rows}`);
@@ -108,7 +112,7 @@ describe.skipIf(skipped(obstacle === null, 'logs outside the pool', obstacle ?? 
       await sql('INSERT INTO orders DEFAULT VALUES');
       const undo = /To undo it: {2}stellwerk (.*)/.exec(await onHost('import'))?.[1];
       await expectRows();
-      await output(undo ?? '');
+      await output(`${undo} --yes`);
       rows += 1;
       await expectRows();
     });

@@ -53,7 +53,8 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
     await cluster.until('the removal', () => !existsSync(cluster.host(1).path('data/volumes/shop')));
     const report = await output('hosts', 'disk');
     expect(report).toMatch(/pool file +512 MiB.*4(\.\d)? MiB in the removed volume shop\/data/s);
-    const [command = '', ...words] = /stellwerk (volumes remove .*)/.exec(report)?.[1]?.split(' ') ?? [];
+    const [command = '', ...words] =
+      /stellwerk (volumes remove .*)/.exec(report)?.[1]?.split(' ').concat('--yes') ?? [];
     await succeed(cluster.exec([...stellwerk, command, ...words, '--to', cluster.entry.addr]));
     expect(await output('hosts', 'disk')).not.toContain('shop/data');
   });

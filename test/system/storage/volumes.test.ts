@@ -94,7 +94,7 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
         output: expect.stringMatching(/ledger\/data .*\[y\/N]/s),
       });
     expect((await cluster.app('ledger')).release).toBe(1);
-    const output = await run(0, 'deploy', cwd);
+    const output = await run(0, 'deploy --yes', cwd);
     expect(output).toContain(warning);
     expect(output).toMatch(/"store" at \/\S+ instead of "data".*rename ledger\/data store/s);
     await expect.poll(status, patiently).toMatch(new RegExp(`ledger/data +unused volume +${host.name} +\\d`));
@@ -136,16 +136,16 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     const from = await home();
     const to = cluster.hosts.find((each) => each !== from)!;
     copy(from, to);
-    expect(await run(1, `move ledger/db ${to.name} --force`)).toContain(`still in use on ${from.name}`);
+    expect(await run(1, `move ledger/db ${to.name} --force --yes`)).toContain(`still in use on ${from.name}`);
     await run(0, 'scale ledger db=0');
-    expect(await run(1, `move ledger/db ${to.name} --force`)).toContain('has used the volume since');
+    expect(await run(1, `move ledger/db ${to.name} --force --yes`)).toContain('has used the volume since');
     copy(from, to);
     await run(0, `move ledger/db ${to.name}`);
     await run(0, 'scale ledger db=1');
     expect(log(to)).toEqual([...log(from), 'db starts']);
-    expect(await run(1, `move ledger/db ${from.name} --force`)).toContain('is outdated: it has generation 1');
+    expect(await run(1, `move ledger/db ${from.name} --force --yes`)).toContain('is outdated: it has generation 1');
     await expect.poll(status, patiently).toMatch(new RegExp(`ledger/data +old copy +${from.name} +\\d`));
-    await run(0, `move ledger/db ${from.name} --empty --force`);
+    await run(0, `move ledger/db ${from.name} --empty --force --yes`);
     expect(log(from)).toEqual(['db starts']);
     expect(readdirSync(folder(from, ''))).toContainEqual(expect.stringMatching(/^data@\d+T\d+$/));
   });
@@ -160,7 +160,7 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     expect(await run(1, `move ledger/db ${host.name}`)).toContain('has no data for the volume');
     await run(1, 'status');
     expect(existsSync(folder(host))).toBe(false);
-    await run(0, `move ledger/db ${host.name} --empty`);
+    await run(0, `move ledger/db ${host.name} --empty --yes`);
     expect(log(host)).toEqual(['db starts']);
     expect((await cluster.app('ledger')).warnings).toEqual([]);
   });
@@ -267,7 +267,7 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
         await wiki('deploy');
         const from = await wikiHome();
         const to = cluster.hosts.find((each) => each !== from)!;
-        const moving = cluster.run(['move', 'wiki/web', to.name, '--empty', '--force']);
+        const moving = cluster.run(['move', 'wiki/web', to.name, '--empty', '--force', '--yes']);
         const isCopying = () => existsSync(files(to, 'files/.lithos-copying/pages/1'));
         await expect.poll(isCopying, { ...patiently, interval: 5 }).toBe(true);
         await to.tree.status();

@@ -239,7 +239,7 @@ function dataNotes(project: Files, dependencies: string, settings: string, frame
     ...storageNotes({ sqlite: /sqlite/.test(dependencies), uploads: false, postgres: postgres && url === undefined }),
     /jdbc:h2:(?:file:|[.~/])/.test(settings) &&
       !/\bvolumes:/.test(manifest) &&
-      `Each restart discards the files of the H2 database. Keep them in one folder, and name it in ${manifestFile}: "volumes: {/data: data}".`,
+      `Each deployment discards the files of the H2 database. Keep them in one folder, and name it in ${manifestFile}: "volumes: {/data: data}".`,
     postgres &&
       url !== undefined &&
       !manifest.includes(url) &&

@@ -38,10 +38,11 @@ function isDenied(path: string): boolean {
   return new RegExp(hiddenFolder).test(`/${path}`) || privateNames.some((each) => new RegExp(each, 'i').test(name));
 }
 
-export function publicNote(files: Files): string {
+const remedy = 'To limit this, move index.php into the folder public.';
+
+export const publicNote = `Apache refuses hidden files, settings, databases, dumps and logs by their names. All other files of the project are public. ${remedy}`;
+
+export function publicDoubt(files: Files): string | false {
   const named = privateFiles(files).filter((path) => !path.endsWith('.php') && !isDenied(path));
-  return (
-    'Apache refuses hidden files, settings, databases, dumps and logs by their names. All other files of the project are public' +
-    `${named.length > 0 ? `, among them ${someOf(named)}` : ''}. To limit this, move index.php into the folder public.`
-  );
+  return named.length > 0 && `Apache would publish files that look private: ${someOf(named)}. ${remedy}`;
 }

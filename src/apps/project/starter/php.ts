@@ -4,7 +4,7 @@ import { manifestFile } from '../manifest/manifest.ts';
 import { developmentNotes } from './development-notes.ts';
 import { codeOf, existing, type Files, jsonOf, sourcesIn } from './files.ts';
 import { nodePackages } from './node-packages.ts';
-import { denials, publicNote } from './php-private.ts';
+import { denials, publicDoubt, publicNote } from './php-private.ts';
 import type { Procfile } from './procfile.ts';
 import { aptInstall, cachedRun, cmd, type Lines, present, type Recipe } from './recipe.ts';
 import { pinnedVersion, seriesIn } from './versions.ts';
@@ -103,11 +103,12 @@ export function php(files: Files, procfile: Procfile): Recipe | null {
     notes: [
       ...developmentNotes(procfile, `heroku-php-apache2 ${folder}`),
       ...(app?.recipe.notes ?? [
-        'Each restart discards the files that the app has written, such as uploads and sessions. ' +
+        'Each deployment discards the files that the app has written, such as uploads and sessions. ' +
           'To keep a folder, name it in stellwerk.yaml: "volumes: {/app/uploads: uploads}".',
-        root === '/app' && publicNote(files),
+        root === '/app' && publicNote,
       ]),
     ],
+    doubts: [root === '/app' && publicDoubt(files)],
     dockerfile: [
       `FROM php:${version}-apache${buildsAssets ? ' AS packages' : ''}`,
       aptInstall([hasComposer && 'unzip', ...needed.map((name) => extensions[name])]),

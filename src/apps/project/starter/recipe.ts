@@ -112,7 +112,7 @@ export function storageNotes(uses: { sqlite: boolean; uploads: boolean; postgres
   const kinds = present([uses.sqlite && 'an SQLite database', uses.uploads && 'uploads']).join(' and ');
   return [
     kinds !== '' &&
-      `The app seems to store ${kinds}. Each restart discards the files that it has written. ` +
+      `The app seems to store ${kinds}. Each deployment discards the files that it has written. ` +
         'Keep them in one folder, and name it in stellwerk.yaml: "volumes: {/data: data}".',
     uses.postgres && postgresNote,
   ];

@@ -140,12 +140,12 @@ describe('PHP', () => {
 
   it('warns of public sources and of discarded files', () => {
     expect(starter({ 'index.php': '' }).said).toMatch(
-      /restart discards[\s\S]*All other files of the project are public/,
+      /deployment discards[\s\S]*All other files of the project are public/,
     );
   });
 
   it('lets Apache refuse private files beside index.php, and names those that stay public', () => {
-    const { dockerfile, said } = starter({ 'index.php': '', 'backup.sql': '', 'passwords.txt': '' });
+    const { dockerfile, doubts } = starter({ 'index.php': '', 'backup.sql': '', 'passwords.txt': '' });
     const patterns = [...dockerfile.matchAll(/<FilesMatch "\(\?i\)(.*)">/g)].map(
       ([, each = '']) => new RegExp(each, 'i'),
     );
@@ -156,7 +156,7 @@ describe('PHP', () => {
       'index.php config.php app.js style.css manifest.json openapi.yaml robots.txt sitemap.xml app.log.js a.zip';
     expect(denied.split(' ').filter((name) => !isDenied(name))).toEqual([]);
     expect(served.split(' ').filter(isDenied)).toEqual([]);
-    expect(said).toContain('public, among them passwords.txt.');
+    expect(doubts).toEqual([expect.stringContaining('look private: passwords.txt.')]);
     expect(starter({ 'public/index.php': '' }).dockerfile).not.toContain('FilesMatch');
   });
 

@@ -182,7 +182,7 @@ describe('a Node.js server', () => {
 
   it('warns that a restart discards SQLite and uploads', () => {
     const { said } = starter({ 'package.json': { ...server, dependencies: { 'better-sqlite3': '1', multer: '1' } } });
-    expect(said).toContain('an SQLite database and uploads. Each restart discards');
+    expect(said).toContain('an SQLite database and uploads. Each deployment discards');
   });
 
   const standalone = (start: string) => ({
