@@ -14,7 +14,7 @@ interface Scene {
   before?(hosts: GuideHosts): Promise<unknown>;
   /** Matches the output of the block. */
   readonly prints?: RegExp;
-  after?(hosts: GuideHosts): Promise<unknown>;
+  after?(hosts: GuideHosts, output: string): Promise<unknown>;
 }
 
 const servers = ['web1', 'web2', 'web3'] as const;
@@ -116,8 +116,12 @@ export const story: Readonly<Record<Guide, Readonly<Record<string, Scene>>>> = {
     'db load': { after: orders(100) },
     '--data-from': {
       before: (hosts) => aside(hosts, commit('second')),
-      prints: /^second$/m,
-      after: (hosts) => expectPage(hosts, 'shop--staging.apps.example.com/cgi-bin/orders?add', '101'),
+      after: (hosts, output) =>
+        expectPage(
+          hosts,
+          `${/preview:\w+/.exec(output)?.[0]}@shop--staging.apps.example.com/cgi-bin/orders?add`,
+          '101',
+        ),
     },
     'releases promote': { after: (hosts) => expectPage(hosts, 'shop.example.com', 'second') },
     'volumes list': { prints: /shop\/db-17/, after: orders(100) },
@@ -275,7 +279,7 @@ export const story: Readonly<Record<Guide, Readonly<Record<string, Scene>>>> = {
 export const sceneOf = ({ guide, script }: GuideStep): Scene =>
   Object.entries(story[guide]).find(([part]) => script.includes(part))?.[1] ?? {};
 
-export async function runStep(hosts: GuideHosts, step: GuideStep): Promise<void> {
+export async function runStep(hosts: GuideHosts, step: GuideStep): Promise<string> {
   const attempt = async (): Promise<string> => {
     const { code, output } = await hosts.type(step.user, step.script);
     expect(code, output).toBe(step.exitCode);
@@ -284,4 +288,5 @@ export async function runStep(hosts: GuideHosts, step: GuideStep): Promise<void>
   const output = await (step.waits ? untilPasses(attempt, patiently) : attempt());
   process.stdout.write(output);
   expect(output).toMatch(sceneOf(step).prints ?? '');
+  return output;
 }

@@ -40,8 +40,8 @@ describe.skipIf(skipped(reason === null, title, reason ?? ''))(title, { timeout:
         // The reader opens a new terminal for each guide.
         if (index === 0) await hosts.type('anna', 'cd');
         await sceneOf(step).before?.(hosts);
-        await runStep(hosts, step);
-        await sceneOf(step).after?.(hosts);
+        const output = await runStep(hosts, step);
+        await sceneOf(step).after?.(hosts, output);
       });
     }
   }

@@ -52,7 +52,9 @@ it.skipIf(skipped(obstacle === null, 'Compose projects beside Docker', obstacle 
           const processes = Object.fromEntries(used.map((name) => [name, quick]));
           ensureText(join(cwd, 'stellwerk.yaml'), JSON.stringify({ name: project.name, tls: 'off', processes }));
           execFileSync('sh', ['-c', 'git init -q && git add -A'], { cwd });
-          outputs.set(project.name, await stellwerk(project, 'deploy'));
+          // An edit may discard what a container has written, which Docker does unasked.
+          const consent = outputs.has(project.name) && project.edit ? ['--yes'] : [];
+          outputs.set(project.name, await stellwerk(project, 'deploy', ...consent));
         },
         async restart(project) {
           if (showsChange(project, 'restart') || project.compose.includes('depends_on'))

@@ -275,7 +275,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       expect(await run(1, `move diary/web ${other.name}`)).toContain('--force');
       expect(await run(0, `move diary/web ${other.name} --force --yes`)).toContain(`1 of 1 ready   ${other.name}`);
       expect(existsSync(other.path('data/volumes/diary/data'))).toBe(true);
-      await run(0, 'remove diary --volumes');
+      await run(0, 'remove diary --volumes --yes');
       expect(existsSync(other.path('data/volumes/diary/data'))).toBe(false);
     });
   },

@@ -42,11 +42,13 @@ describe.skipIf(skipped(obstacle === null, 'databases', obstacle ?? ''))('databa
   const run = (words: string, input?: string) =>
     cluster.exec([...stellwerk, ...words.split(' ')], { cwd: at(''), env, ...(input !== undefined && { input }) });
   const output = async (words: string, input?: string) => (await succeed(run(words, input))).output;
-  const ask = async (sql: string, site = 'shop') => {
+  const ask = async (sql: string, site = 'shop', login = '') => {
     const url = `http://${site}.apps.test/cgi-bin/page?${encodeURIComponent(sql)}`;
-    return (await cluster.entry.http(url, { method: 'POST' })).body.trim();
+    return (
+      await cluster.entry.http(url, { method: 'POST', headers: { authorization: `Basic ${btoa(login)}` } })
+    ).body.trim();
   };
-  const count = (site?: string) => ask('SELECT count(*) FROM orders', site);
+  const count = (site?: string, login?: string) => ask('SELECT count(*) FROM orders', site, login);
   const containerOf = async (name: string) =>
     (await cluster.app('shop')).processes.find((each) => each.name === name)?.instances.map((each) => each.container);
   const writeManifest = (version: number) =>
@@ -87,7 +89,10 @@ stages: {"*": {environ: {MODE: test}}}
     );
     expect(await run('deploy')).toMatchObject({ code: 1, output: expect.stringContaining('max_conections') });
     writeManifest(16);
-    expect(await output('deploy')).toContain('The first start of shop/db has ended early.');
+    expect(await run('deploy')).toMatchObject({
+      code: 4,
+      output: expect.stringContaining('The first start of shop/db has ended early.'),
+    });
     await ask('INSERT INTO orders (note) SELECT md5(id::text) FROM generate_series(1, 1000) id');
   }, 400_000);
   afterAll(() => cluster?.stop());
@@ -196,8 +201,8 @@ stages: {"*": {environ: {MODE: test}}}
     async () => {
       const before = await containerOf('db');
       ensureText(at('page'), `${page}# v2\n`, 0o755);
-      await output('deploy --stage staging --data-from shop');
-      expect(await count('shop--staging')).toBe('1000');
+      const [login] = /preview:\w+/.exec(await output('deploy --stage staging --data-from shop')) ?? [];
+      expect(await count('shop--staging', login)).toBe('1000');
       const [own, other] = await Promise.all(['db url', 'db url --stage staging'].map((words) => succeed(run(words))));
       expect((await run(`exec shop_staging/web psql ${own?.stdout.trim()} -c SELECT`)).output).toContain(
         'password authentication failed',

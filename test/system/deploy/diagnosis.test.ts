@@ -204,9 +204,11 @@ processes: {}
     await page.getByLabel('Input').fill('SELECT sum(id) -- pasted lines stay apart\nFROM orders;');
     await page.keyboard.press('Enter');
     await shows(section('Console'), '5000050000');
-    await page.getByLabel('Input').fill(`SELECT\n\tencode('a\tb', 'hex') || ':' ||\n\tlength('${'é'.repeat(5_000)}');`);
+    await page
+      .getByLabel('Input')
+      .fill(`SELECT\n\tencode('a\tb', 'hex') || ':' ||\n\toctet_length('${'é'.repeat(5_000)}');`);
     await page.keyboard.press('Enter');
-    await shows(section('Console'), '610962:5000');
+    await shows(section('Console'), '610962:10000');
     await press(page, 'Count connections again');
     await shows(section('Server'), '1 of 100');
     await inspect('database');
@@ -332,7 +334,7 @@ processes: {}
     await form.getByLabel('Apps', { exact: true }).fill('shop');
     await inspect('people');
     const limited = await logIn(await add('bert', `${publicKeyLine(new Uint8Array(32).fill(7))} bert@laptop`));
-    expect(await add('alex', publicKeyLine(new Uint8Array(32).fill(7)), 'failed')).toContain('bert has this SSH key');
+    expect(await add('alex', publicKeyLine(new Uint8Array(32).fill(7)), 'failed')).toContain('belongs to bert');
     expect((await run('users', 'list')).stdout).toMatch(/bert .*act on shop; sees no other app\n {2}SHA256:/);
 
     await visit('/database?app=store&name=db', viewer);

@@ -93,7 +93,7 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
       output: expect.stringMatching(/source or private files: id_rsa.*Nothing was sent/s),
     });
     write('pages', { 'stellwerk.yaml': `${quick}\nstatic: {/: /site}\n` });
-    await output('pages', 'deploy');
+    await output('pages', 'deploy', '--yes');
     write('pages', { 'stellwerk.yaml': quick });
     await output('pages', 'deploy');
     write('pages', { 'public/id_rsa': 'a new key' });
@@ -127,7 +127,8 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
     expect(await output('mono/apps/page', 'deploy')).toContain('LEVEL has no effect');
     await untilAnswer('page', '/', 'api.test');
     write('mono', { 'packages/writer/write.sh': '#!/bin/sh\nmkdir dist && touch dist/home.html' });
-    const again = await output('mono/apps/page', 'deploy');
+    const { code, output: again } = await run('mono/apps/page', 'deploy');
+    expect(code).toBe(1);
     expect(again).toContain('The built site has no index.html');
     expect(again).not.toContain('RUN --mount=type=cache');
   }, 600_000);

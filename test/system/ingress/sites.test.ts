@@ -110,7 +110,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     cluster.sample('shop', { version: 'staged', manifest: manifest() });
     await cluster.act('hosts', { action: 'domain', name: 'fra.test' });
     await succeed(run('deploy --stage staging'));
-    await succeed(run('releases promote staging --to ams'));
+    await succeed(run('releases promote staging --to ams --yes'));
     expect(await pages()).toEqual([expect.stringContaining('v2'), expect.stringContaining('staged')]);
     await succeed(run('secrets set EXTRA --to ams', 'x'));
     expect((await succeed(run('deploy --plan'))).stderr).toContain('secrets set shop EXTRA --to fra');
@@ -143,7 +143,7 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     });
     cluster.sample('shop', { version: 'v3', manifest: manifest('ams, fra') });
     expect(await run('deploy')).toMatchObject({ code: 3, stderr: expect.stringContaining('add --to ams') });
-    const { output } = await succeed(run('deploy --to ams'));
+    const { output } = await succeed(run('deploy --to ams --yes'));
     expect(output).toMatch(/fra runs the jobs too.*migrated/s);
   });
 
@@ -168,7 +168,9 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
 
   step('gives a site up without advice to remove the other', async () => {
     cluster.sample('shop', { version: 'v3', manifest: manifest().replace(/^sites:.*/, 'cluster: fra') });
-    expect((await succeed(run('deploy'))).stderr).toMatch(/site ams.*runs the jobs too.*apps remove shop --to ams/);
+    expect((await succeed(run('deploy --yes'))).stderr).toMatch(
+      /site ams.*runs the jobs too.*apps remove shop --to ams/,
+    );
     expect(await jobSites()).toEqual([undefined, undefined]);
     const { stderr } = await succeed(run('apps remove shop --to ams'));
     expect([stderr.includes('only the site ams'), stderr.includes('--to fra')]).toEqual([true, false]);

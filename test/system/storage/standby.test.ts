@@ -319,7 +319,7 @@ describe.skipIf(skipped(obstacle === null, 'a standby in another site', obstacle
 
     step('ends with the key in the manifest, and leaves the copy to an administrator', async () => {
       writeManifest({});
-      const { output } = await succeed(run('deploy'));
+      const { output } = await succeed(run('deploy --yes'));
       expect(output).toContain('apps remove ledger --volumes');
       expect(output).not.toContain('PGPASSWORD changed');
       await cluster.until('the end', async () => (await standbyOn(ams, 'ledger'))?.lack?.includes('no longer sends'));
