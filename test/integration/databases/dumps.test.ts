@@ -162,6 +162,7 @@ describe.each(installed(postgres))('$title', (engine) => {
     await server.sql('CREATE TABLE kept AS SELECT 7');
     const packed = execFileSync('zstd', { input: await pgDump() });
     await empty();
+    await ask(server, 'hold', ['ab']);
     await ask(server, 'stage', ['ab', 'plain', '0', 'zstd'], Readable.from([packed]));
     await ask(server, 'commit', ['ab']);
     expect(await server.sql('TABLE kept')).toBe('7');

@@ -54,7 +54,7 @@ it.skipIf(skipped(obstacle === null, 'written files on a small disk', obstacle ?
       .toBe('kept\ntouch: /x: Read-only file system\n');
     expect(diskOf(disk).freeBytes).toBeGreaterThan(0);
 
-    expect(await stellwerk('restart', '--fresh')).toMatch(/\/data \(1 file, 5 B\)\. The restart discards it/);
+    expect(await stellwerk('restart', '--fresh', '--yes')).toMatch(/\/data \(1 file, 5 B\)\. The restart discards it/);
     await expect.poll(() => readdirSync(join(disk, 'app@log')).length, patiently).toBe(1);
     await expect.poll(() => diskOf(disk).freeBytes, patiently).toBeGreaterThan(300 * 2 ** 20);
     expect([await run('touch /x; ls /x'), await messages()]).toEqual(['/x\n', []]);

@@ -75,7 +75,7 @@ describe.skipIf(skipped(obstacle === null, 'layers', obstacle ?? ''))('a small c
   step('fills a new volume from both of its parts', async () => {
     write({ 'stellwerk.yaml': `${manifest.replace('instances: 2', 'instances: 1')}volumes: {/data: data}\n` });
     await output('deploy');
-    expect(await inside('exec', 'cd /data; echo *; busybox cat *')).toBe('kept new\nkept\nnew\n');
+    expect(await inside('exec', 'cd /data; echo *; busybox cat *')).toBe('kept new\nkept\nmore\nnew\n');
   });
 
   const flatten = (host = cluster.entry) =>
