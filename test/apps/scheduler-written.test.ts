@@ -107,3 +107,32 @@ describe('an instance with data', () => {
     expect(await press({ ...button, discardFiles: true })).not.toHaveProperty('error');
   });
 });
+
+it('no release supersedes one that moves the files into a volume', async () => {
+  const { cluster, pass } = await deployed('data');
+  expect(await cluster.round(cluster.upload(release('b', 1, { volumes: ['data'] })))).toMatchObject([{ release: 2 }]);
+  await pass(2);
+  const [answer] = await cluster.round(cluster.upload(release('c', 1, { volumes: ['data'] })));
+  expect(answer).toMatchObject({
+    error: expect.stringContaining('is moving files into the volume "data"'),
+    retry: true,
+  });
+});
+
+it('the data of a stopped app is not scaled away without consent', async () => {
+  const { pass, press } = await deployed('data');
+  await press({ action: 'stop' });
+  await pass(20);
+  expect(await press({ action: 'scale', process: 'web', instances: 0 })).toHaveProperty('error');
+});
+
+it('the restrictions of a failed release last as long as its instances', async () => {
+  const { cluster, instances, press } = await deployed('nothing', 2);
+  await cluster.round(cluster.upload({ ...release('b', 2, { image: 'other' }), router: { allow: ['10.0.0.1'] } }));
+  while (instances().filter(({ release }) => release === 1).length === 2) await cluster.round();
+  cluster.behave = (image) => (image === 'other' ? { ready: true, port: 3000 } : {});
+  await press({ action: 'rollback', discardFiles: true });
+  await cluster.round();
+  expect(instances().some(({ release, leaving }) => release === 2 && !leaving)).toBe(true);
+  expect(JSON.stringify(cluster.parents[0]?.roles)).toContain('"allow":["10.0.0.1"]');
+});

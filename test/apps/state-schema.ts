@@ -241,6 +241,7 @@ const release = record<LoadedRelease>({
   shell: optional(record<Program>(programFields)),
   secrets: table(text),
   neededSecrets: optional(list(text)),
+  acceptedDoubts: optional(list(text)),
   routes: list(record<ReleaseRoute>({ domain: optional(text), path: text, process: optional(text) })),
   redirects: list(text),
   static: table(text),

@@ -260,7 +260,7 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
     await sql('DELETE FROM orders');
     shop.orders = [];
     await shop.expectOrders();
-    await anna(`backups restore ${volume} --backup ${backup.id}`);
+    await anna(`backups restore --yes ${volume} --backup ${backup.id}`);
     await untilHealthy();
     shop.orders = backup.orders;
     await shop.order();

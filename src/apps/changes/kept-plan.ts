@@ -1,10 +1,9 @@
 // Decides what runs when a kept release is started again: its code and settings, with the present secrets, restrictions
 // and databases of the app.
 import { isDeepStrictEqual } from 'node:util';
-import { isCredentialName } from '../../base/credentials.ts';
 import { withKeptDatabases } from '../databases/own-release.ts';
 import type { KeptPlan, KeptWish, SecretsView } from '../model/api.ts';
-import type { Release } from '../model/release.ts';
+import type { Program, Release } from '../model/release.ts';
 import { removedRestrictions, withRestrictionsOf } from '../model/restrictions.ts';
 import { hashOf } from '../model/secret-release.ts';
 import type { AppState, KeptRelease } from '../model/state.ts';
@@ -25,7 +24,7 @@ export function keptPlan(facts: KeptFacts, wish: KeptWish): KeptPlan | string | 
   const [kept, own] = [keptIn(app, to), find(to)];
   // A copy of a distrusted release would have the signature of a host, and so pass as trusted.
   if (kept === undefined || kept.distrusted || own === undefined) return null;
-  const plan = { to: kept.number, release: own, changes: [], databases: [], doubts: [] };
+  const plan = { to: kept.number, release: own, changes: [], doubts: [] };
   // This only cancels an update, also one that changes a secret.
   if (isRollback && to === app.release) return plan;
 
@@ -61,7 +60,7 @@ export function keptPlan(facts: KeptFacts, wish: KeptWish): KeptPlan | string | 
   )
     return `r${to} differs from r${app.release} only in its secrets, which a rollback keeps. For the former values:  stellwerk rollback ${app.name} r${to} --with-secrets`;
   const note = `r${to} with the present ${changes.join(' and ')}`;
-  return { ...plan, release: { ...release, note }, changes, databases: combined?.names ?? [], doubts };
+  return { ...plan, release: { ...release, note }, changes, doubts };
 }
 
 function keptIn({ releases }: AppState, number: number | undefined): KeptRelease | undefined {
@@ -104,19 +103,27 @@ function presentSecrets(
   return { ...serving?.secrets, ...Object.fromEntries(applied.map(([name, { sealed }]) => [name, sealed])) };
 }
 
+/** By the name of a variable or the path of a file. */
+function sealedValuesOf({ sealed = {}, sealedWords = {}, secretFiles = {} }: Program): ReadonlyMap<string, string> {
+  const files = Object.entries(secretFiles).flatMap(([path, file]) =>
+    file.sealed ? [[path, file.sealed] as const] : [],
+  );
+  return new Map([...Object.entries({ ...sealed, ...sealedWords }), ...files]);
+}
+
 function doubtsOf(app: string, number: number, own: Release, release: Release, serving: Release): readonly string[] {
   const opened = removedRestrictions(own, release);
   const present = programsOf(serving);
   // The values of env files are settings too, and others can be made from them. So they cannot be exchanged one by one.
-  const revived = [...programsOf(release)].flatMap(([program, { sealed = {} }]) =>
-    Object.entries(sealed).flatMap(([name, value]) => {
-      const now = present.get(program);
-      const isFormer = now !== undefined && hashOf(now.sealed?.[name] ?? '') !== hashOf(value);
-      return isFormer && (isCredentialName(name) || /_UR[LI]$/.test(name)) && !Object.hasOwn(release.secrets, name)
-        ? name
-        : [];
-    }),
-  );
+  const revived = [...programsOf(release)].flatMap(([name, program]) => {
+    const now = present.get(name);
+    const values = now && sealedValuesOf(now);
+    return [...sealedValuesOf(program)].flatMap(([place, value]) =>
+      values && hashOf(values.get(place) ?? '') !== hashOf(value) && !Object.hasOwn(release.secrets, place)
+        ? place
+        : [],
+    );
+  });
   return [
     ...(opened.length > 0
       ? [`r${number} had ${opened.join(' and ')}, which ${app} no longer has. More visitors will see its pages.`]

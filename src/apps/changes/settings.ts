@@ -113,7 +113,7 @@ export function programChanges(before: Configured, after: Configured, most?: num
 const coveredOfApp = [
   ...['format', 'app', 'by', 'commit', 'note', 'source', 'sourceFiles', 'sourceVolumes', 'image', 'shell', 'promotion'],
   ...['processes', 'jobs', 'prepare', 'secrets', 'routes', 'limits', 'tls', 'origins', 'publicFolders'],
-  ...['sourceEnv', 'uncommitted', 'ignoredFiles', 'confirmedFolders'],
+  ...['sourceEnv', 'uncommitted', 'ignoredFiles', 'confirmedFolders', 'acceptedDoubts', 'neededSecrets'],
 ];
 
 /** The changes that concern no single program. */

@@ -46,6 +46,7 @@ async function update(given: Checked): Promise<number> {
   if (copy) await send(session, await signerOf(session), copy, []);
   const code = await start(session, release, (upload?.packed ?? copy)?.id ?? checked.kept ?? number, {
     ...wishes,
+    ...checked.consent,
     over: added === null ? checked.over : [added],
     ...(data && { data }),
   });

@@ -10,6 +10,7 @@ import type { Landmark } from '../storage/model/view.ts';
 import { storeSecrets } from './build/release-secrets.ts';
 import { candidateFindings, intentFindings } from './check/checks.ts';
 import { type CheckVerdict, decide, requireConsent } from './check/decide.ts';
+import { findings } from './check/finding.ts';
 import { keptPlanOf } from './cluster/kept-release.ts';
 import { appView } from './cluster/requests.ts';
 import type { Session } from './session.ts';
@@ -19,11 +20,15 @@ import { hintAtData } from './start/start.ts';
 
 /** Without `to`, the cluster chooses the release. Returns the exit code. */
 export async function rollBack(session: Session, to: number | undefined, withSecrets = false): Promise<number> {
-  const { plan, question } = await checkRollback(session, { to, withSecrets });
+  const { plan, question, consent } = await checkRollback(session, { to, withSecrets });
   await requireConsent(session, question);
   // The checks have judged this release, and not the one that a later deployment makes the previous one.
   const target = plan?.to ?? to;
-  const code = await startRollback(session, plan, { ...(target !== undefined && { to: target }), withSecrets });
+  const code = await startRollback(session, plan, {
+    ...(target !== undefined && { to: target }),
+    withSecrets,
+    ...consent,
+  });
   if (code === exits.fine) await hintAtData(session.cluster, session.app, session.report);
   return code;
 }
@@ -36,14 +41,14 @@ export async function rollBackWithData(
 ): Promise<number> {
   const { app, cluster, report } = session;
   const wish = { to: release, withData: true, withSecrets };
-  const { plan } = await checkRollback(session, wish);
+  const { plan, consent } = await checkRollback(session, wish);
   report.print({ kind: 'data', app, release, atMs, volumes }, [
     `The files of ${volumes.map((name) => `${app}/${name}`).join(', ')} return to ${timeText(atMs)} (${agoText(atMs, Date.now())}), when r${release} was replaced.`,
     'Their processes stop for a moment. The present files are kept as a snapshot for a week.',
   ]);
   for (const line of endedRunsLines(await appView(cluster, app), volumes)) report.warn(line);
   await requireConsent(session, 'Roll back with the data?');
-  return startRollback(session, plan, { ...wish, token: randomUUID() });
+  return startRollback(session, plan, { ...wish, ...consent, token: randomUUID() });
 }
 
 /** A rollback is urgent, so a release that is unreadable or damaged only limits its checks. */
@@ -59,7 +64,9 @@ async function checkRollback(
     keptPlanOf(session.cluster, session.app, wish),
   ]);
   const ofRelease = plan
-    ? await candidateFindings({ ...intent, kept: plan.to, old, release: plan.release, keptPlan: plan }).catch(() => [])
+    ? await candidateFindings({ ...intent, kept: plan.to, old, release: plan.release, keptPlan: plan }).catch(() =>
+        findings('doubt', 'release-outdated', plan.doubts),
+      )
     : [];
   return { ...decide(session, [...found, ...ofRelease], { question: 'Roll back anyway?' }), plan };
 }

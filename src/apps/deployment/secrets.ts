@@ -49,7 +49,7 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
   if (refusal !== null) throw new UsageError(refusal);
   const kept = view.release ?? 0;
   const origin = `r${kept} with ${release.note}`;
-  const { over } = await checkRelease({
+  const { over, consent } = await checkRelease({
     kind: 'secrets',
     session,
     view,
@@ -72,7 +72,7 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
   const action = { action: 'switch', release: packed.id, from: kept } as const;
   const started = switches
     ? rollOut({ client: cluster, app, action, report, wait: session.options.wait })
-    : start(session, release, packed.id, { over });
+    : start(session, release, packed.id, { ...consent, over });
   const code = await started.catch(async (error: Error) => {
     if (error instanceof AgentUnreachable) leftStored(error);
     await restore(session, changes, known).catch(() => leftStored(error));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { scaled } from '../../base/time-scale.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { specOf } from '../model/state.ts';
-import { dataFolders, isScratchFolder } from '../storage/model/written.ts';
+import { dataFolders, isOfOneRun, isScratchFolder } from '../storage/model/written.ts';
 import { listWritten } from '../storage/written-files.ts';
 import type { LocalInstance } from './containers.ts';
 import type { InstanceFacts } from './facts.ts';
@@ -58,13 +58,13 @@ class Search {
   /** The watches begin first, so that no write falls between them and the search. */
   async #search(): Promise<void> {
     [this.#timer, this.#searchedMs] = [undefined, performance.now()];
-    const [watched, isComplete] = [this.#folders, this.#watch()];
-    const { files, folders, isBlank } = await listWritten(this.#upper);
-    this.#folders = folders.filter((path) => !isScratchFolder(path));
-    if (!isComplete || this.#folders.some((path) => !watched.includes(path))) this.#plan();
-    const isCertain = isBlank && this.#timer === undefined;
-    if (folders.length > 0)
-      this.#report(dataFolders(files, this.#mounts).length > 0 ? 'data' : isCertain ? 'nothing' : 'files');
+    const [watched, isWatched] = [this.#folders, this.#watch()];
+    const { files, folders, isBlank, isComplete } = await listWritten(this.#upper);
+    // The first file counts anywhere. After that, only data does.
+    this.#folders = folders.filter((path) => !(isBlank ? isOfOneRun : isScratchFolder)(path));
+    if (!isWatched || !isComplete || this.#folders.some((path) => !watched.includes(path))) this.#plan();
+    if (dataFolders(files, this.#mounts).length > 0) this.#report('data');
+    else if (isComplete && folders.length > 0) this.#report(isBlank && this.#timer === undefined ? 'nothing' : 'files');
   }
 
   #report(content: InstanceFacts['written']): void {

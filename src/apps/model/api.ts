@@ -616,8 +616,6 @@ export interface KeptPlan {
   readonly release: Release;
   /** The parts that it has from the present. With any, it gets a new number. */
   readonly changes: readonly string[];
-  /** The names of those that it keeps. */
-  readonly databases: readonly string[];
   /** Each needs the user's consent. */
   readonly doubts: readonly string[];
 }

@@ -61,6 +61,8 @@ export interface Release {
   readonly static: Readonly<Record<string, string>>;
   /** The keys of `static` whose source or private files the user has agreed to publish. Routers withhold those of others. */
   readonly confirmedFolders?: readonly string[];
+  /** The hashes of the doubts about its build that the user has accepted. The next release does not ask about them. */
+  readonly acceptedDoubts?: readonly string[];
   /** Version 0.5.0 has stored this after a mere warning. It has no effect. */
   readonly publicFolders?: readonly string[];
   readonly limits: { readonly bodyBytes: number; readonly timeMs: number };

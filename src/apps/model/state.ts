@@ -361,7 +361,7 @@ export interface OneOffState {
   readonly since?: number;
 }
 
-/** What an instance has written outside its volumes: only scratch files, other files, or what looks like data. */
+/** What an instance has written outside its volumes: nothing that a successor needs, other files, or what looks like data. */
 export type WrittenContent = 'nothing' | 'files' | 'data';
 
 /** The files of an instance that has ended. */

@@ -13,7 +13,7 @@ const maxTextBytes = 256 * 1024;
 
 /** The release is sent only if the user accepts each doubt, so it can state their consent. */
 export async function confirmedFoldersOf(
-  { project: { starter, manifest }, warn, doubt = warn, unpublished }: BuildContext,
+  { project: { starter, manifest }, warn, doubt, unpublished }: BuildContext,
   tree: Tree,
   folders: Release['static'],
 ): Promise<Pick<Release, 'confirmedFolders'>> {
@@ -34,9 +34,10 @@ export async function confirmedFoldersOf(
     const itemAt = (each: string) => tree.find(posix.join(folder, each));
     const added = (await unpublished?.(path, folder, found, itemAt, editableAmong(files, found))) ?? found;
     if (added.length > 0)
-      doubt(
+      (doubt ?? warn)(
         `static.${path} publishes source or private files: ${someOf(added)}. ` +
           'If visitors must not read them, move them out of that folder.',
+        true,
       );
     confirmedFolders.push(path);
   }

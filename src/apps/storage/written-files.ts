@@ -1,7 +1,7 @@
 // Reads the files that an instance has written outside its volumes.
 import { statSync } from 'node:fs';
 import { pipeline, Readable, type Writable } from 'node:stream';
-import { isScratch, type WrittenFile } from './model/written.ts';
+import { isOfOneRun, type WrittenFile } from './model/written.ts';
 import { outputOf, start } from './pool/programs.ts';
 
 /** Commands wait for the answer, so a large folder is read only in part. */
@@ -12,7 +12,7 @@ const manyFiles = String.raw`.*/upper/\(.*/\)?\(node_modules\|site-packages\|ven
 const entryFormat = '%y %b %T@ %s /%P\\0';
 
 interface Entry extends WrittenFile {
-  /** As find(1) prints it. */
+  /** As find(1) prints it, or `?` for a folder that it has skipped. */
   readonly type: string;
   readonly blocks: number;
   /** It is older than the folder of the instance. */
@@ -37,28 +37,31 @@ export interface Listing {
   readonly files: readonly WrittenFile[];
   /** In the container. */
   readonly folders: readonly string[];
-  /** A new instance would lack nothing but scratch files. */
+  /** A new instance would lack nothing that it needs. */
   readonly isBlank: boolean;
+  /** The search has reached no limit. */
+  readonly isComplete: boolean;
 }
 
 /** `upper` has the files as the container sees them. */
 export async function listWritten(upper: string): Promise<Listing> {
-  const { child } = start(['find', upper, '-xdev', '-regex', manyFiles, '-prune', '-o', '-printf', entryFormat]);
+  const skip = ['-regex', manyFiles, '!', '-empty', '-prune', '-printf', entryFormat.replace('%y', '?')];
+  const { child } = start(['find', upper, '-xdev', ...skip, '-o', '-printf', entryFormat]);
   const timer = setTimeout(() => child.kill(), listMs);
   const [files, folders]: [WrittenFile[], string[]] = [[], []];
   let [listed, isBlank] = [0, true];
   for await (const { type, path, bytes, blocks, isOld } of entriesOf(child.stdout as Readable, upper, 'utf8')) {
     if (type === 'd') folders.push(path);
-    else if (!isScratch(path) && !(isOld && type === 'f')) isBlank = false;
+    else isBlank &&= isOfOneRun(path);
     // A file of the image that has only a new owner or mode keeps its time, and takes at most a block for its marks.
     if (type === 'f' && blocks > 0 && !(isOld && blocks <= 8)) files.push({ path, bytes });
     listed += path.length;
     if (listed > mostListedBytes) break;
   }
   clearTimeout(timer);
-  isBlank &&= !child.killed && listed <= mostListedBytes;
+  const isComplete = !child.killed && listed <= mostListedBytes;
   child.kill();
-  return { files, folders, isBlank };
+  return { files, folders, isBlank: isBlank && isComplete, isComplete };
 }
 
 /** A tar stream of a folder that no container uses. It lacks the marks for deleted files and for changed owners. */

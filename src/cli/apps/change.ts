@@ -40,13 +40,16 @@ export async function scale(
   const numbers = new Map([...counts].map(([name, count]) => [name, countAfter(processNamed(before, name), count)]));
   const shrinks = before.processes.some(({ name, wanted }) => wanted > (numbers.get(name) ?? wanted));
   const lost = shrinks ? lostByShrinking(before, (await writtenOf(session.cluster, app)).instances, numbers) : [];
-  await confirmDiscard(app, lost, { action: 'If that instance ends, the change', question: 'Scale anyway?', yes });
+  const consent = await confirmDiscard(app, lost, {
+    action: 'If that instance ends, the change',
+    question: 'Scale anyway?',
+    yes,
+  });
   const names: string[] = [];
   let revision = 0;
   for (const [name, instances] of counts) {
     try {
-      const send = () =>
-        sendAction(session.cluster, app, { action: 'scale', process: name, instances, discardFiles: true });
+      const send = () => sendAction(session.cluster, app, { action: 'scale', process: name, instances, ...consent });
       ({ revision } = await (name === [...counts.keys()].at(-1) ? send() : inSteps(partlyDoneText, send)));
       names.push(name);
     } catch (error) {
@@ -82,7 +85,7 @@ export async function restart(
     throw new Error([`${app} has no ${kept.length > 0 ? 'other ' : ''}processes`, ...kept].join('\n'));
   tell(...kept);
   const old = processes.flatMap(({ instances }) => instances);
-  await confirmRestart(
+  const consent = await confirmRestart(
     session.cluster,
     app,
     (each) => processes.some(({ name }) => name === each.process) && (fresh || !each.isKept),
@@ -91,7 +94,7 @@ export async function restart(
   const { revision } = await sendAction(session.cluster, app, {
     action: 'restart',
     ...(name === undefined ? {} : { process: name }),
-    ...(fresh && { fresh, discardFiles: true }),
+    ...(fresh && { fresh, ...consent }),
   });
   const isOld = isAmong(old);
   return settle(session, { app, revision, names: processes.map((each) => each.name), deadline, isOld });
@@ -131,9 +134,9 @@ export async function remove(
   if (volumes && !yes)
     await confirmLoss(removalLoss(app, await listedVolumes(cluster, app), before), 'Delete the data?');
   const lost = before === null ? [] : (await writtenOf(cluster, app)).instances;
-  await confirmDiscard(app, lost, { action: 'The removal', question: 'Remove anyway?', yes });
+  const consent = await confirmDiscard(app, lost, { action: 'The removal', question: 'Remove anyway?', yes });
   const state = await knownState(cluster);
-  await sendAction(cluster, app, { action: 'remove', volumes, discardFiles: true });
+  await sendAction(cluster, app, { action: 'remove', volumes, ...consent });
   const look = (): Promise<AppView | null> => appView(cluster, app);
   // A removed app reappears while its volumes are deleted.
   if (before === null && volumes) await poll(clockOf(cluster), 3_000, look, (view) => view !== null);

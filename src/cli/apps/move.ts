@@ -1,6 +1,7 @@
 import { overviewOf } from '../../agent/overview/client.ts';
 import { followMove } from '../../apps/deployment/cluster/follow-move.ts';
 import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
+import { writtenOf } from '../../apps/deployment/cluster/written.ts';
 import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
 import { continuingText, moveText, runsText, type StartedMove } from '../../apps/model/move-view.ts';
 import { mayRun } from '../../apps/model/sighting.ts';
@@ -16,6 +17,7 @@ import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
 import { confirmLoss, moveLoss } from './data-loss.ts';
 import { awayHostOf, holdingsOf, knownState, lostAmong, waysLines } from './lost-volumes.ts';
+import { confirmDiscard } from './restart-losses.ts';
 
 export interface MoveOptions extends WaitOptions {
   readonly force: boolean;
@@ -55,6 +57,10 @@ export async function move(
     const loss = moveLoss(app, volumes, { host, force, empty, useCopy });
     if (loss.length > 0) await confirmLoss([...loss, ...(await ways())], 'Move anyway?');
   }
+  const staying = (await writtenOf(cluster, app)).instances.filter(
+    (each) => each.folders.length > 0 && each.host !== host && movers.some(({ name }) => name === each.process),
+  );
+  await confirmDiscard(app, staying, { action: 'The move', question: 'Move anyway?', yes });
   // After the question, because the operator may have copied files meanwhile.
   if (!(await survey(session, app))) {
     if (data !== undefined) throw new Error('the leader has a version without this option; upgrade it first');

@@ -20,7 +20,13 @@ export interface Fault {
 }
 
 /** The work on the hosts causes these itself, or they say nothing about its success. */
-const ignoredKinds = ['version-difference', 'keys-changing', 'job-failing', 'private-files-served'] as const;
+const ignoredKinds = [
+  'version-difference',
+  'keys-changing',
+  'job-failing',
+  'private-files-served',
+  'data-split',
+] as const;
 
 /** This alert rule fires for minutes after the planned stop of an app. */
 export const requestErrors = 'app-errors';

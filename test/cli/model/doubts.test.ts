@@ -25,6 +25,9 @@ it.each([
   expect(await exits(1, 'deploy', { cwd })).toContain(text);
   expect(model.state.apps.shop).toBeUndefined();
   await exits(0, 'deploy --yes', { cwd });
+  // An empty variable has a spelling that confirms it.
+  folder('shop', { 'robots.txt': '' });
+  if (!text.includes('is empty')) expect(await exits(0, 'deploy', { cwd })).toContain(text);
 });
 
 it('a domain loses https only with consent', async () => {

@@ -103,3 +103,15 @@ it('refuses a release if another one has come between its check and its start', 
   cluster.close();
   expect((await app('site')).release).toBe(2);
 });
+
+it('accepts the shallow clone of a fix for a commit that was rolled back', async () => {
+  const { commit, shallow, exits, cwd } = await repository();
+  for (const [seconds, name] of ['good', 'bad'].entries()) {
+    commit(name, seconds);
+    await exits(0, 'deploy', { cwd });
+  }
+  await exits(0, 'secrets set site KEY', { input: 'new' });
+  await exits(0, 'rollback site');
+  commit('fix', 2);
+  await exits(0, 'deploy', shallow('fix'));
+});

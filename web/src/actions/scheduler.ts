@@ -1,5 +1,4 @@
 import type { ActionAnswer, AppAction, HostsAction } from '../../../src/apps/model/api.ts';
-import { checkedDiscards } from '../../../src/apps/storage/model/written-text.ts';
 import { Unconfirmed } from './action.ts';
 import { get, patienceMs, post, sleep } from './requests.ts';
 
@@ -14,7 +13,7 @@ export async function sendAction(role: string, action: AppAction | HostsAction):
   const { name: by } = await get<{ readonly name: string }>('/v1/session');
   for (const endMs = performance.now() + patienceMs; ; await sleep(300)) {
     const answer = await post<ActionAnswer | null>('/v1/wait_action?deadline=15', {
-      button: { role, by, ...action, ...checkedDiscards(action) },
+      button: { role, by, ...action },
     });
     if (typeof answer !== 'object' || answer === null)
       throw new Unconfirmed('The scheduler has taken the request, but has not answered it.');

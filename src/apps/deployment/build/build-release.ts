@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { hashJson } from '../../../base/canonical-json.ts';
 import type { Signers } from '../../../sync/push/signer.ts';
 import { orSameConversion } from '../../databases/convert.ts';
 import type { SecretsView } from '../../model/api.ts';
@@ -78,12 +79,19 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
   const refusal = ofSecrets ?? lackingValues(app, project);
   if (!isPlan) requireSecrets(session, refusal);
 
-  const doubts = new Set(project.starter?.doubts);
+  const [doubts, accepted] = [new Set<string>(), new Set<string>()];
+  const doubt = (text: string, isNew = false): void => {
+    const [advice, hash] = [adviceInStage(text, stageOf(app)?.stage), hashJson(text).slice(0, 16)];
+    if (!isNew) accepted.add(hash);
+    if (!isNew && hosts.serving?.acceptedDoubts?.includes(hash)) report.warn(advice);
+    else doubts.add(advice);
+  };
+  for (const text of project.starter?.doubts ?? []) doubt(text);
   const context: BuildContext = {
     ...{ project, cache: new BuildCache(process.env), ...hosts, force, pull: pull === true },
     tell: (text) => report.progress('build', text),
     warn: (text) => report.warn(adviceInStage(text, stageOf(app)?.stage)),
-    doubt: (text) => void doubts.add(adviceInStage(text, stageOf(app)?.stage)),
+    doubt,
     remark: (text) => report.output(text),
     unpublished: unpublishedIn(session, hosts.serving),
     secretNames: Object.keys(sealed),
@@ -109,6 +117,7 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
     ...lastCommit(project.folder),
     secrets: sealed,
     ...(needed.length > 0 && { neededSecrets: needed }),
+    ...(accepted.size > 0 && { acceptedDoubts: [...accepted].sort() }),
   };
   const release = withSourceEnv(marked(session, made, project, built, hosts.serving), wish.compose?.env, hosts.serving);
   return {

@@ -10,6 +10,8 @@ export interface CheckVerdict {
   readonly refusal: string | null;
   /** For `requireConsent`. */
   readonly question: string | null;
+  /** For the action, once the question is answered. Without it, the scheduler protects data that no check has seen. */
+  readonly consent: { readonly discardFiles?: true };
 }
 
 /** Reports the findings. If one of them stops the command, it is the `cause` of the thrown error. */
@@ -31,7 +33,12 @@ export function decide(
   const doubt = found.find(
     ({ severity, isBeyondRelease }) => severity === 'doubt' && (isBeyondRelease || !isUnchanged),
   );
-  return { refusal, question: doubt === undefined || refusal !== null ? null : (doubt.question ?? question) };
+  const mayDiscard = options.yes || found.some(({ code }) => code === 'files-discarded');
+  return {
+    refusal,
+    consent: mayDiscard ? { discardFiles: true } : {},
+    question: doubt === undefined || refusal !== null ? null : (doubt.question ?? question),
+  };
 }
 
 /** Call it before anything changes. A plan changes nothing, so it fails only if it is strict. */

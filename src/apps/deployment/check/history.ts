@@ -43,11 +43,14 @@ function doubtOf({ view, release: { commit }, build, wishes = {} }: Candidate, o
 /** Whether the commit is known not to follow the release. A shallow clone that is several commits ahead proves nothing. */
 function precedes(commit: string, own: Lineage, other: ReleaseView, earlier: readonly ReleaseView[]): boolean {
   const ancestors = own.ancestors.split(' ');
-  if (ancestors.includes(abbreviated(other.commit ?? ''))) return false;
-  const before = new Set([
-    ...(other.lineage?.ancestors.split(' ') ?? []),
-    ...earlier.map((each) => abbreviated(each.commit ?? '')),
-  ]);
+  const served = abbreviated(other.commit ?? '');
+  // After a rollback, an earlier release can have a later commit.
+  const isLater = ({ lineage }: ReleaseView): boolean => lineage?.ancestors.split(' ').includes(served) === true;
+  const commitsOf = (all: readonly ReleaseView[]): readonly string[] =>
+    all.map((each) => abbreviated(each.commit ?? ''));
+  const following = [served, ...commitsOf(earlier.filter(isLater))];
+  if (following.some((each) => each === abbreviated(commit) || ancestors.includes(each))) return false;
+  const before = new Set([...(other.lineage?.ancestors.split(' ') ?? []), ...commitsOf(earlier)]);
   before.delete('');
   return (
     before.has(abbreviated(commit)) || ancestors.every((each) => before.has(each)) || own.at < (other.lineage?.at ?? 0)

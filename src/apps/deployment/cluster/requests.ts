@@ -23,7 +23,6 @@ import type {
 import { oneSiteText, removedSiteText } from '../../model/app-sites.ts';
 import type { PlacedImages } from '../../model/missing-images.ts';
 import { elsewhereText } from '../../model/standby-view.ts';
-import { checkedDiscards } from '../../storage/model/written-text.ts';
 import type { OverviewSubset } from './overview.ts';
 
 export type Reader = Pick<Cluster, 'get' | 'clock'>;
@@ -118,7 +117,7 @@ async function answerTo(
   patienceMs: number,
 ): Promise<ActionResult> {
   const clock = clockOf(cluster);
-  const body = { button: { role, by: cluster.user, ...action, ...checkedDiscards(action) } };
+  const body = { button: { role, by: cluster.user, ...action } };
   const endMs = clock.nowMs() + patienceMs;
   // The last answer does not tell that failing rounds have used the time up.
   let failure = '';

@@ -84,3 +84,18 @@ export async function possibleLosses(
   const { instances } = await writtenOf(cluster, app);
   return lossWarnings(app, instances, `If it changes that process, ${action}`);
 }
+
+/** The warnings for an action that replaces the instances of these processes. */
+export async function lossesOf(
+  cluster: Pick<Cluster, 'get'>,
+  app: string,
+  processes: readonly string[],
+  action: string,
+): Promise<readonly string[]> {
+  const { instances } = processes.length === 0 ? { instances: [] } : await writtenOf(cluster, app);
+  return lossWarnings(
+    app,
+    instances.filter(({ process }) => processes.includes(process)),
+    action,
+  );
+}

@@ -37,6 +37,7 @@ export async function deployDatabases(checked: Checked): Promise<Checked | numbe
   return observerOf(cluster).inSteps(interrupted, async () => {
     const code = await start({ ...session, options: { ...options, wait: true } }, own, packed.id, {
       skipsTasks: true,
+      ...checked.consent,
       over: checked.over,
     });
     if (code !== exits.fine) return code;

@@ -6,6 +6,7 @@ import type { StageWishes } from '../../model/stages.ts';
 import type { StandbyWish } from '../../model/standby.ts';
 import type { VolumesView } from '../../storage/model/view.ts';
 import { volumesPath } from '../../storage/model/view.ts';
+import type { CheckVerdict } from '../check/decide.ts';
 import { appView, fetchedOrNull } from '../cluster/requests.ts';
 import type { Report } from '../report.ts';
 import type { Session } from '../session.ts';
@@ -18,7 +19,8 @@ export async function start(
   release: string | number,
   more: HistoryClaim &
     Pick<StageWishes, 'data'> &
-    StandbyWish & { readonly skipsTasks?: true; readonly over: readonly string[] },
+    StandbyWish &
+    CheckVerdict['consent'] & { readonly skipsTasks?: true; readonly over: readonly string[] },
 ): Promise<number> {
   const limits = Object.values(processes).map(
     ({ update, stopWithinMs = 0 }) => update.readyWithinMs + update.watchMs + update.drainMs + stopWithinMs,

@@ -5,6 +5,7 @@ local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local sizes = require 'stellwerk/apps/sizes'
 local time = require 'stellwerk/apps/time'
+local written = require 'stellwerk/apps/written'
 local autoscale = {}
 
 --- The mean may exceed the target by this factor. The load of the last seconds must exceed it by `surge`, and a rate
@@ -180,7 +181,8 @@ local function follow_load(round, app, name, range, size)
   end
   local count, cause = grown(range, size, demands)
   if not count then count, cause = shrunk(round, range, size, demands) end
-  if not count or not cause then return end
+  if count and count < size.count then count = math.min(size.count, math.max(count, written.count_with_data(app, name))) end
+  if not count or not cause or count == size.count then return end
   if count > size.count then size.grown = round.now end
   -- The instances that it lacks for want of room do not stop.
   if count < (size.limit or math.huge) or count > size.count then

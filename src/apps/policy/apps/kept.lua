@@ -16,6 +16,19 @@ function kept.substitute_of(app, number, button)
   return release and type(id) == 'string' and id ~= release.id and id or nil
 end
 
+--- Whether the release has other secrets than `held`, or other values from env files in a process that both have.
+---@param spec Release
+---@param held Release
+---@return boolean
+local function revives(spec, held)
+  local function sealed_in(process) return json.encode { process.sealed or false, process.sealedWords or false, process.secretFiles or false } end
+  for name, process in pairs(spec.processes) do
+    local has_values = process.sealed or process.sealedWords or process.secretFiles
+    if has_values and held.processes[name] and sealed_in(process) ~= sealed_in(held.processes[name]) then return true end
+  end
+  return json.encode(spec.secrets) ~= json.encode(held.secrets)
+end
+
 --- Without the agent, as in an automatic rollback, a release runs only if it takes nothing back.
 ---@param app AppState
 ---@param number integer
@@ -26,7 +39,7 @@ function kept.refusal(app, number, spec, button)
   ---@type Release?
   local held = releases.held(app)
   if button.substitute or not held then return nil end
-  local what = json.encode(spec.secrets) ~= json.encode(held.secrets) and 'secrets' or restrictions.differ(spec.router, held.router) and 'restrictions'
+  local what = revives(spec, held) and 'secrets' or restrictions.differ(spec.router, held.router) and 'restrictions'
   return what and { error = ('r%d does not have the present %s.'):format(number, what) } or nil
 end
 

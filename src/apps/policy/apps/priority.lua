@@ -6,6 +6,7 @@ local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local sizes = require 'stellwerk/apps/sizes'
+local written = require 'stellwerk/apps/written'
 local priority = {}
 
 --- Beyond the time in which its instances stop, a process leaves their room to the other one for this long.
@@ -93,6 +94,7 @@ local function evictions(claim, donors, host)
     local spare, spare_ready = donor.spare, donor.spare_ready
     for _, instance in ipairs(donor.staying) do
       local may_stop = instance.host == host.name and not instance.leaving and spare > 0 and (not instance.ready or spare_ready > 0)
+        and not written.has_data(instance)
       local room = may_stop and not is_watched(donor.app, instance) and instances.room(donor.app, instance)
       if room and room.memory > 0 and (host.free_memory < claim.demand.memory or room.cpu > 0) and not fits() then
         found[#found + 1], spare, spare_ready = { donor = donor, instance = instance }, spare - 1, spare_ready - (instance.ready and 1 or 0)

@@ -69,13 +69,13 @@ end
 ---@param options RouterOptions?
 ---@return RouterOptions?
 function restrictions.in_force(app, options)
-  local update = releases.update(app)
-  if not update then return options end
+  local update, serving = releases.update(app), releases.spec(app, app.release)
   ---@type table<integer, true>
-  local numbers = { [update.release] = true }
-  -- The instances of a superseded update answer until their doors have closed.
+  local numbers = update and { [update.release] = true } or {}
+  -- The instances of a failed or superseded update answer until their doors have closed.
   for _, instance in pairs(app.instances) do
-    if instance.leaving and instance.ready and not instance.kind and instance.release > (app.release or 0) then numbers[instance.release] = true end
+    local is_later = instance.ready and not instance.kind and instance.release > (app.release or 0)
+    if is_later and not (serving and releases.alike(releases.spec(app, instance.release), serving, instance.process)) then numbers[instance.release] = true end
   end
   for _, number in ipairs(func.keys(numbers)) do options = of_both(options, releases.spec(app, number).router) end
   return options

@@ -142,6 +142,7 @@ local release = record {
   redirects = list(domain),
   static = map(path, path),
   confirmedFolders = optional(list(path)),
+  acceptedDoubts = optional(list(text '^%x+$')),
   publicFolders = optional(list(path)),
   limits = record { bodyBytes = number(0, 1 << 50), timeMs = duration },
   tls = name,

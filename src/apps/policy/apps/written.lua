@@ -127,15 +127,17 @@ function written.inherit(round, app, name)
   return { id = ('%.0f'):format(round.now), run = 0, from = from, written = files.written }
 end
 
---- The instance of the process whose files are most worth keeping.
+--- Among the instances of the process that lack the volume, the one whose files are most worth keeping.
 ---@param app AppState
 ---@param process string
+---@param volume string
 ---@return string?
-local function best_source(app, process)
+local function best_source(app, process, volume)
   local best
   for _, name in ipairs(func.keys(app.instances)) do
     local instance = app.instances[name]
     local is_fit = instance.process == process and instance.files and instance.was_ready and not (instance.leaving or instance.lost)
+      and not volumes.shared({ volumes = { volume } }, releases.spec(app, instance.release).processes[process])[1]
     if is_fit and (not best or written.has_data(instance) and not written.has_data(app.instances[best])) then best = name end
   end
   return best
@@ -155,7 +157,7 @@ function written.sources(app, spec)
       local is_new = not used[volume] and (not app.volumes[volume] or (app.identities[volume] or {}).first_files)
       local before = assert(old).processes[name]
       -- Another process could start first, and mount it at another path.
-      found[volume] = is_new and not users[volume] and before and fits_same_hosts(before, process) and best_source(app, name) or nil
+      found[volume] = is_new and not users[volume] and before and fits_same_hosts(before, process) and best_source(app, name, volume) or nil
       users[volume] = true
     end
   end
@@ -217,13 +219,22 @@ local function is_succeeded(app, spec, instance)
   return instance.files ~= nil and not instance.lost and written.passes(releases.spec(app, instance.release), spec, instance.process)
 end
 
+--- The instances of a stopped app count too, because they return at its start.
+---@param app AppState
+---@param process string
+---@return integer
+function written.count_with_data(app, process)
+  local all = func.values(app.halt and app.parked or app.instances)
+  return #func.filter(all, function(each) return each.process == process and written.has_data(each) end)
+end
+
 --- Whether more instances of the process have data than the number that remains. The others end first.
 ---@param app AppState
 ---@param process string
 ---@param count integer
 ---@return boolean
 local function exceeds(app, process, count)
-  return #func.filter(func.values(app.instances), function(each) return each.process == process and written.has_data(each) end) > count
+  return written.count_with_data(app, process) > count
 end
 
 --- Whether the release ends the instance, and gives its files neither to a successor nor to a volume.
@@ -272,7 +283,8 @@ function written.refusal(app, button, is_ended)
       if written.has_data(instance) and is_ended(instance, name) then found[('%s.%d on %s'):format(instance.process, instance.index, instance.host)] = true end
     end
   end
-  local text = 'This would discard what looks like data outside the volumes of %s. See stellwerk status %s. To consent, add "discardFiles": true to the button.'
+  local text = 'This would discard what looks like data outside the volumes of %s. See stellwerk status %s.\n'
+    .. 'To consent, repeat the command with --yes, or add "discardFiles": true to the action.'
   return next(found) and { error = text:format(table.concat(func.keys(found), ', '), app.name) } or nil
 end
 
@@ -282,6 +294,13 @@ end
 ---@param spec Release
 ---@return Answer?
 function written.release_refusal(app, button, spec)
+  local update = releases.update(app)
+  for volume, identity in pairs(update and button.action == 'deploy' and spec ~= releases.spec(app, update.release) and app.identities or {}) do
+    -- The former instances would return meanwhile, and the data would then be in two places.
+    if identity.first_files and identity.first_files.update == update.id then
+      return { error = ('r%d is moving files into the volume "%s". Deploy again when it has ended.'):format(update.release, volume), retry = true }
+    end
+  end
   return written.refusal(app, button, function(instance, name) return app.instances[name] == instance and is_discarded_by(app, spec, name) end)
 end
 

@@ -1275,6 +1275,8 @@
 ---@field static table<string, string>
 --- The keys of `static` whose source or private files the user has agreed to publish. Routers withhold those of others.
 ---@field confirmedFolders? string[]
+--- The hashes of the doubts about its build that the user has accepted. The next release does not ask about them.
+---@field acceptedDoubts? string[]
 --- Version 0.5.0 has stored this after a mere warning. It has no effect.
 ---@field publicFolders? string[]
 ---@field limits Release.limits
@@ -1953,5 +1955,5 @@
 --- Commits wait until another host has that log. With `strict`, also while there is no such host.
 ---@field durability? 'strict'|'synchronous'
 
---- What an instance has written outside its volumes: only scratch files, other files, or what looks like data.
+--- What an instance has written outside its volumes: nothing that a successor needs, other files, or what looks like data.
 ---@alias WrittenContent 'data'|'files'|'nothing'

@@ -64,8 +64,11 @@ export interface BuildContext {
   tell(text: string): void;
   /** Takes a complete sentence. */
   warn(text: string): void;
-  /** Like `warn`, for a leak or a wrong result, which needs the user's consent. Absent: the result is not deployed. */
-  doubt?(text: string): void;
+  /**
+   * Like `warn`, for a leak or a wrong result, which needs the user's consent. That lasts while the text stays the same,
+   * unless `isNew`. Absent: the result is not deployed.
+   */
+  doubt?(text: string, isNew?: boolean): void;
 }
 
 export type Ids = readonly [uid: number, gid: number];

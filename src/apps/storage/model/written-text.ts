@@ -8,8 +8,3 @@ export function writtenText({ name, host, folders }: WrittenData): string {
   );
   return `${name} on ${host} has written what looks like data outside its volumes${parts.length === 0 ? '' : `: ${parts.join(', ')}`}`;
 }
-
-/** Commands and pages list the data that a release discards, and ask, before they send its action. */
-export function checkedDiscards({ action }: { readonly action: string }): { readonly discardFiles?: true } {
-  return action === 'deploy' || action === 'rollback' ? { discardFiles: true } : {};
-}

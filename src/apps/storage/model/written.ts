@@ -59,6 +59,8 @@ const scratchPlace =
 const scratchFolder =
   /^(?:\.?(?:tmp|temp|caches?|logs?|pids|sessions|run)|__pycache__|node_modules|(?:site|dist)-packages|gems|vendor|framework|\.(?:next|npm|venv|m2|gradle|pki|gnupg))$/i;
 const scratchFile = /\.(?:pid|lock|log|sock|pyc|tmp)$/;
+const ofOneRun =
+  /^\/(?:dev|run|var\/(?:run|lock|cache)|tmp\/(?:hsperfdata_\w+|(?:node|v8)-compile-cache[\w-]*))(?:\/|$)|\/(?:__pycache__|\.cache|\.npm)(?:\/|$)|\.(?:pid|sock|pyc)$|^\/etc\/(?:hosts|hostname|resolv\.conf)$/;
 /** LevelDB and RocksDB have their last writes in such a file. */
 const writeAheadLog = /^0\d{5,}\.log$/;
 /** Programs may keep data beside their code. Captures the folders below the place of the code. */
@@ -75,10 +77,9 @@ export function isScratchFolder(path: string): boolean {
   return scratchPlace.test(`${path}/`) || path.split('/').some((name) => scratchFolder.test(name));
 }
 
-/** Whether the program can do without the file, or creates it again. */
-export function isScratch(path: string): boolean {
-  const file = posix.basename(path);
-  return isScratchFolder(posix.dirname(path)) || (scratchFile.test(file) && !writeAheadLog.test(file));
+/** Whether a new instance does not miss the file or folder, because it belongs to one run or is only a cache. */
+export function isOfOneRun(path: string): boolean {
+  return ofOneRun.test(path);
 }
 
 /** The topmost folder above the file that looks like a place for data, or null. `mounts` have files of the project. */

@@ -3,6 +3,7 @@
 import { followOrder } from '../../../apps/deployment/cluster/orders.ts';
 import { ActionRefused, appView, Ignored, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
+import { lossesOf } from '../../../apps/deployment/cluster/written.ts';
 import type { VolumeOrder } from '../../../apps/storage/model/orders.ts';
 import { usersOf } from '../../../apps/storage/model/restore-effects.ts';
 import { keptMs, reasonText } from '../../../apps/storage/model/summary.ts';
@@ -54,6 +55,7 @@ export async function rename(session: Session, word: string, next: string, optio
   const to = next.startsWith(`${app}/`) ? next.slice(app.length + 1) : next;
   const before = await appView(cluster, app);
   const stops = usersOf(before, [name]);
+  warn(...(await lossesOf(cluster, app, stops, 'The rename')));
   if (stops.length > 0 && !options.yes)
     await confirm(`This stops ${stops.join(', ')} until you deploy a release with the name "${to}". Rename it?`);
   const answer = await sendAction(cluster, app, { action: 'rename-volume', volume: name, to });

@@ -3,6 +3,7 @@
 import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
 import { appView, requireActive, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
+import { lossesOf } from '../../../apps/deployment/cluster/written.ts';
 import { keptIds, type Moment, skewText, takenWith } from '../../../apps/storage/model/choose.ts';
 import { reaches } from '../../../apps/storage/model/log-view.ts';
 import { endedRunsLines, mayStillRunText, usersOf } from '../../../apps/storage/model/restore-effects.ts';
@@ -37,7 +38,7 @@ export interface Promotion {
 export async function announce(session: Session, app: string, names: readonly string[], yes: boolean): Promise<void> {
   const view = await appView(session.cluster, app);
   const stops = usersOf(view, names);
-  for (const line of endedRunsLines(view, names)) warn(line);
+  warn(...endedRunsLines(view, names), ...(await lossesOf(session.cluster, app, stops, 'The restore')));
   const away = awayHostOf(lostAmong((await knownState(session.cluster))?.apps[app], names));
   if (away === undefined) {
     const stop = stops.length === 0 ? '' : `This stops ${stops.join(', ')} for a moment. `;

@@ -17,6 +17,7 @@ const presentText = 'It gets the present secrets and restrictions of access.';
 /** With a `landmark`, the volumes return too. */
 export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark): Action {
   const [{ name }, { number }] = [app, release];
+  let discards = false;
   return {
     title: `Roll ${name} back to r${number}${landmark ? ' with its data' : ''}`,
     command: commandLine('rollback', name, `r${number}`, landmark !== undefined && '--with-data'),
@@ -25,6 +26,7 @@ export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark
         releaseLosses(name),
         warningsOf(app, { to: number, withData: landmark !== undefined }),
       ]);
+      discards = losses.length > 0;
       const effect = `The code of r${number} replaces the present release at once. ${presentText}`;
       if (landmark === undefined)
         return {
@@ -47,6 +49,7 @@ export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark
       const action = {
         action: 'rollback',
         to: number,
+        ...(discards && { discardFiles: true }),
         ...(landmark && { withData: true, token: randomToken() }),
       } as const;
       const result = await rollOut(progress, name, { ...action, careful: true }).catch(async (error: unknown) => {
@@ -68,6 +71,7 @@ export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark
 
 export function deploy(app: AppView, release: ReleaseView): Action {
   const [{ name }, { number, state }] = [app, release];
+  let discards = false;
   return {
     title: `Deploy r${number} of ${name}`,
     command: commandLine('deploy', name, '--release', `r${number}`),
@@ -77,6 +81,7 @@ export function deploy(app: AppView, release: ReleaseView): Action {
         warningsOf(app, { action: 'deploy', to: number }),
         check(app, number),
       ]);
+      discards = losses.length > 0;
       return {
         verb: 'Deploy',
         losses,
@@ -84,7 +89,8 @@ export function deploy(app: AppView, release: ReleaseView): Action {
         warnings: [...(state === 'failed' ? [`r${number} has failed before.`] : []), ...unused, ...warnings],
       };
     },
-    run: (progress) => rollOut(progress, name, { action: 'deploy', release: number }),
+    run: (progress) =>
+      rollOut(progress, name, { action: 'deploy', release: number, ...(discards && { discardFiles: true }) }),
   };
 }
 
