@@ -188,7 +188,7 @@ stages: {"*": {environ: {MODE: test}}}
       (await run('status')).output.includes('stellwerk db shell shop/cache'),
     );
     const repair = 'echo y | redis-check-aof --fix /data/appendonlydir/*.manifest && exit 7';
-    expect(await run('db shell cache', repair)).toMatchObject({
+    expect(await run('db shell cache --yes', repair)).toMatchObject({
       code: 7,
       stderr: expect.stringContaining('shop is stopped'),
     });

@@ -91,7 +91,8 @@ export function leaksIn(text: string, grant: Grant): readonly string[] {
     ...(mayAct(grant, 'shop') ? [] : [marks.value]),
     ...(mayReadOutput(grant, 'shop') ? [] : [marks.output, marks.secret]),
     ...(maySee(grant, 'shop') ? [] : ['shop']),
-  ].filter((mark) => text.includes(mark));
+    // The manifest of blog itself names the process that it reaches.
+  ].filter((mark) => text.replaceAll('"reaches":["shop/web"]', '').includes(mark));
 }
 
 export interface Outcome {

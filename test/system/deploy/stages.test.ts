@@ -151,7 +151,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     ensureText(at('shop/stellwerk.yaml'), `cluster: ssh://root@${cluster.entry.ip}\n${manifest}`);
     ensureText(at('shop/.env'), 'PASSWORD=correct-horse\nPAYMENT_KEY=sk_live_1\n');
     // A copy of the database has the password of the original.
-    ensureText(at('shop/stages.env'), 'PASSWORD=correct-horse\n');
+    ensureText(at('shop/stages.env'), 'PASSWORD=correct-horse\nPAYMENT_KEY=\n');
     ensureText(at('shop/Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
     writeVersion('v1');
     await succeed(cluster.run(['secret', 'shop', 'TOKEN'], { input: 'of-production' }));

@@ -51,7 +51,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
   function deploy(volumes: string, more = '') {
     const manifest = `memory: 32Mi\nvolumes: {${volumes}}\nupdate: {watch: 0s, drain: 0s}\n${more}`;
-    return cluster.run(['deploy'], { cwd: cluster.sample('shop', { manifest }) });
+    return cluster.run(['deploy', '--yes'], { cwd: cluster.sample('shop', { manifest }) });
   }
 
   const write = (text: string) =>
