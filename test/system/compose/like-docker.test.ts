@@ -80,12 +80,12 @@ it.skipIf(skipped(obstacle === null, 'Compose projects beside Docker', obstacle 
       },
       readProjects(import.meta.dirname),
     );
-    expect(await stellwerk({ name: 'written-files' }, 'status')).toMatch(
-      /A former web\.0 .* \/var\/lib\/board .*\n.*web-r1-0.*\/upper\n/,
+    expect(await stellwerk({ name: 'bound-folder' }, 'status')).toMatch(
+      /A former web\.0 .* \/srv\/www .*\n.*--fetch web-r1-0/,
     );
     expect(outputs.get('bound-folder')).toContain('/srv/www (1 file, 5 B)');
     const warned = [...outputs].filter(([, output]) => output.includes('This release discards it'));
-    expect(warned.map(([name]) => name).sort()).toEqual(['bound-folder', 'written-files']);
+    expect(warned.map(([name]) => name).sort()).toEqual(['bound-folder']);
   },
   1_200_000,
 );

@@ -10,6 +10,9 @@ written-files:
   write: mkdir -p /var/lib/board; echo web > /var/lib/board/note; rm /etc/group; on other 'echo other > /tmp/note'
   read: cat /var/lib/board/note; ls /etc/group; on other 'cat /tmp/note'
   edit: {.env: EDITION=2}
+  differs:
+    reason: The values of env files are secrets, and written files outlast a changed secret.
+    redeploy: "web\nls: /etc/group: No such file or directory\nother"
 
 unchanged:
   compose: |

@@ -362,6 +362,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     expect(Object.keys((await cluster.entry.get<SecretsView>('/v1/apps/shop/secrets')).secrets)).toEqual(['VERSION']);
     await openTab(page, 'Releases');
     await press(row('Releases', 'r2'), 'Roll back');
+    await inspect('refused-rollback');
     expect(await finish(page, 'failed')).toContain('only in its secrets, which a rollback keeps');
 
     const statusOf = async (app: string, sealed: string | null) =>

@@ -95,8 +95,6 @@ describe.skipIf(skipped(obstacle === null, 'deployment from source code', obstac
     write('pages', { 'stellwerk.yaml': `${quick}\nstatic: {/: /site}\n` });
     await output('pages', 'deploy', '--yes');
     write('pages', { 'stellwerk.yaml': quick });
-    await output('pages', 'deploy');
-    write('pages', { 'public/id_rsa': 'a new key' });
     expect(await run('pages', 'deploy')).toMatchObject({
       code: 1,
       output: expect.stringContaining('Nothing was sent'),
