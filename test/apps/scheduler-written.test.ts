@@ -4,6 +4,8 @@ import type { ReleaseProcess } from '../../src/apps/model/release.ts';
 import type { WrittenContent } from '../../src/apps/model/state.ts';
 import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { ModelCluster, processOf, releaseOf } from '../support/model-cluster.ts';
+import { DataCluster } from './data-model/cluster.ts';
+import { releaseFrom } from './data-model/sequence.ts';
 
 /** Releases of one image that differ in a variable, as after the change of a secret. */
 function release(id: string, instances: number, more: Partial<ReleaseProcess> = {}) {
@@ -135,4 +137,16 @@ it('the restrictions of a failed release last as long as its instances', async (
   await cluster.round();
   expect(instances().some(({ release, leaving }) => release === 2 && !leaving)).toBe(true);
   expect(JSON.stringify(cluster.parents[0]?.roles)).toContain('"allow":["10.0.0.1"]');
+});
+
+it('a plan doubts a release that shows the volumes of a removed app to more visitors', async () => {
+  const cluster = new DataCluster(1);
+  const open = releaseFrom({ web: ['data'] }, 'first');
+  await cluster.round(cluster.upload({ ...open, router: { allow: ['10.0.0.1'] } }));
+  await cluster.settle();
+  await cluster.round({ action: 'remove' });
+  await cluster.settle();
+  expect(await cluster.round({ action: 'plan', release: open })).toHaveProperty('doubts', [
+    expect.stringContaining('had allow before its removal'),
+  ]);
 });

@@ -327,6 +327,8 @@ const update = record<UpdateState>({
   unready: optional(table(number)),
   restricting: optional(mark),
   blank: optional(table(oneOf(true))),
+  may_discard: flag,
+  stranded: optional(text),
   saving: optional(record<At<UpdateState, 'saving'>>({ label: text, volumes: list(text), required: flag })),
   unsaved: optional(text),
   with_data: flag,
@@ -468,7 +470,7 @@ const volume = record<VolumeState>({
   ...formerHosts,
   gap: optional(forkRecord),
   first_files: optional(
-    record<At<VolumeState, 'first_files'>>({ process: text, id: text, image: text, update: number }),
+    record<At<VolumeState, 'first_files'>>({ process: text, id: text, image: text, update: number, served: flag }),
   ),
   unstopped: optional(table(mark)),
   moving: optional(
@@ -558,6 +560,7 @@ const app = record<AppState>({
       expires: optional(number),
     }),
   ),
+  restricted: optional(list(text)),
   parked: optional(table(instance)),
   starting: optional(record<At<AppState, 'starting'>>({ since: number, mark: optional(mark), serves: flag })),
   detached: optional(list(endedRun)),

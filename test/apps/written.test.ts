@@ -15,6 +15,8 @@ describe('written files', () => {
     ['/var/www/html/wp-content/uploads/a.png', '/var/www/html/wp-content'],
     ['/app/prod.sqlite3', '/app'],
     ['/dump.rdb', '/'],
+    ['/app/db.json', '/app'],
+    ['/app/public/images/u1.jpg', '/app/public/images'],
     ['/app/dist/data/prod.db', '/app/dist/data'],
     ['/app/dist/prod.db', '/app/dist'],
     ['/opt/app/build/uploads/a.png', '/opt/app/build/uploads'],
@@ -34,6 +36,7 @@ describe('written files', () => {
     ],
     ...['/app/storage/framework/views/a.php', '/app/storage/logs/a', '/root/.cache/a.db', '/var/lib/app/app.pid'],
     ...['/app/build/static/media/a.png', '/data/app/dist/a.js', '/data/20261231.log', '/app/node_modules/a/data/a.db'],
+    ...['/app/staticfiles/admin/a.png', '/app/celerybeat-schedule.db', '/root/nltk_data/a', '/app/env.json'],
     ...['/usr/lib/python3/dist-packages/a/data/a', '/usr/lib/sysimage/rpm/rpmdb.sqlite'],
   ])('do not look like data at %s', (path) => {
     expect(foldersOf(path)).toEqual([]);
@@ -82,7 +85,7 @@ describe('a restart of instances that keep their files', () => {
 
   it('does not count the former run as ready, and spares the others while the new one is not', async () => {
     const { shop, instances } = await shopOf([ownLevel, ownLevel]);
-    shop.behave = () => ({ ready: true, port: 3000 });
+    shop.behave = () => ({ ready: true, port: 3000, run: 0 });
     await shop.press('restart', { process: 'web' });
     await shop.settle();
     expect([instances()['web-r1-0']?.ready, instances()['web-r1-1']?.ready]).toEqual([undefined, true]);

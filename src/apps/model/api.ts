@@ -587,6 +587,8 @@ export interface UpdateView {
   readonly isRollback?: true;
   /** The data has changed for this release, so it stays the current one even if it fails. */
   readonly isFinal?: true;
+  /** Sentences about data that was written meanwhile, and that the app lacks afterwards. */
+  readonly stranded?: string;
   /** `failed` is set when the previous release serves alone again, unless `isFinal`. */
   readonly outcome: 'running' | 'done' | 'failed' | 'superseded';
   readonly steps: readonly UpdateStep[];

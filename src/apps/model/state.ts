@@ -155,6 +155,8 @@ export interface AppState {
   readonly halt?: NonNullable<AppView['stopped']> & { readonly token?: string };
   /** By name: the instances with `files` that a halt or the present update has ended. Their hosts keep the files. */
   readonly parked?: Table<InstanceState>;
+  /** The keys that restricted its visitors when it was last removed. */
+  readonly restricted?: readonly string[];
   /** From `apps start` until its instances are ready. It `serves` once all hosts have applied `mark`. */
   readonly starting?: { readonly since: number; readonly mark?: Mark; readonly serves?: true };
   /** The release to which `rollback` returns. */
@@ -334,6 +336,10 @@ export interface UpdateState extends Omit<UpdateView, 'failure' | 'successor' | 
   readonly restricting?: Mark;
   /** The processes that had no files to pass on when it began. Their new instances start first. */
   readonly blank?: Table<true>;
+  /** Somebody has agreed that it discards written data. */
+  readonly may_discard?: true;
+  /** Sentences about data that was written meanwhile, and that the app lacks afterwards. */
+  readonly stranded?: string;
   /** The phase begins when these volumes have a snapshot with this label. If they are `required`, a failure ends the update. */
   readonly saving?: { readonly label: string; readonly volumes: readonly string[]; readonly required?: true };
   /** Which of these snapshots have failed, and why. */

@@ -147,6 +147,7 @@ function updateView(app: AppState, update: UpdateState): UpdateView {
     ...(from !== undefined && { from }),
     ...(rollsBack(app, update) && { isRollback: true }),
     ...(isFinal(app, update) && { isFinal: true }),
+    ...(update.stranded !== undefined && { stranded: update.stranded }),
     outcome,
     steps,
     failure,

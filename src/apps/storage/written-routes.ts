@@ -111,7 +111,10 @@ export function writtenRoutes(context: StorageContext): readonly Route[] {
 
   async function own(app: AppState, withDiscarded: boolean): Promise<HostAnswer> {
     const { containers } = await tree.client().status();
-    const serving = servingOf(app).map(([name]) => containerName(app.name, name));
+    // With keep-files: false, the author has declared the files disposable.
+    const serving = servingOf(app).flatMap(([name, { release, process }]) =>
+      specOf(app, release)?.processes[process]?.keepsFiles === false ? [] : containerName(app.name, name),
+    );
     const present = containers.map(async ({ name, written }): Promise<readonly WrittenData[]> => {
       const one = written && serving.includes(name) ? await dataIn(app, name, written.folder) : null;
       return one?.data.folders.length ? [{ ...one.data, isKept: written?.isKept === true }] : [];

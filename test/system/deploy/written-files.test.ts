@@ -32,16 +32,19 @@ describe.skipIf(skipped(obstacle === null, 'written files', obstacle ?? ''))('wr
   const rows = (): Promise<string> => inside('cat /data/app.sqlite');
   const instances = async () => (await cluster.app('diary')).processes[0]?.instances ?? [];
   const reported = (field: 'hasData' | 'isBlank', count = 1) =>
-    cluster.until(field, async () => (await instances()).filter((each) => each[field]).length === count);
+    cluster.until(
+      field,
+      async () => (await instances()).filter((each) => each[field] && each.state === 'ready').length === count,
+    );
 
-  async function project(version: string, config: object = {}, keys = ''): Promise<void> {
+  async function project(version: string, config: object = {}, keys = '', seed = 'of the image'): Promise<void> {
     ensureText(at('stellwerk.yaml'), quick + keys);
     await writeArchive(at('image.tar'), { Cmd: ['/server'], Env: ['PATH=/bin'], ...config }, [
       ...withLibraries(['/bin/busybox']),
       ...['sh', 'cat', 'test'].map((name) => ({ name: `bin/${name}`, type: 'link', linkname: 'bin/busybox' }) as const),
       { name: 'server', mode: 0o755, content: readFileSync(sampleServer()) },
       { name: 'settings', content: `VERSION=${version}\n` },
-      { name: 'data/seed', content: 'of the image' },
+      { name: 'data/seed', content: seed },
     ]);
   }
 
@@ -117,16 +120,36 @@ describe.skipIf(skipped(obstacle === null, 'written files', obstacle ?? ''))('wr
     expect(await cluster.exec(['sh', '-c', fetch], { on: host.number })).toMatchObject({ code: 0, stdout: 'monday\n' });
   });
 
+  step('are named if the first ones arrive during an update', async () => {
+    await project('late');
+    ensureText(at('stellwerk.yaml'), quick.replace('watch: 1s', 'watch: 15s'));
+    const [old] = await instances();
+    const deploying = exits(4, 'deploy');
+    await cluster.until('the new instance', async () => (await instances()).length === 2);
+    await inside('echo late > /data/app.sqlite', `diary/${old?.name}`);
+    expect(await deploying).toContain('stellwerk apps files diary');
+  });
+
   step('move into the volume of a new VOLUME, which jobs get too', async () => {
     await inside('echo friday > /data/app.sqlite');
     await reported('hasData');
+    await project('failing', { Volumes: { '/data': {} }, Cmd: ['/bin/busybox', 'timeout', '4', '/server'] });
+    ensureText(at('stellwerk.yaml'), quick.replace('watch: 1s', 'watch: 60s'));
+    expect(await exits(1, 'deploy')).toContain('stellwerk volumes export diary/web-data');
+    await expect.poll(rows, patiently).toBe('friday');
     const job = 'jobs: {count: {run: [/bin/cat, /data/app.sqlite], at: "@daily"}}\n';
     await project('v3', { Volumes: { '/data': {} } }, job);
-    await exits(0, 'deploy');
+    expect(await exits(1, 'deploy')).toContain('has the writes of a failed release');
+    await exits(0, 'deploy --yes');
     expect(await inside('cat /data/app.sqlite /data/seed')).toBe('friday\nof the image');
     await project('v4', { Volumes: { '/data': {} } }, job);
     await exits(0, 'deploy');
     expect(await rows()).toBe('friday');
     expect(await exits(0, 'jobs run diary count')).toContain('friday');
+  });
+
+  step('of the image that such a volume would hide are a question', async () => {
+    await project('v5', { Volumes: { '/data': {} } }, '', 'changed');
+    expect(await exits(1, 'deploy')).toMatch(/changes \/data\/seed.*image-volumes: false/);
   });
 });

@@ -13,6 +13,7 @@ import {
 } from './databases.ts';
 import { changedTags, droppedStandby, lostAddresses, otherComposeInput } from './differences.ts';
 import type { Finding, Findings } from './finding.ts';
+import { hiddenChanges } from './hidden-changes.ts';
 import { undoneCommits } from './history.ts';
 import { publishedPrivateFiles, unbuiltSite } from './public-files.ts';
 import { busyApp, distrustedRelease, mistakenName, unfitDataSource, unfitStage } from './request.ts';
@@ -65,6 +66,7 @@ const ofCandidate: readonly Entry<Candidate>[] = [
   [displacedData, deployments],
   [discardedFiles, [...deployments, 'rollback']],
   [fewerInstances, deployments],
+  [hiddenChanges, ['project']],
   [keptDoubts, ['kept', 'rollback']],
   [replacedSecrets, ['project', 'promotion']],
   // A build judges its files by their content.

@@ -36,8 +36,12 @@ export async function discardedFiles(candidate: Candidate): Promise<Findings> {
     const isSurplus = lostByShrinking(view, instances, counts).includes(each);
     return isSurplus || (fate === undefined && replaces.includes(each.process)) ? each : [];
   });
+  // The advice to add a volume would be wrong for a release that adds one.
+  const addsVolume = ({ process }: WrittenData): boolean =>
+    (release.processes[process]?.volumes.length ?? 0) > (old?.processes[process]?.volumes.length ?? 0);
+  const named = lost.map((each) => (addsVolume(each) ? { ...each, isKept: false } : each));
   const action = kind === 'rollback' ? 'The rollback' : 'This release';
-  return findings('doubt', 'files-discarded', lossWarnings(app, lost, action));
+  return findings('doubt', 'files-discarded', lossWarnings(app, named, action));
 }
 
 /** Finds the data that a change of secrets discards. Instances that keep their files pass them on. */

@@ -22,7 +22,7 @@ function keepingText(app: string, { name, folders, isKept }: WrittenData): strin
   const path = /^[\w./@+-]+$/.test(first.path) ? first.path : null;
   if (isKept && path !== null && folders.every(({ isForData }) => isForData)) {
     const which = others.length === 0 ? `add "volumes: {${path}: NAME}"` : 'give each folder a volume';
-    return `To keep it, ${which} and deploy. The files of one instance then move into the volume.`;
+    return `To keep it, ${which} and deploy. The process then has only one instance, whose files move into the volume.`;
   }
   const save = `stellwerk exec ${app}/${name} -- tar -cC ${path ?? 'FOLDER'} . > ${name}.tar`;
   const isOneVolume = path !== null && first.isForData && others.length === 0;
@@ -49,7 +49,7 @@ export function writtenNotes(
     ...discarded
       .slice(0, mostDiscarded)
       .flatMap((each) => [
-        `A former ${writtenText(each)}. No instance has it any more.`,
+        `A former ${writtenText(each)}. No instance has it any more, unless it has moved into a volume.`,
         `  For a week, you can fetch it:  stellwerk apps files ${app} --fetch ${each.id} > files.tar`,
       ]),
   ];
@@ -57,7 +57,10 @@ export function writtenNotes(
 
 /** `action` is the subject of a sentence, such as "This release". */
 export function lossWarnings(app: string, lost: readonly WrittenData[], action: string): readonly string[] {
-  return lost.map((each) => `${writtenText(each)}. ${action} discards it. ${keepingText(app, each)}`);
+  return lost.map(
+    (each) =>
+      `${writtenText(each)}. ${action} discards it. ${keepingText(app, each)} If such files are disposable, set "keep-files: false".`,
+  );
 }
 
 /** The data that may end with its instance when processes shrink to these numbers. The scheduler keeps the data that it knows. */

@@ -123,7 +123,7 @@ export class UpdatePrinter {
   /** Returns the exit code. */
   async result(
     view: AppView,
-    { release, outcome, failure, successor, isRollback, isFinal }: UpdateView,
+    { release, outcome, failure, successor, isRollback, isFinal, stranded }: UpdateView,
     warningsFor?: WarningsFor,
   ): Promise<number> {
     const app = this.#app;
@@ -131,7 +131,11 @@ export class UpdatePrinter {
       this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
     if (outcome === 'done') {
       const isUnfinished = await this.#checkFirstStarts(readyWithData(view, release), release);
-      const missing = [...missingInstances(view), ...(isUnfinished ? [unfinishedText] : [])];
+      const missing = [
+        ...missingInstances(view),
+        ...(isUnfinished ? [unfinishedText] : []),
+        ...(stranded ? [stranded] : []),
+      ];
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
       for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
       for (const text of view.unprotected ?? []) this.#report.note(text);
@@ -143,6 +147,7 @@ export class UpdatePrinter {
       end(`${serves} after ${formatSeconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }
+    if (stranded) this.#report.warn(stranded);
     // A release that was replaced does not stay, even if it had failed before.
     const verdict = failedVerdict({ release, isFinal, failure: successor === null ? failure : null });
     if (failure?.container !== undefined && isMisfit(failure.cause)) {

@@ -25,6 +25,7 @@ local promote = require 'stellwerk/apps/promote'
 local regression = require 'stellwerk/apps/regression'
 local releases = require 'stellwerk/apps/releases'
 local restarts = require 'stellwerk/apps/restarts'
+local restrictions = require 'stellwerk/apps/restrictions'
 local saving = require 'stellwerk/apps/saving'
 local shape = require 'stellwerk/apps/shape'
 local sites = require 'stellwerk/apps/sites'
@@ -128,6 +129,7 @@ function of_app.deploy(round, app, button, sender)
   connections.resume(round, app, spec, sender)
   leftovers.adopt(round, app, spec)
   local update = updates.begin(round, app, number, spec, text_of(button.by, spec.by), number ~= app.release, nil, button.skipsTasks)
+  update.may_discard = button.discardFiles == true or nil
   if not button.allowFailedSnapshot then saving.require(app, update) end
   update.takes, update.history = domains.takings(round, app, takes or {}), guards.history_of(button)
   return { release = number, update = update.id, codeOf = substitute and wish, unused = unused[1] and unused }
@@ -190,6 +192,7 @@ function of_app.rollback(round, app, button, sender)
   local added = id and kept.add(round, app, number, id, spec, text_of(button.by, nil))
   if added then added.prepare = nil end
   local begun = updates.begin(round, app, added and added.number or number, spec, text_of(button.by, 'unknown'), false, snapshots)
+  begun.may_discard = button.discardFiles == true or nil
   begun.token = snapshots and text_of(button.token, nil)
   return {
     release = begun.release,
@@ -252,6 +255,7 @@ function of_app.remove(round, app, button)
   transfer.cancel(round, app, func.keys(app.identities), 'the app was removed')
   for volume, name in pairs(button.volumes and app.volumes or {}) do app.volumes[volume] = round.hosts[name] and name end
   updates.cancel(round, app, nil)
+  restrictions.remember(app)
   app.removed, app.release, app.previous, app.since, app.paused, app.old_files = nil, nil, nil, nil, nil, nil
   app.removing, app.wipe, app.scaled, app.delegated, app.purged = true, button.volumes == true or nil, {}, nil, nil
   app.lock, app.halt, app.starting, app.parked, app.sites, app.standby, app.ended_pairs = nil, nil, nil, nil, nil, nil, nil

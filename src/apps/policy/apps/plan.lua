@@ -17,6 +17,7 @@ local place = require 'stellwerk/apps/place'
 local priority = require 'stellwerk/apps/priority'
 local publish = require 'stellwerk/apps/publish'
 local releases = require 'stellwerk/apps/releases'
+local restrictions = require 'stellwerk/apps/restrictions'
 local router = require 'stellwerk/apps/router'
 local secrets = require 'stellwerk/apps/secrets'
 local shape = require 'stellwerk/apps/shape'
@@ -162,7 +163,10 @@ function plan.of(round, app, spec, bytes, sender)
     spec = variables.planned(round, app, spec)
     local addresses = domains.admit(round, app, spec, sender)
     for _, text in ipairs(addresses.warnings) do table.insert(result.warnings, text) end
-    result.doubts = addresses.doubts
+    local doubts = written.doubts(app, spec)
+    doubts[#doubts + 1] = restrictions.doubt(app, spec)
+    for _, text in ipairs(addresses.doubts or {}) do doubts[#doubts + 1] = text end
+    result.doubts = doubts[1] and doubts
     result.takes = next(addresses.takes) and addresses.takes or nil
     result.urls = json.array(router.urls(round, app, spec, addresses.takes))
     result.unused = json.array(leftovers.unused(app, spec))

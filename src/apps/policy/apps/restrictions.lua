@@ -81,6 +81,33 @@ function restrictions.in_force(app, options)
   return options
 end
 
+---@param spec Release
+---@return string[]
+local function keys_of(spec)
+  local options = spec.router or {}
+  return func.keys { ['basic-auth'] = options.basicAuth, allow = options.allow, login = options.login }
+end
+
+--- Call it before the removal of an app. Its volumes may stay, and a later release would show their data.
+---@param app AppState
+function restrictions.remember(app)
+  ---@type Release?
+  local held = releases.held(app)
+  if held then app.restricted = keys_of(held)[1] and keys_of(held) or nil end
+end
+
+--- A doubt if the release has fewer restrictions than the app had before its removal, or nil.
+---@param app AppState
+---@param spec Release
+---@return string?
+function restrictions.doubt(app, spec)
+  if not app.restricted or releases.held(app) or not next(app.volumes) or not spec.routes[1] then return nil end
+  local own = table.concat(keys_of(spec), ' ')
+  local lacking = func.filter(app.restricted, function(key) return not own:find(key, 1, true) end)
+  local text = '%s had %s before its removal, and this release does not. It shows the data of its volumes to visitors who were kept out.'
+  return lacking[1] and text:format(app.name, table.concat(lacking, ' and '))
+end
+
 --- Whether the routers turn away more visitors during the update than before it.
 ---@param app AppState
 ---@param update UpdateState

@@ -189,27 +189,6 @@ function written.fillings(app, program)
   return next(found) and found or nil
 end
 
---- Creates the new volumes of an update on the hosts that have their files, and forgets what an ended update has left.
----@param round Round
----@param app AppState
-function written.step(round, app)
-  ---@type UpdateState?
-  local update = releases.update(app)
-  if not update then
-    app.parked = nil
-    for volume in pairs(volumes.users(releases.spec(app, app.release))) do (app.identities[volume] or {}).first_files = nil end
-  elseif not (update.failure or update.saving) then
-    for volume, name in pairs(written.sources(app, releases.spec(app, update.release))) do
-      local instance, known = app.instances[name], (app.identities[volume] or {}).first_files
-      if not known or known.update ~= update.id then
-        local image = releases.spec(app, instance.release).processes[instance.process].image
-        local identity = volumes.assign(round, app, volume, round:host(instance.host), known and 'empty' or 'create')
-        identity.first_files = { process = name, id = assert(instance.files).id, image = image, update = update.id }
-      end
-    end
-  end
-end
-
 --- Whether a successor in the release gets the files of the instance.
 ---@param app AppState
 ---@param spec Release
@@ -251,6 +230,69 @@ local function is_discarded_by(app, spec, name)
     if source == name then return false end
   end
   return not releases.alike(releases.spec(app, instance.release), spec, instance.process)
+end
+
+--- Names data that no check could foresee: the first of an old instance, or the writes to the volume of a failed release.
+---@param app AppState
+---@param update UpdateState
+---@return string?
+local function stranded_text(app, update)
+  local spec, found = releases.spec(app, update.release), nil
+  for _, name in ipairs(func.keys(app.instances)) do
+    local instance = app.instances[name]
+    local is_new = instance.release == update.release and not instance.kind
+    for _, volume in ipairs(is_new and instance.was_ready and spec.processes[instance.process].volumes or {}) do
+      local source = (app.identities[volume] or {}).first_files
+      if source then source.served = true end
+      local text = 'What r%d has written stays in the volume "%s", which the former release lacks. To get it: stellwerk volumes export %s/%s FILE'
+      found = source and update.failure and text:format(update.release, volume, app.name, volume) or found
+    end
+    local is_unasked = not (is_new or update.failure or update.may_discard) and instance.leaving and (instance.files or {}).written == 'data'
+    if is_unasked and ((update.blank or {})[instance.process] or is_discarded_by(app, spec, name)) then
+      local text = '%s.%d on %s has written data during the update, which its successor lacks. To get it: stellwerk apps files %s'
+      found = text:format(instance.process, instance.index, instance.host, app.name)
+    end
+  end
+  return found
+end
+
+--- Creates the new volumes of an update on the hosts that have their files, and forgets what an ended update has left.
+---@param round Round
+---@param app AppState
+function written.step(round, app)
+  ---@type UpdateState?
+  local update = releases.update(app)
+  if not update then
+    app.parked = nil
+    for volume in pairs(volumes.users(releases.spec(app, app.release))) do (app.identities[volume] or {}).first_files = nil end
+    return
+  end
+  update.stranded = stranded_text(app, update) or update.stranded
+  if not (update.failure or update.saving) then
+    for volume, name in pairs(written.sources(app, releases.spec(app, update.release))) do
+      local instance, known = app.instances[name], (app.identities[volume] or {}).first_files
+      if not known or known.update ~= update.id then
+        local image = releases.spec(app, instance.release).processes[instance.process].image
+        local identity = volumes.assign(round, app, volume, round:host(instance.host), known and 'empty' or 'create')
+        identity.first_files = { process = name, id = assert(instance.files).id, image = image, update = update.id }
+      end
+    end
+  end
+end
+
+--- For a plan: the volumes that lose the writes of a failed release when they are filled again.
+---@param app AppState
+---@param spec Release
+---@return string[]
+function written.doubts(app, spec)
+  local found, sources = {}, written.sources(app, spec)
+  for _, volume in ipairs(func.keys(sources)) do
+    local text = 'The volume "%s" has the writes of a failed release, and gets the present files of %s in their place. To save them first: '
+      .. 'stellwerk volumes export %s/%s FILE'
+    local is_served = ((app.identities[volume] or {}).first_files or {}).served
+    found[#found + 1] = is_served and text:format(volume, app.instances[sources[volume]].process, app.name, volume) or nil
+  end
+  return found
 end
 
 --- For a plan, by `PROCESS.INDEX`: `kept` if a successor gets the files of the instance, or the new volumes that get a part.

@@ -127,6 +127,8 @@
 ---@field halt? AppState.halt
 --- By name: the instances with `files` that a halt or the present update has ended. Their hosts keep the files.
 ---@field parked? table<string, InstanceState>
+--- The keys that restricted its visitors when it was last removed.
+---@field restricted? string[]
 --- From `apps start` until its instances are ready. It `serves` once all hosts have applied `mark`.
 ---@field starting? AppState.starting
 --- The release to which `rollback` returns.
@@ -1756,6 +1758,10 @@
 ---@field restricting? Mark
 --- The processes that had no files to pass on when it began. Their new instances start first.
 ---@field blank? table<string, true>
+--- Somebody has agreed that it discards written data.
+---@field may_discard? true
+--- Sentences about data that was written meanwhile, and that the app lacks afterwards.
+---@field stranded? string
 --- The phase begins when these volumes have a snapshot with this label. If they are `required`, a failure ends the update.
 ---@field saving? UpdateState.saving
 --- Which of these snapshots have failed, and why.
@@ -1923,6 +1929,8 @@
 ---@field id string
 ---@field image string
 ---@field update number
+--- An instance of that update has been ready, so the volume may have further writes.
+---@field served? true
 
 ---@class VolumeState.inspection
 ---@field token string

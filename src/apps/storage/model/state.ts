@@ -100,6 +100,8 @@ export interface VolumeState extends VolumeIdentity {
     readonly id: string;
     readonly image: string;
     readonly update: number;
+    /** An instance of that update has been ready, so the volume may have further writes. */
+    readonly served?: true;
   };
   /** For the claim `promote`. */
   readonly snapshot?: string;

@@ -52,13 +52,19 @@ export interface WrittenFile {
   readonly bytes: number;
 }
 
-const mostFolders = 5;
+const mostFolders = 50;
 /** What programs and package managers can create again. */
 const scratchPlace =
   /^\/(?:tmp|run|etc|dev|lib|s?bin|usr\/(?:local\/)?(?:lib\/sysimage|s?bin|include|etc)|usr\/share\/(?:doc|man|locale|zoneinfo)|var\/(?:tmp|run|lock|cache|log|lib\/(?:apt|dpkg|rpm|dnf|apk|nginx|apache2|php|pam|ucf|systemd|logrotate|sudo|misc)))\//;
 const scratchFolder =
-  /^(?:\.?(?:tmp|temp|caches?|logs?|pids|sessions|run)|__pycache__|node_modules|(?:site|dist)-packages|gems|vendor|framework|\.(?:next|npm|venv|m2|gradle|pki|gnupg))$/i;
+  /^(?:\.?(?:tmp|temp|caches?|logs?|pids|sessions|run)|__pycache__|node_modules|(?:site|dist)-packages|nltk_data|gems|vendor|framework|\.(?:next|npm|venv|m2|gradle|pki|gnupg))$/i;
 const scratchFile = /\.(?:pid|lock|log|sock|pyc|tmp)$/;
+/** Celery keeps only the times of its last runs there. */
+const scratchDatabase = /^celerybeat-schedule/;
+/** What people upload or enter, unless the program has collected it among its assets. */
+const document =
+  /\.(?:jpe?g|png|gif|webp|heic|pdf|docx?|xlsx?|odt|ods|csv|jsonl|ndjson|mp3|mp4|mov)$|^(?:db|data|database|store)\.json$/i;
+const assetFolder = /\/(?:static\w*|assets|themes?|plugins?|bundles|wp-(?:admin|includes))\//i;
 const ofOneRun =
   /^\/(?:dev|run|var\/(?:run|lock|cache)|tmp\/(?:hsperfdata_\w+|(?:node|v8)-compile-cache[\w-]*))(?:\/|$)|\/(?:__pycache__|\.cache|\.npm)(?:\/|$)|\.(?:pid|sock|pyc)$|^\/etc\/(?:hosts|hostname|resolv\.conf)$/;
 /** LevelDB and RocksDB have their last writes in such a file. */
@@ -87,13 +93,15 @@ function dataFolderOf(path: string, mounts: readonly string[]): string | null {
   const names = path.split('/').slice(1, -1);
   if (isScratchFolder(posix.dirname(path))) return null;
   const file = posix.basename(path);
+  if (scratchDatabase.test(file)) return null;
   const isDatabase = isDatabaseFile(file) || writeAheadLog.test(file);
   const belowCode = codePlace.exec(path)?.[1];
   const isCode = belowCode !== undefined && !dataAmongCode.test(belowCode);
   if (!isDatabase && (isCode || scratchFile.test(file))) return null;
   const folders = names.map((_, index) => `/${names.slice(0, index + 1).join('/')}`);
   const named = folders.find(isForData);
-  const isData = isDatabase || mounts.some((mount) => isBelow(path, mount));
+  const isDocument = document.test(file) && !assetFolder.test(path);
+  const isData = isDatabase || isDocument || mounts.some((mount) => isBelow(path, mount));
   return named ?? (isData ? posix.dirname(path) : null);
 }
 

@@ -49,12 +49,16 @@ export function crashWatch(): (instances: readonly InstanceView[], nowMs: number
 }
 
 /** Null: the update is under way. */
-export function updateResult(app: AppView, { release, outcome, failure, successor }: UpdateView): Result | null {
+export function updateResult(
+  app: AppView,
+  { release, outcome, failure, successor, stranded }: UpdateView,
+): Result | null {
   if (outcome === 'running') return null;
   if (outcome === 'superseded') {
     const cause = successor === null ? 'was cancelled' : `was superseded by r${successor.release} of ${successor.by}`;
     return { outcome: 'open', text: `The update to r${release} ${cause}.` };
   }
+  if (outcome === 'done' && stranded) return { outcome: 'open', text: `r${release} serves.`, notes: [stranded] };
   if (outcome === 'done')
     return app.processes.some(({ ready, wanted }) => ready < wanted)
       ? { outcome: 'open', text: `r${release} is deployed, but some instances are not ready.` }
@@ -63,7 +67,7 @@ export function updateResult(app: AppView, { release, outcome, failure, successo
   return {
     outcome,
     text: `r${release} has failed. ${app.release === null ? 'No release serves' : `${app.name} stays on r${app.release}`}.`,
-    notes: text === undefined ? [] : [text],
+    notes: [text ?? [], stranded ?? []].flat(),
     ...(container && host && { link: { text: 'Show its output', href: containerLogHref(container, host) } }),
   };
 }
