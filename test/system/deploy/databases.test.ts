@@ -65,7 +65,7 @@ check: /cgi-bin/page
 memory: 64Mi
 tls: off
 ${quick}
-stages: {"*": {environ: {MODE: test}}}
+stages: {"*": {environ: {MODE: test, HOOK: none}}}
 `,
     );
 

@@ -74,20 +74,18 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
   let env: NodeJS.ProcessEnv;
   const at = (name: string): string => join(cluster.home, name);
   const run = (...words: readonly string[]) => cluster.run(words, { cwd: at('shop'), env });
-  /** By domain. */
-  const logins = new Map<string, string>();
+  /** The previews get their data from staging, and with it its password. */
+  let authorization = '';
   const noteLogin = (text: string): string => {
-    const [, app = '', login = ''] = /(\S+) has copied data.* (preview:\w+)/.exec(text) ?? [];
-    logins.set(`${app.replace('_', '--')}.apps.test`, `Basic ${btoa(login)}`);
+    const [login] = /preview:\w+/.exec(text) ?? [];
+    if (login !== undefined) authorization = `Basic ${btoa(login)}`;
     return text;
   };
   const output = async (...words: readonly string[]) => noteLogin((await succeed(run(...words))).output);
   const ask = async (stage: string | null, sql = '') => {
     const domain = stage === null ? 'shop.example.test' : `shop--${stage}.apps.test`;
     const url = `http://${domain}/cgi-bin/page${sql && `?${encodeURIComponent(sql)}`}`;
-    return (
-      await cluster.entry.http(url, { method: 'POST', headers: { authorization: logins.get(domain) ?? '' } })
-    ).body.trim();
+    return (await cluster.entry.http(url, { method: 'POST', headers: { authorization } })).body.trim();
   };
   const rows = async (stage: string | null) => Number(await ask(stage, 'SELECT count(*) FROM orders'));
   const releaseOf = async (app: string) =>
@@ -110,7 +108,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     const guide = readFileSync(join(packageRoot(), 'docs/reference/deploy-stages.md'), 'utf8');
     const { jobs } = parse(/```yaml\n(name: Preview.*?)```/s.exec(guide)?.[1] ?? '');
     const script = jobs.preview.steps.find((each: { name?: string }) => each.name === name).run;
-    noteLogin((await succeed(inJob(script, more))).output);
+    await succeed(inJob(script, more));
   }
 
   /** Returns the token of the same person. */

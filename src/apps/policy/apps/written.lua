@@ -237,7 +237,8 @@ end
 ---@param update UpdateState
 ---@return string?
 local function stranded_text(app, update)
-  local spec, found = releases.spec(app, update.release), nil
+  local spec, found, is_source = releases.spec(app, update.release), nil, {}
+  for _, identity in pairs(app.identities) do is_source[(identity.first_files or {}).process or ''] = true end
   for _, name in ipairs(func.keys(app.instances)) do
     local instance = app.instances[name]
     local is_new = instance.release == update.release and not instance.kind
@@ -247,7 +248,8 @@ local function stranded_text(app, update)
       local text = 'What r%d has written stays in the volume "%s", which the former release lacks. To get it: stellwerk volumes export %s/%s FILE'
       found = source and update.failure and text:format(update.release, volume, app.name, volume) or found
     end
-    local is_unasked = not (is_new or update.failure or update.may_discard) and instance.leaving and (instance.files or {}).written == 'data'
+    local is_unasked = not (is_new or is_source[name] or update.failure or update.may_discard) and instance.leaving
+      and (instance.files or {}).written == 'data'
     if is_unasked and ((update.blank or {})[instance.process] or is_discarded_by(app, spec, name)) then
       local text = '%s.%d on %s has written data during the update, which its successor lacks. To get it: stellwerk apps files %s'
       found = text:format(instance.process, instance.index, instance.host, app.name)
