@@ -2,6 +2,7 @@ import { logStart } from '../host/log-start.ts';
 import { startBackups } from './backup/start.ts';
 import type { Lifetime, StorageContext, StorageHost, StorageOptions } from './context.ts';
 import { diskRoutes } from './disk-routes.ts';
+import { formerCopies } from './former-copies.ts';
 import { keeperOf } from './pool/own-keeper.ts';
 import { startReplication } from './replication/start.ts';
 import { listVolumes, volumeRoutes } from './routes.ts';
@@ -29,18 +30,22 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
     audit: (entry) => audit.note(entry),
   };
   const tar = tarStreams(transfers);
+  const recordCopies = formerCopies(context);
   const listing = { peers, http, state: host.state, isDrained: host.isDrained, keeper, kept: replication.list };
   return {
     volumes: () => listVolumes(listing),
     notes: replication.notes,
     mayStart: replication.mayStart,
     startLog: logStart(keeper, host.state),
-    facts: () => ({
-      ...replication.facts(),
-      backup_stop: backups.stopRequest(),
-      drill: backups.isDrill() || undefined,
-      shutting_down: shutdown.isUnderWay() || undefined,
-    }),
+    facts() {
+      recordCopies(replication.list());
+      return {
+        ...replication.facts(),
+        backup_stop: backups.stopRequest(),
+        drill: backups.isDrill() || undefined,
+        shutting_down: shutdown.isUnderWay() || undefined,
+      };
+    },
     beforeHostShutdown: shutdown.run,
     problems: replication.problems,
     kept: replication.list,

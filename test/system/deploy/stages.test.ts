@@ -149,7 +149,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     ensureText(at('shop/stellwerk.yaml'), `cluster: ssh://root@${cluster.entry.ip}\n${manifest}`);
     ensureText(at('shop/.env'), 'PASSWORD=correct-horse\nPAYMENT_KEY=sk_live_1\n');
     // A copy of the database has the password of the original.
-    ensureText(at('shop/stages.env'), 'PASSWORD=correct-horse\nPAYMENT_KEY=\n');
+    ensureText(at('shop/stages.env'), 'PASSWORD=correct-horse\nPAYMENT_KEY=sk_test_2\n');
     ensureText(at('shop/Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
     writeVersion('v1');
     await succeed(cluster.run(['secret', 'shop', 'TOKEN'], { input: 'of-production' }));
@@ -249,7 +249,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
   });
 
   step('promotes to a new stage, and sends the images itself if the hosts cannot reuse them', async () => {
-    const input = 'PGPASSWORD=own\nPOSTGRES_PASSWORD=own\n';
+    const input = 'PGPASSWORD=own\nPOSTGRES_PASSWORD=own\nPAYMENT_KEY=own\n';
     await succeed(cluster.run(['secret', '--stage', 'qa'], { cwd: at('shop'), input }));
     // The hosts reuse only images that the key may upload.
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at('tester')]);
