@@ -49,7 +49,7 @@ export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark
       const action = {
         action: 'rollback',
         to: number,
-        ...(discards && { discardFiles: true }),
+        ...(discards && { discardFiles: true as const }),
         ...(landmark && { withData: true, token: randomToken() }),
       } as const;
       const result = await rollOut(progress, name, { ...action, careful: true }).catch(async (error: unknown) => {
