@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Scenario } from '../../src/apps/forecast/api.ts';
 import { forecast } from '../../src/apps/forecast/forecast.ts';
+import { outlookRows } from '../../src/apps/forecast/outlook-text.ts';
 import { type AppsState, appsOf } from '../../src/apps/model/state.ts';
 import { seeded } from '../../src/base/random.ts';
 import { ModelCluster, processOf, releaseOf } from '../support/model-cluster.ts';
@@ -67,6 +68,13 @@ describe('the forecast of instances', () => {
     expect((await forecast({ host: 'h2', event: 'loss' }, groundsOf(shop))).processes).toMatchObject([
       { missing: 1, isInterrupted: false, obstacle: 'placement', reasons: { h1: '548 MiB free of 2.0 GiB' } },
     ]);
+  });
+
+  it('says what a second instance would gain', async () => {
+    const shop = await shopWith(web('a', { instances: 1 }), 3);
+    const [{ host } = { host: '' }] = Object.values(shop.state.apps.shop?.instances ?? {});
+    const outlook = await forecast({ host, event: 'loss' }, groundsOf(shop));
+    expect(JSON.stringify(outlookRows({ ...outlook, visitors: null } as never))).toContain('set instances: 2');
   });
 
   it('replaces nothing without a majority, unless a minority may lead', async () => {

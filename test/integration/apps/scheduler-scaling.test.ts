@@ -207,7 +207,7 @@ describe('giving way', () => {
   it('accepts a new app on full hosts only if a process will give way', async () => {
     const shop = await filled(web('a', { instances: 1 }), 1);
     const blog = (priority: number) =>
-      releaseOf('b', { app: 'blog', processes: { web: processOf('b', { priority }) } });
+      releaseOf('b', { app: 'blog', processes: { web: processOf('b', { priority, instances: 2 }) } });
     expect(await shop.round(shop.upload(blog(0)))).toMatchObject([
       { error: expect.stringContaining('No host can take') },
     ]);

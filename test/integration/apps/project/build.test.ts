@@ -76,14 +76,14 @@ describe('a lithos image', () => {
     });
   });
 
-  it('gives jobs, prepare and the shell the variables and permissions of web, and all but jobs its volumes', async () => {
+  it('gives jobs, prepare and the shell the variables, permissions and volumes of web', async () => {
     const { content, configOf } = await build(`prepare: server migrate
 processes: {web: {environ: {A: b}, reaches: a/b, volumes: {/data: d}}, other: }
 jobs: {j: {run: server, at: "@daily"}}`);
     for (const program of [content.prepare, content.jobs.j, content.shell]) {
       expect(program).toMatchObject({ image: content.image, reaches: ['a/b'] });
       expect(configOf(program).environ.get('A')).toBe('b');
-      expect(configOf(program).volumes.has('/data')).toBe(program !== content.jobs.j);
+      expect(configOf(program).volumes.has('/data')).toBe(true);
     }
     expect(content.processes.other).toMatchObject({ reaches: [], check: 'auto' });
   });
@@ -125,8 +125,10 @@ describe('an OCI image', () => {
     );
   });
 
-  it('causes a warning if its data has no volume', async () => {
-    expect((await build(`image: ${top}/db.tar`)).warnings.join()).toContain('loses the content of /var/lib/db');
+  it('causes a warning if its data can have no volume', async () => {
+    expect((await build(`image: ${top}/db.tar\ninstances: 2`)).warnings.join()).toContain(
+      'loses the content of /var/lib/db',
+    );
   });
 
   it('keeps its id while the rest of the app changes, also on another machine', async () => {

@@ -209,7 +209,7 @@ it('sshd gets a forced command for each person with a valid grant', () => {
     ...recordsOf('anna'),
     ...recordsOf('revoked', [], ''),
     ...recordsOf('removed').slice(1),
-    ...recordsOf('a" b'),
+    ...recordsOf('a" b', ['/apps'], keyText(generateKey().publicKey)),
     ...recordsOf('damaged', ['/'], 'AAAA'),
   ];
   expect(authorizedKeys(records, 'receive')).toBe(`restrict,command="receive -- anna" ${key.line}`);
