@@ -7,8 +7,9 @@ import { fail, root } from './run.mjs';
 /** The folders that each folder may import. It may also import all that these may import. */
 export const below = {
   base: [],
-  config: ['base'],
-  native: ['base'],
+  formats: ['base'],
+  config: ['formats'],
+  native: ['formats'],
   ssh: ['base'],
   terminal: ['base'],
   http: ['native'],

@@ -2,7 +2,7 @@ import { statSync, truncateSync } from 'node:fs';
 import { type FileHandle, link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../base/replace-file.ts';
-import { readStoredFile } from '../base/stored-file.ts';
+import { readStoredFile } from '../formats/stored-file.ts';
 import { freeBuffer, type Scanner } from '../native/scanner.ts';
 import { journalFiles, startJournal } from './journal.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import pLimit from 'p-limit';
 import { splitAddr } from '../base/address.ts';
 import { writeDurably } from '../base/replace-file.ts';
-import { readStoredFile } from '../base/stored-file.ts';
+import { readStoredFile } from '../formats/stored-file.ts';
 import { isNodeId } from './wire/bounds.ts';
 
 /**

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { storageFindings } from '../../src/agent/problems/storage.ts';
 import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
-import { keptFilesIn } from '../../src/base/stored-file.ts';
+import { keptFilesIn } from '../../src/formats/stored-file.ts';
 
 const [a, b, c] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2), Buffer.alloc(32, 3)];
 let folder = '';

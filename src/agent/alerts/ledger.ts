@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import { writeDurably } from '../../base/replace-file.ts';
-import { listOfVersion1, readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
 import { type Alert, isAlert, redactedAlert } from './alert.ts';
 
 /** The last notification about one alert that one receiver has accepted. */
@@ -43,13 +43,14 @@ export function openLedger(file: string | null, nowMs: () => number, log: (line:
     return changed;
   };
 
-  if (file !== null) take(readStoredFile(file, (bytes) => listOfVersion1(JSON.parse(`${bytes}`), 'deliveries'), log));
+  if (file !== null)
+    take(readStoredFile(file, (bytes) => storedList('alert-deliveries', JSON.parse(`${bytes}`), 'deliveries'), log));
 
   return {
     all,
     async merge(given) {
       if (!take(given) || file === null) return;
-      await inTurn(() => writeDurably(file, `${JSON.stringify({ version: 1, deliveries: all() })}\n`)).catch(
+      await inTurn(() => writeDurably(file, textToStore('alert-deliveries', { deliveries: all() }))).catch(
         (error: Error) => log(`${file} cannot be written: ${error.message}`),
       );
     },

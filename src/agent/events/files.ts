@@ -5,7 +5,7 @@ import pLimit from 'p-limit';
 import { entriesOf } from '../../base/folder-entries.ts';
 import { repeater } from '../../base/repeater.ts';
 import { writeDurably } from '../../base/replace-file.ts';
-import { listOfVersion1, readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
 import { isRecord } from './record.ts';
 import { Timeline } from './timeline.ts';
 
@@ -39,7 +39,7 @@ export function openTimeline(folder: string, log: (line: string) => void): Store
       try {
         await mkdir(folder, { recursive: true });
         if (events.length === 0) await rm(fileOf(day), { force: true });
-        else await writeDurably(fileOf(day), `${JSON.stringify({ version: 1, events })}\n`);
+        else await writeDurably(fileOf(day), textToStore('events', { events }));
       } catch (error) {
         unwritten.add(day);
         throw new Error(`${fileOf(day)} cannot be written: ${(error as Error).message}`);
@@ -66,7 +66,7 @@ export function openTimeline(folder: string, log: (line: string) => void): Store
 }
 
 function parse(bytes: Buffer): readonly unknown[] {
-  const events = listOfVersion1(JSON.parse(`${bytes}`), 'events');
+  const events = storedList('events', JSON.parse(`${bytes}`), 'events');
   if (!events.every(isRecord)) throw new Error('an event is invalid');
   return events;
 }

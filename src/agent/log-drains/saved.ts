@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { replaceFile } from '../../base/replace-file.ts';
-import { listOfVersion1, readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
 import type { Loss, Selection } from './api.ts';
 import type { LogPosition } from './reading/backlog.ts';
 
@@ -26,7 +26,7 @@ export function readSaved(path: string, addedAt: number, report: (line: string) 
 
 function parse(bytes: Buffer): Saved {
   const saved = JSON.parse(bytes.toString()) as Saved;
-  const logs = listOfVersion1(saved, 'logs') as readonly LogPosition[];
+  const logs = storedList('log-positions', saved, 'logs') as readonly LogPosition[];
   const counts = logs.flatMap(({ files }) =>
     files.flatMap(({ number, done, end, waiting }) => [number, done, end, waiting]),
   );
@@ -38,5 +38,5 @@ function parse(bytes: Buffer): Saved {
 
 export function writeSaved(path: string, saved: Saved): void {
   mkdirSync(dirname(path), { recursive: true });
-  replaceFile(path, JSON.stringify({ version: 1, ...saved }), { mode: 0o640, durable: true });
+  replaceFile(path, textToStore('log-positions', { ...saved }), { mode: 0o640, durable: true });
 }

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { groupBy } from '../../base/group-by.ts';
-import type { KeptFile } from '../../base/stored-file.ts';
+import type { KeptFile } from '../../formats/stored-file.ts';
 import type { RecordFacts } from '../records/store.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';

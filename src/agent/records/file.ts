@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { recordsFileName, unverifiedFileName } from '../../apps/model/records-files.ts';
 import { replaceFile, writeDurably } from '../../base/replace-file.ts';
-import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
+import { keptFilesIn, readStoredFile } from '../../formats/stored-file.ts';
 import type { SharedRecord } from './merge.ts';
 import { entriesOfText, keysInDoubt, sortOut, storedText, textOfEntries } from './stored.ts';
 

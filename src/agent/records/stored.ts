@@ -4,16 +4,16 @@
 import { builderRecord } from '../../apps/builder/api.ts';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { isObject, parseJson } from '../../base/json.ts';
-import { listOfVersion1 } from '../../base/stored-file.ts';
+import { storedList, textToStore } from '../../formats/stored-file.ts';
 import { isNewer, macOf, readRecords, type SharedRecord, type SharedRecords } from './merge.ts';
 
 /** Throws if the text is no file of records. */
 export function entriesOfText(text: string): readonly unknown[] {
-  return listOfVersion1(parseJson(text), 'records');
+  return storedList('records', parseJson(text), 'records');
 }
 
 export function textOfEntries(entries: readonly unknown[]): string {
-  return `${JSON.stringify({ version: 1, records: entries })}\n`;
+  return textToStore('records', { records: entries });
 }
 
 export function storedText(

@@ -2,7 +2,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { writeDurably } from '../../base/replace-file.ts';
-import { readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile } from '../../formats/stored-file.ts';
 import { levels, type Merge } from './files.ts';
 import { detached } from './reader.ts';
 import { decodeValues, encodeSegment, openBytes } from './segment.ts';

@@ -1,7 +1,7 @@
 // Reads the archive. Its files never change, so any thread can read them.
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile } from '../../formats/stored-file.ts';
 import { filesIn, levels } from './files.ts';
 import { decodeValues, type OpenSegment, openBytes, openSegment, type Segment } from './segment.ts';
 import { nameOf, type SeriesName } from './series.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import { writeDurably } from '../../base/replace-file.ts';
-import { readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile } from '../../formats/stored-file.ts';
 import type { DoorTable } from './api.ts';
 import { parseDoorTable } from './requests.ts';
 

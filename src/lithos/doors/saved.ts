@@ -1,6 +1,6 @@
 import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile } from '../../formats/stored-file.ts';
 import type { NameServer } from '../dns/servers.ts';
 import type { DoorTable } from './api.ts';
 import type { Uplink } from './forwarding.ts';

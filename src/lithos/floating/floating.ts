@@ -7,7 +7,7 @@ import { findProgram } from '../../base/find-program.ts';
 import { isObject, parseJson } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import { writeDurably } from '../../base/replace-file.ts';
-import { readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile } from '../../formats/stored-file.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
 import { answeredByOthers } from '../machine/answers.ts';

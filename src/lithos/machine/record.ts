@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { splitAddr } from '../../base/address.ts';
 import { isObject, parseJson } from '../../base/json.ts';
-import { readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile } from '../../formats/stored-file.ts';
 
 export const machineFileName = '.machine.json';
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
-import { readStoredFile } from '../../base/stored-file.ts';
+import { readStoredFile } from '../../formats/stored-file.ts';
 import { replaceDurably } from './file-journal.ts';
 import { type RoleRecord, readRecords } from './plan.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
-import { keptFilesIn, readStoredFile } from '../../base/stored-file.ts';
+import { keptFilesIn, readStoredFile } from '../../formats/stored-file.ts';
 import { replaceDurably } from '../render/file-journal.ts';
 import { readSchedule, type Schedule } from './schedule.ts';
 import { scheduleText } from './schedule-text.ts';

@@ -5,7 +5,7 @@ import { fields, text, whole } from '../../../base/checks.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { parseJson } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
-import { listOfVersion1, readStoredFile } from '../../../base/stored-file.ts';
+import { readStoredFile, storedList, textToStore } from '../../../formats/stored-file.ts';
 import { type Admission, admissionKey } from '../../../http/access/admissions.ts';
 import type { SessionRules } from '../../../http/access/browser-sessions.ts';
 import { maySee } from '../../../http/access/rights.ts';
@@ -68,7 +68,7 @@ export function appConnections({ file, sweep }: ConnectionsOptions, access: Acce
   function save(): void {
     if (file === null) return;
     try {
-      const stored = JSON.stringify({ version: 1, admissions: [...open.values()] });
+      const stored = textToStore('admissions', { admissions: [...open.values()] });
       if (open.size === 0) rmSync(file, { force: true });
       // A power cut ends the connections too.
       else replaceFile(file, stored, { mode: 0o600, durable: false });
@@ -110,7 +110,7 @@ export function appConnections({ file, sweep }: ConnectionsOptions, access: Acce
     else plan();
   }
 
-  const read = (bytes: Buffer) => listOfVersion1(parseJson(`${bytes}`), 'admissions').filter(isAdmission);
+  const read = (bytes: Buffer) => storedList('admissions', parseJson(`${bytes}`), 'admissions').filter(isAdmission);
   const stored = (file === null ? null : readStoredFile(file, read, access.warn)) ?? [];
   for (const each of stored as unknown as readonly Admission[]) open.set(admissionKey(each), each);
 

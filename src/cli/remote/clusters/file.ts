@@ -5,8 +5,9 @@ import { decodeText } from '../../../base/decode-text.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { isObject } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
-import { listOfVersion1 } from '../../../base/stored-file.ts';
 import { UsageError } from '../../../client/exits.ts';
+import { storedList } from '../../../formats/stored-file.ts';
+import { formats } from '../../../formats/table.ts';
 import { type Known, type KnownCluster, nothingKnown } from './known.ts';
 
 export function clustersFile(): string {
@@ -31,7 +32,7 @@ export function readKnown(): Known {
   if (!hasKnown()) return nothingKnown;
   try {
     const file = JSON.parse(decodeText(readFileSync(clustersFile()))) as { readonly current?: unknown };
-    const clusters = listOfVersion1(file, 'clusters').map(clusterIn);
+    const clusters = storedList('clusters', file, 'clusters').map(clusterIn);
     return { current: typeof file.current === 'string' ? file.current : null, clusters };
   } catch (error) {
     throw new UsageError(
@@ -66,7 +67,7 @@ export function changeKnown(change: (known: Known) => Known): Known {
   const after = change(before);
   if (JSON.stringify(after) === JSON.stringify(before)) return after;
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  const text = `${JSON.stringify({ version: 1, ...after }, null, 2)}\n`;
+  const text = `${JSON.stringify({ version: formats.clusters.number, ...after }, null, 2)}\n`;
   replaceFile(path, text, { temporary: `${path}.${process.pid}`, durable: process.platform !== 'win32' });
   return after;
 }

@@ -1,6 +1,7 @@
 // A daemon that starts without a stored file would overwrite it with its next write. So the file is moved aside first.
 import { lstatSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { type FormatName, formats, knownFormat, NewerFormat } from './table.ts';
 
 const keptPattern = /^damaged-\d+\.(.+)$/;
 
@@ -13,11 +14,13 @@ export interface KeptFile {
 /**
  * Reads a file that the caller will replace later. Returns null if it is missing, or if it cannot be read or parsed. In
  * that case it is moved aside, and `report` gets the reason. `parse` must throw rather than skip what it does not know.
+ * A newer format is no damage: the file stays, and the caller gets `NewerFormat` with its path.
  */
 export function readStoredFile<T>(path: string, parse: (bytes: Buffer) => T, report: (line: string) => void): T | null {
   try {
     return parse(readFileSync(path));
   } catch (error) {
+    if (error instanceof NewerFormat) throw Object.assign(error, { message: `${path}: ${error.message}` });
     const { code, message } = error as NodeJS.ErrnoException;
     if (code !== 'ENOENT' && code !== 'ENOTDIR') report(`${path} cannot be used: ${message}; ${moveAside(path)}`);
     return null;
@@ -51,10 +54,15 @@ export function keptFilesIn(folder: string): readonly KeptFile[] {
   }
 }
 
-/** The list `field` of a file `{"version": 1, FIELD: […]}`. Throws if the file has another form or version. */
-export function listOfVersion1(file: unknown, field: string): readonly unknown[] {
-  const { version = 1, [field]: list } = (file ?? {}) as Readonly<Record<string, unknown>>;
-  if (version !== 1) throw new Error(`its format has the unknown version ${JSON.stringify(version)}`);
+/** The list `field` of a file `{"version": NUMBER, FIELD: […]}`. Throws if the file has another form or a newer format. */
+export function storedList(format: FormatName, file: unknown, field: string): readonly unknown[] {
+  const { version, [field]: list } = (file ?? {}) as Readonly<Record<string, unknown>>;
+  knownFormat(format, version);
   if (!Array.isArray(list)) throw new Error(`no list "${field}"`);
   return list;
+}
+
+/** The text of a file with these fields, in the present format. */
+export function textToStore(format: FormatName, fields: object): string {
+  return `${JSON.stringify({ version: formats[format].number, ...fields })}\n`;
 }
