@@ -58,3 +58,8 @@ export function isProgramEnd(cause: Cause | undefined): boolean {
 export function isMisfit(cause: Cause | undefined): boolean {
   return cause?.code === 'other-collation' || cause?.code === 'missing-extension';
 }
+
+/** The hosts that cannot take an instance for one of these reasons. */
+export function hostsWithObstacle({ obstacles = {} }: Unplaced, ...codes: readonly ObstacleCode[]): readonly string[] {
+  return Object.entries(obstacles).flatMap(([host, own]) => (own.some((code) => codes.includes(code)) ? host : []));
+}
