@@ -1,6 +1,8 @@
 // Finds package files on this computer, and chooses one for a host.
+
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { compareVersions } from '../../base/versions.ts';
 import { UsageError } from '../../client/exits.ts';
 import type { Facts, PackageFormat } from './facts.ts';
 
@@ -47,13 +49,6 @@ function packagesIn(place: string): readonly PackageFile[] {
   throw new UsageError(
     `--package ${place}: expected a file with its original name, stellwerk_VERSION-1_ARCH.deb or stellwerk-VERSION-1.ARCH.rpm`,
   );
-}
-
-/** Negative if `a` is older. A pre-release such as 1.0.0~rc1 is older than its release. */
-export function compareVersions(a: string, b: string): number {
-  const [[first = '', firstTag = 'z'], [second = '', secondTag = 'z']] = [a.split(/[~-]/), b.split(/[~-]/)];
-  const compare = (one: string, other: string): number => one.localeCompare(other, 'en', { numeric: true });
-  return compare(first, second) || compare(firstTag, secondTag);
 }
 
 export function newest(versions: readonly string[]): string | undefined {

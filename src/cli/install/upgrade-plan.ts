@@ -1,13 +1,8 @@
 // Decides which hosts `stellwerk hosts upgrade` changes, and in which order.
+
 import { can, levelOfVersion } from '../../base/host-capabilities.ts';
-import {
-  compareVersions,
-  missingPackageText,
-  newest,
-  type PackageFile,
-  type Packages,
-  packageFor,
-} from './packages.ts';
+import { compareVersions } from '../../base/versions.ts';
+import { missingPackageText, newest, type PackageFile, type Packages, packageFor } from './packages.ts';
 import { type NamedHost, NothingChanged, refuseIfAny } from './refusals.ts';
 import type { Seen } from './setup-plan.ts';
 import type { ClusterStatus } from './status.ts';

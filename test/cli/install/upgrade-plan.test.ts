@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { compareVersions } from '../../../src/base/versions.ts';
 import { type Fault, faultsOf, lastingFaults, newFaults } from '../../../src/cli/install/health.ts';
-import { compareVersions } from '../../../src/cli/install/packages.ts';
 import type { ClusterStatus } from '../../../src/cli/install/status.ts';
 import { nextStep } from '../../../src/cli/install/turns.ts';
 import { leaderNote, planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';

@@ -1,8 +1,10 @@
 // Downloads packages from a release, and verifies them.
+
 import { basename } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
+import { compareVersions } from '../../../base/versions.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
-import { compareVersions, newest, type PackageFile, packageAt, packagesOfVersion } from '../packages.ts';
+import { newest, type PackageFile, packageAt, packagesOfVersion } from '../packages.ts';
 import { NothingChanged } from '../refusals.ts';
 import type { Say } from '../report.ts';
 import { type Checksums, matching, verifiedChecksums } from './checksums.ts';
