@@ -95,7 +95,7 @@ export async function measure(): Promise<readonly BenchRow[]> {
       } finally {
         await compose('down', '--volumes').catch(() => {});
       }
-      await succeed(cluster.run(['remove', app, '--volumes', '--yes']));
+      await succeed(cluster.run(['apps', 'remove', app, '--volumes', '--yes']));
     }
   } finally {
     await docker(['rmi', ...images.map(({ name }) => name)]).catch(() => {});

@@ -49,7 +49,7 @@ export async function startApp(cluster: DeployCluster, instances = 3): Promise<S
     deploy,
     async drain(turn) {
       const { host } = await readyInstance(cluster, turn);
-      for (const command of ['drain', 'undrain']) await succeed(cluster.run([command, host]));
+      for (const command of ['drain', 'undrain']) await succeed(cluster.run(['hosts', command, host]));
     },
     async kill(turn) {
       const { host, container } = await readyInstance(cluster, turn);

@@ -78,7 +78,7 @@ export class FleetCluster {
   }
 
   async remove(app: string): Promise<void> {
-    await this.run(`remove ${app}`);
+    await this.run(`apps remove ${app}`);
     this.#pages.delete(app);
   }
 

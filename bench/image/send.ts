@@ -40,7 +40,7 @@ async function sendBoth(cluster: TeamCluster, cwd: string, root: string): Promis
   await cluster.startSshd();
   const login = `root@${cluster.entry.ip}`;
   const flush = () => succeed(cluster.exec(['sync', '-f', cluster.dir]));
-  await succeed(cluster.run(['allow', 'anna', cluster.keygen('anna'), '--admin']));
+  await succeed(cluster.run(['users', 'add', 'anna', cluster.keygen('anna'), '--admin']));
   const env = { XDG_CACHE_HOME: `${cwd}.cache`, KEY: cluster.at('key-anna') };
   const deploy = (...words: readonly string[]) =>
     succeed(

@@ -80,7 +80,7 @@ export async function* moves(cluster: DeployCluster, content: Content): AsyncIte
   const to = cluster.host(await copied(cluster, sqlite, 1, transferLimitMs));
   const writer = new Writer(cluster, sqlite, 50);
   try {
-    const value = await interruption(writer, () => command(cluster, `move ${sqlite.app}/web ${to.name}`));
+    const value = await interruption(writer, () => command(cluster, `volumes move ${sqlite.app}/web ${to.name}`));
     const row = { bench, figure: `${title}, interruption of a move`, value, unit: 's' };
     const stopAndStart = await interruption(writer, async () => {
       await command(cluster, `scale ${sqlite.app} web=0`);

@@ -78,13 +78,13 @@ describe.skipIf(isSkipped).each(versions)('hosts of version %s', (version) => {
 
   async function createStage(): Promise<void> {
     cluster.sample('shop', { version: 'staged' });
-    await shop.run(released, 1, ['secret', ...stage, 'KEY'], 'of the stage');
+    await shop.run(released, 1, ['secrets set', ...stage, 'KEY'], 'of the stage');
     await shop.run(released, 1, ['deploy', ...stage, '--data-from', 'shop']);
   }
 
   async function takeSnapshot(): Promise<Saved> {
     await shop.expectData(released, 1);
-    const taken = JSON.parse(await shop.run(released, 1, ['volume snapshot', 'data', '--json']));
+    const taken = JSON.parse(await shop.run(released, 1, ['volumes snapshot', 'data', '--json']));
     return { id: taken.snapshot, lines: [...shop.written] };
   }
 
@@ -169,7 +169,7 @@ describe.skipIf(isSkipped).each(versions)('hosts of version %s', (version) => {
   });
 
   step('restore the snapshot of the released version', async () => {
-    await shop.run(current, 1, ['volume restore', 'data', '--at', snapshot.id, '--yes']);
+    await shop.run(current, 1, ['volumes restore', 'data', '--at', snapshot.id, '--yes']);
     shop.written = [...snapshot.lines];
     await shop.expectData(current, 1);
     // The volume must differ from the backup before the next test.

@@ -176,7 +176,7 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       step('stops at a version that breaks a host, also when repeated, and goes back only if asked', async () => {
         lab.addVersion('91.0.0', 'systemctl stop lithos-tree');
         // The released form of the command. The deadline outlasts the return of a healthy agent, which takes 25 s.
-        const broken = `stellwerk upgrade --deadline 60s --package 91.0.0 ${all}`;
+        const broken = `stellwerk hosts upgrade --deadline 60s --package 91.0.0 ${all}`;
         const output = await ends(4, broken);
         const host = /stopped at (web\d): the cluster has new problems/.exec(output)?.[1];
         expect(output).toContain(`--downgrade --package PACKAGE_OF_90.0.0 root@${host}`);

@@ -50,12 +50,12 @@ describe('a domain of another app', () => {
       exits(code, `deploy --plan${more}`, { as: 'anna', ...claiming('shop', http) });
     expect(await asAnna(1, 'news.test/shop')).toContain('stellwerk domains delegate news news.test/shop shop');
     expect(await asAnna(1, 'news.test', ' --take-from news')).toContain('the right to act on both news and shop');
-    await exits(0, 'delegate news news.test/shop shop');
+    await exits(0, 'domains delegate news news.test/shop shop');
     await asAnna(0, 'news.test/shop');
 
     const taken = await exits(0, 'deploy --take-from news', claiming('next', 'news.test'));
     expect(taken).toContain('news.test moves here from news');
     expect(await exits(0, 'status news')).toContain('news.test has moved to the app next');
-    for (const name of ['next', 'news']) await exits(0, `remove ${name}`);
+    for (const name of ['next', 'news']) await exits(0, `apps remove ${name}`);
   });
 });

@@ -108,14 +108,14 @@ it('an unchanged promotion warns of an ended connection', async () => {
   const { exits, write, run, cwd } = await deployed();
   await exits(0, 'deploy api');
   write('reaches: [api/web]\n');
-  for (const line of ['deploy --stage qa', 'promote qa', 'apps remove api']) await exits(0, line);
-  const planned = await exits(0, 'promote qa --plan --json');
+  for (const line of ['deploy --stage qa', 'releases promote qa', 'apps remove api']) await exits(0, line);
+  const planned = await exits(0, 'releases promote qa --plan --json');
   expect(planned).toContain('"ended":["api/web"]');
   expect(planned).not.toContain('connection-ended');
   write('');
   // Without the right to act on shop, this does not open the connection again.
   expect((await run('deploy api', { cwd, as: 'anna' })).code).toBe(0);
-  expect(await exits(0, 'promote qa')).toContain('stellwerk connections allow shop api/web');
+  expect(await exits(0, 'releases promote qa')).toContain('stellwerk connections allow shop api/web');
 });
 
 it.each(['secrets set OTHER', 'rollback', 'deploy --release r1'])('"%s" needs sound images', async (line) => {

@@ -39,7 +39,7 @@ describe('a stage', () => {
     const { exits, cwd } = await start();
     const previews = { as: 'previews', cwd };
     await exits(0, 'deploy --stage pr-7', previews);
-    for (const line of ['deploy', 'deploy --stage other --data-from shop', 'promote pr-7', 'remove shop'])
+    for (const line of ['deploy', 'deploy --stage other --data-from shop', 'releases promote pr-7', 'apps remove shop'])
       expect(await exits(1, line, previews)).toContain('may act on shop_ only');
   });
 });
@@ -47,15 +47,15 @@ describe('a stage', () => {
 describe('a promotion', () => {
   it('changes nothing when it is repeated', async () => {
     const { exits } = await start();
-    await exits(0, 'promote staging --app shop');
-    expect(await exits(0, 'promote staging --app shop --plan')).toContain('shop would keep r2');
-    expect(await exits(0, 'promote staging --app shop')).toContain('Nothing has changed');
+    await exits(0, 'releases promote staging --app shop');
+    expect(await exits(0, 'releases promote staging --app shop --plan')).toContain('shop would keep r2');
+    expect(await exits(0, 'releases promote staging --app shop')).toContain('Nothing has changed');
   });
 
   it('to a new stage needs values for the variables of the env file', async () => {
     const { exits, cwd } = await start();
-    expect(await exits(1, 'promote staging qa', { cwd })).toContain('shop_qa has no value for PGPASSWORD');
-    await exits(0, 'secret --stage qa', { cwd, input: 'PGPASSWORD=own\n' });
-    await exits(0, 'promote staging qa', { cwd });
+    expect(await exits(1, 'releases promote staging qa', { cwd })).toContain('shop_qa has no value for PGPASSWORD');
+    await exits(0, 'secrets import --stage qa', { cwd, input: 'PGPASSWORD=own\n' });
+    await exits(0, 'releases promote staging qa', { cwd });
   });
 });

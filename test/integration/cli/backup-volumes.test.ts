@@ -67,7 +67,7 @@ function volume(name: string, which: string, record: object | null = {}): void {
 
 function run(command: 'backup' | 'restore', name: string, ...words: readonly string[]) {
   const [program = '', ...first] = stellwerk;
-  const all = [...first, command, join(dir, 'file'), '--root', join(dir, name), ...words];
+  const all = [...first, 'hosts', command, join(dir, 'file'), '--root', join(dir, name), ...words];
   const { status, stdout, stderr } = spawnSync(program, all, { encoding: 'utf8' });
   return { code: status, output: stdout + stderr };
 }

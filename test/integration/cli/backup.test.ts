@@ -118,7 +118,7 @@ describe('a backup', () => {
       });
       chmodSync(join(base, 'srv/closed'), 0o700);
       chmodSync(dir, 0o777);
-      const backup = ['backup', file, '--root', base, '--include', '/srv/closed/more'];
+      const backup = ['hosts', 'backup', file, '--root', base, '--include', '/srv/closed/more'];
       expect(`${runAsAgent(backup)}`).toContain('/srv/closed/tokens, /srv/closed/more');
     },
   );

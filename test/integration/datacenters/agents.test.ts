@@ -183,7 +183,7 @@ describe('agents with the options of a data centre', () => {
   });
 });
 
-test('stellwerk link names, links, changes the key, survives a restart, forgets and unlinks', {
+test('stellwerk sites names, links, changes the key, survives a restart, forgets and unlinks', {
   timeout: 180_000,
 }, async () => {
   const [fra, ams] = await Promise.all([
@@ -192,11 +192,11 @@ test('stellwerk link names, links, changes the key, survives a restart, forgets 
   ]);
   onTestFinished(async () => void (await Promise.all([fra.stop(), ams.stop()])));
   const [f1, a1] = [fra.all[0], ams.all[0]] as [TestAgent, TestAgent];
-  const link = (site: TestAgents, words: string, input = '') =>
+  const sites = (site: TestAgents, words: string, input = '') =>
     stellwerk(
       [
-        'link',
-        ...words.split(' ').filter(Boolean),
+        'sites',
+        ...words.split(' '),
         '--to',
         site.all[0]?.origin ?? '',
         '--token-file',
@@ -207,18 +207,18 @@ test('stellwerk link names, links, changes the key, survives a restart, forgets 
   const keyIn = ({ output }: { output: string }) => /[0-9a-f]{64}/.exec(output)?.[0] ?? '';
   const states = async () => (await viewOf(f1)).sites.map(({ state }) => state).join();
 
-  expect((await link(fra, '')).output).toContain('not linked');
-  const named = await link(fra, 'fra');
+  expect((await sites(fra, 'list')).output).toContain('not linked');
+  const named = await sites(fra, 'name fra');
   expect(named.output).toContain(`join --name NAME ${linkAddr(f1)}`);
-  expect(await link(ams, `ams --join ${linkAddr(f1)}`, 'secret')).toEqual({
+  expect(await sites(ams, `join --name ams ${linkAddr(f1)}`, 'secret')).toEqual({
     code: 1,
     output: expect.stringContaining('hex digits'),
   });
-  expect(await link(ams, `ams --join ${linkAddr(f1)}`, keyIn(named))).toEqual({
+  expect(await sites(ams, `join --name ams ${linkAddr(f1)}`, keyIn(named))).toEqual({
     code: 0,
     output: expect.stringMatching(/^fra +reachable/m),
   });
-  expect((await link(fra, 'paris')).output).toContain('is called fra');
+  expect((await sites(fra, 'name paris')).output).toContain('is called fra');
   expect(
     (
       await fetch(`${f1.origin}/v1/link`, {
@@ -229,17 +229,17 @@ test('stellwerk link names, links, changes the key, survives a restart, forgets 
     ).status,
   ).toBe(401);
 
-  const next = keyIn(await link(fra, '--new-key'));
-  await link(ams, '--ask-key --drop-old-keys', next);
-  await link(fra, '--drop-old-keys');
+  const next = keyIn(await sites(fra, 'key --new'));
+  await sites(ams, 'key --ask --drop-old', next);
+  await sites(fra, 'key --drop-old');
   await f1.kill();
   await fra.restart(0);
   await until(async () => (await states()) === 'here,reachable');
-  expect((await link(fra, '--print-key')).output).toBe(`${next}\n`);
+  expect((await sites(fra, 'key')).output).toBe(`${next}\n`);
 
-  await link(ams, '--off');
+  await sites(ams, 'off');
   expect([(await viewOf(a1)).self, await a1.get('/status')]).toMatchObject([null, { datacenter: null }]);
   await until(async () => (await states()) === 'here,silent');
-  await link(fra, '--forget ams');
+  await sites(fra, 'remove ams');
   await until(async () => (await states()) === 'here');
 });

@@ -132,13 +132,13 @@ describe.skipIf(cannotSync('sync between agents'))('five nodes with shares', () 
   step('let a person of `stellwerk users` upload to their apps until they are removed', async () => {
     const [anna, root] = [nodes.newKey('anna'), nodes.tree({ file: 1 })];
     await ends(
-      nodes.ask('allow', 'anna', `${anna}.pub`, '--apps', 'shop', '-i', master),
+      nodes.ask('users', 'add', 'anna', `${anna}.pub`, '--apps', 'shop', '-i', master),
       0,
       /below \/apps\/shop, \/releases\/shop/,
     );
     await ends(nodes.push(root, '/apps/shop/1', '-i', anna), 0, /signed as anna[\s\S]*ready on 2 of 2/);
     await ends(nodes.push(root, '/apps/blog/1', '-i', anna), 1, /may not upload/);
-    await ends(nodes.ask('allow', 'anna', '--remove'), 0, /no longer upload/);
+    await ends(nodes.ask('users', 'remove', 'anna'), 0, /no longer upload/);
     await ends(nodes.push(root, '/apps/shop/2', '-i', anna), 1, /may not upload/);
   });
 

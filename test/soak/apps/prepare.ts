@@ -15,8 +15,8 @@ export async function prepare(operator: Operator, packageFile: string): Promise<
   await first.setUp(null);
   for (const host of [second, third]) await host.setUp(first);
   operator.note({ prepared: 'hosts' });
-  await operator.run(`allow ${person}`);
-  await operator.run('secret ledger TOKEN', 'first');
+  await operator.run(`users add ${person}`);
+  await operator.run('secrets set ledger TOKEN', 'first');
   await Promise.all([
     operator.runIn('ledger', 'deploy'),
     operator.runIn('notes', 'deploy'),

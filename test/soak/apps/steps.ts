@@ -31,7 +31,7 @@ export const actions: Readonly<Record<Exclude<StepKind, FaultKind>, Action>> = {
   },
   secret: {
     mayStop: ['ledger/web'],
-    run: async (operator) => void (await operator.run('secret ledger TOKEN', `token-${operator.nextNumber()}`)),
+    run: async (operator) => void (await operator.run('secrets set ledger TOKEN', `token-${operator.nextNumber()}`)),
   },
   promote: { mayStop: ['site'], run: promote },
   'drop volume': { ...ofDatabase, run: (operator, step) => leaveVolume(operator, step, null) },
@@ -116,7 +116,7 @@ async function leaveVolume(operator: Operator, { lastsMs }: Step, name: string |
   await sleep(lastsMs / 2);
   await operator.run(`rollback ledger r${release}`);
   // A restore of the app would include it.
-  if (name !== null) await operator.run(`volume remove ledger/${name} --yes`);
+  if (name !== null) await operator.run(`volumes remove ledger/${name} --yes`);
   if (!new RegExp(`^warning: .*\\b${volume}\\b`, 'm').test(output))
     throw new Error(`deploy did not warn of the unused volume:\n${output}`);
 }
@@ -127,7 +127,7 @@ async function drain(operator: Operator, { pick, lastsMs }: Step, host: SoakHost
   const stays = options === '--keep-volumes' && homes.includes(host);
   const { code, output } = await operator.attempt(`drain ${host.name} ${options}`);
   await sleep(lastsMs / 2);
-  await operator.run(`undrain ${host.name}`);
+  await operator.run(`hosts undrain ${host.name}`);
   operator.history.undrains.push({ host: host.label, atMs: operator.nowMs() });
   if (code !== (stays ? 4 : 0)) throw new Error(`stellwerk hosts drain ended with ${code}:\n${output}`);
   return `${host.label} ${options}`;
@@ -155,7 +155,7 @@ async function changeKey(operator: Operator): Promise<void> {
     for (const host of operator.hosts)
       await restartAgent(operator, host, () => writeFileSync(host.path(file), `${keys.join('\n')}\n`));
   await operator.leader();
-  const [people, secrets] = [await operator.run('allow'), await operator.run('secret ledger')];
+  const [people, secrets] = [await operator.run('users'), await operator.run('secrets list ledger')];
   if (!people.includes(person) || !secrets.includes('TOKEN'))
     throw new Error(`records are gone after the change of the key:\n${people}${secrets}`);
 }

@@ -60,8 +60,8 @@ describe.skipIf(skipped(obstacle === null, 'a laptop with OpenSSH', obstacle ?? 
     keygen('bert', 'ecdsa');
     keygen('cara', 'ed25519', 'sesame');
     for (const name of ['anna', 'bert', 'cara'])
-      await succeed(cluster.run(['allow', name, at(`${name}.pub`), '--apps', 'shop']));
-    await succeed(cluster.run(['allow', 'vera', '--role', 'view']));
+      await succeed(cluster.run(['users', 'add', name, at(`${name}.pub`), '--apps', 'shop']));
+    await succeed(cluster.run(['users', 'add', 'vera', '--role', 'view']));
 
     const receive = [...stellwerk, 'receive', '--to', host.addr, '--key-file', host.path('config/receive.key')].join(
       ' ',
@@ -139,7 +139,7 @@ Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
   });
 
   step('forwards many connections, and follows the process to its new instance', async () => {
-    const { command, port } = await started('anna', 'forward', 'shop/web');
+    const { command, port } = await started('anna', 'apps', 'forward', 'shop/web');
     expect(port).toBe(8080);
     const url = `http://127.0.0.1:${port}/`;
     const all = await curl('--parallel', '--parallel-immediate', '--parallel-max', '80', `${url}?ms=500&n=[1-80]`);
@@ -156,10 +156,10 @@ Host *\nHostName ${host.ip}\nUser root\nUserKnownHostsFile ${at('known')}\n`,
 
   it('forwards only to a process of the own app, and only through ssh', async () => {
     const refusals = await Promise.all([
-      run('vera', ['forward', 'shop/web']),
-      run('anna', ['forward', 'blog/db']),
-      run('anna', ['forward', 'db']),
-      cluster.run(['forward', 'shop/web']),
+      run('vera', ['apps', 'forward', 'shop/web']),
+      run('anna', ['apps', 'forward', 'blog/db']),
+      run('anna', ['apps', 'forward', 'db']),
+      cluster.run(['apps', 'forward', 'shop/web']),
     ]);
     expect(refusals.map(({ code, output }) => `${code} ${output}`)).toEqual([
       expect.stringMatching(/^1 .*needs the right to act/),

@@ -108,8 +108,8 @@ describe.skipIf(skipped(obstacle === null, 'the package without addons', obstacl
     });
 
     it('sets secrets from a file with CRLF, and converts a Compose project', async () => {
-      await succeed(run(['secret', '--no-wait'], { input: 'ONE=1\r\nTWO=2\r\n' }));
-      expect((await succeed(run(['secret']))).output).toMatch(/ONE.*\n.*TWO/);
+      await succeed(run(['secrets', 'import', '--no-wait'], { input: 'ONE=1\r\nTWO=2\r\n' }));
+      expect((await succeed(run(['secrets', 'list']))).output).toMatch(/ONE.*\n.*TWO/);
       const { output } = await succeed(run(['deploy', '--plan', '--to', cluster.entry.addr], { project: 'stack' }));
       expect(output).toContain('/etc/conf');
     });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { AlertsAnswer } from '../../../src/agent/alerts/api.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
-import { formerRemoteLines, remoteCommands } from '../../cli/remote-samples.ts';
+import { remoteCommands } from '../../cli/remote-samples.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
 import { succeed } from '../../support/running.ts';
@@ -60,7 +60,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
       () => host.log('sshd').includes('listening'),
       () => host.log('sshd'),
     );
-    const allowed = await cluster.run(['allow', 'anna', at('anna.pub'), '--admin']);
+    const allowed = await cluster.run(['users', 'add', 'anna', at('anna.pub'), '--admin']);
     expect(allowed.code, allowed.output).toBe(0);
   }
 
@@ -73,14 +73,11 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
   });
   afterAll(() => cluster.stop());
 
-  const lines = [
-    ...remoteCommands.map(({ name, args, unreachable }) => ({
-      name,
-      words: [...name.split(' '), ...args],
-      unreachable,
-    })),
-    ...formerRemoteLines.map((name) => ({ name, words: name.split(' '), unreachable: 3 })),
-  ];
+  const lines = remoteCommands.map(({ name, args, unreachable }) => ({
+    name,
+    words: [...name.split(' '), ...args],
+    unreachable,
+  }));
 
   // Other system tests run these against a cluster, and they connect in the same way as a command that is not listed.
   const furtherVerbs = {
@@ -101,10 +98,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     'log-drains': 'add remove',
     connections: 'list revoke',
   };
-  const variants = [
-    ...Object.entries(furtherVerbs).flatMap(([noun, verbs]) => verbs.split(' ').map((verb) => `${noun} ${verb}`)),
-    ...formerRemoteLines.filter((line) => !/^(allow$|forget|forward|notify|volume)/.test(line)),
-  ];
+  const variants = Object.entries(furtherVerbs).flatMap(([noun, verbs]) => verbs.split(' ').map((verb) => `${noun} ${verb}`));
 
   const chosen = lines.filter(({ name }) => isThorough || !variants.includes(name));
   it.each(chosen)('$name reads the project, and explains a refused connection and a failed login', async (each) => {
@@ -116,7 +110,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
   });
 
   // All commands choose their hosts in `chooseTargets`. These reach it in different ways.
-  const ways = ['deploy', 'status', 'exec', 'alerts list', 'hosts drain', 'sync push', 'verwalter explain', 'allow'];
+  const ways = ['deploy', 'status', 'exec', 'alerts list', 'hosts drain', 'sync push', 'verwalter explain', 'users list'];
   it.each(lines.filter(({ name }) => isThorough || ways.includes(name)))(
     '$name prefers --to to the project',
     async ({ name, words, unreachable }) => {
@@ -129,14 +123,14 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
 
   it('print JSON through the ssh login that the project names', async () => {
     const shop = project('shop', `cluster: [${closedPort}, ${login}]\n`);
-    expect(await json(shop, 'silence', 'disk-full')).toMatchObject({ silence: { kind: 'disk-full', by: 'anna' } });
+    expect(await json(shop, 'alerts', 'silence', 'disk-full')).toMatchObject({ silence: { kind: 'disk-full', by: 'anna' } });
     expect(await json(shop, 'alerts')).toMatchObject({ silences: [{ kind: 'disk-full' }] });
-    expect(await json(shop, 'silence', 'disk-full', '--undo')).toMatchObject({ silence: null });
-    expect(await json(shop, 'allow', 'bert')).toMatchObject({ name: 'bert', token: expect.any(String) });
-    expect(await json(shop, 'allow', 'bert', '--remove')).toMatchObject({ removed: true });
-    expect(await json(shop, 'allow')).toMatchObject({ people: [{ name: 'anna', role: 'admin' }] });
-    expect(await json(shop, 'invite')).toMatchObject({ invitation: expect.any(String), hosts: 1 });
-    expect(await json(shop, 'link')).toMatchObject({ name: null, keyCount: 0 });
+    expect(await json(shop, 'alerts', 'silence', 'disk-full', '--undo')).toMatchObject({ silence: null });
+    expect(await json(shop, 'users', 'add', 'bert')).toMatchObject({ name: 'bert', token: expect.any(String) });
+    expect(await json(shop, 'users', 'remove', 'bert')).toMatchObject({ removed: true });
+    expect(await json(shop, 'users')).toMatchObject({ people: [{ name: 'anna', role: 'admin' }] });
+    expect(await json(shop, 'hosts', 'invite')).toMatchObject({ invitation: expect.any(String), hosts: 1 });
+    expect(await json(shop, 'sites')).toMatchObject({ name: null, keyCount: 0 });
     expect(await json(shop, 'sync', 'status', '/apps')).toMatchObject({ shares: [{ name: 'apps' }] });
     expect(await json(shop, 'sync', 'clean', '--plan')).toMatchObject({ plan: true, lines: [] });
     expect(await json(shop, 'verwalter', 'action', '{}')).toEqual({ registered: expect.any(Number) });
@@ -208,11 +202,11 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
   });
 
   it('show the key of a link in JSON only when the text shows it', async () => {
-    const link = (...words: readonly string[]) => json(cluster.home, 'link', '--to', login, ...words);
-    const { key } = await link('fra');
+    const sites = (...words: readonly string[]) => json(cluster.home, 'sites', ...words, '--to', login);
+    const { key } = await sites('name', 'fra');
     expect(key).toMatch(/^\w{32,}$/);
-    expect(JSON.stringify(await link())).not.toContain(key);
-    await link('--off');
+    expect(JSON.stringify(await sites('list'))).not.toContain(key);
+    await sites('off');
   });
 
   it('replace the key of a site, and unlink it', async () => {
@@ -245,7 +239,7 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
   ])('change the cluster of a host with an agent, even if the project %s', async (reason, manifest) => {
     const host = cluster.host(1);
     const inProject = ['env', `--chdir=${project('other', manifest())}`, `HOME=${cluster.home}`];
-    const { code, output } = await host.exec([...inProject, ...stellwerk, 'silence', 'disk-full', '--reason', reason]);
+    const { code, output } = await host.exec([...inProject, ...stellwerk, 'alerts', 'silence', 'disk-full', '--reason', reason]);
     expect([code, output]).toEqual([0, expect.stringMatching(/^Using the agent of this host/)]);
     expect((await host.get<AlertsAnswer>('/v1/alerts')).silences).toMatchObject([{ reason }]);
   });

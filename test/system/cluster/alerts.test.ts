@@ -112,7 +112,7 @@ step.skipIf(noMailServer)('stellwerk receivers stores receivers for all hosts, a
   expect((await mails.nextMail()).headers.subject).toBe('Test message of Stellwerk from n3');
   await add(`http://127.0.0.1:${await freePort()}/hidden-path`, '--heartbeat', '--no-test');
   // The released form of the command.
-  await stellwerk('notify', 'link', 'https://ui.example.com');
+  await stellwerk('receivers', 'link', 'https://ui.example.com');
 
   configure(1, 'mail.alerts.yaml', "rules:\n  mailed: {expr: 'vector(1)', message: mailed, severity: critical}\n");
   // These agents also report that they have no leader.
@@ -125,7 +125,7 @@ step.skipIf(noMailServer)('stellwerk receivers stores receivers for all hosts, a
   expect(stored).toContain('notify/smtp');
   expect([list, stored, await stellwerk('alerts', '--json')].join()).not.toMatch(/hidden-path|p%40ss|p@ss/);
   await stellwerk('receivers', 'remove', 'smtp');
-  await stellwerk('notify', 'remove', 'heartbeat');
+  await stellwerk('receivers', 'remove', 'heartbeat');
   expect(await stellwerk('receivers', 'test')).toMatch(/^\S+chat.webhook.yaml: accepted\n$/);
 });
 

@@ -276,8 +276,8 @@ describe.skipIf(skipped(obstacle === null, 'two data centres', obstacle ?? ''))(
       for (const each of wires.slice(1)) await each.up();
       await third.switchOn();
       await third.leader();
-      const { output: key } = await fra.host(1).run(['link', '--print-key']);
-      await third.host(1).run(['link', 'nyc', '--join', fra.host(1).ip, ams.host(1).ip], key);
+      const { output: key } = await fra.host(1).run(['sites', 'key']);
+      await third.host(1).run(['sites', 'join', '--name', 'nyc', fra.host(1).ip, ams.host(1).ip], key);
       await until(async () => (await calls(third, fra, 'reachable')) && calls(third, ams, 'reachable'));
       firewalls('oifname wan drop');
       await until(async () => (await calls(fra, ams, 'silent')) && calls(ams, fra, 'silent'));

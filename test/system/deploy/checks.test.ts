@@ -46,7 +46,7 @@ describe.skipIf(skipped(obstacle === null, 'checks and hints', obstacle ?? ''))(
     const check = `{run: 'echo $(busybox id -u) $COLOR $API_KEY > /tmp/seen; busybox cat /tmp/up', every: 1s, retries: 1}`;
     const run = await project('worker', waits, `port: none\nenviron: {COLOR: red}\ncheck: ${check}`);
     const inside = async (script: string) => (await succeed(run(['exec', '--', 'sh', '-c', script]))).stdout;
-    await succeed(run(['secret', 'API_KEY'], 'made-up'));
+    await succeed(run(['secrets', 'set', 'API_KEY'], 'made-up'));
     await succeed(run(['deploy', '--no-wait']));
     const detail = expect.stringMatching(
       /^fails its check: the command ended with code 1: cat: can't open '\/tmp\/up'/,

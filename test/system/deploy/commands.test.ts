@@ -56,7 +56,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
     }
 
     function allowAnna(): Promise<string> {
-      return run(0, `allow anna ${join(cluster.dir, 'anna/.ssh/id_ed25519.pub')} --apps shop`);
+      return run(0, `users add anna ${join(cluster.dir, 'anna/.ssh/id_ed25519.pub')} --apps shop`);
     }
 
     async function admitAnna(): Promise<RunOptions> {
@@ -96,10 +96,10 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       const host = (await webOf('wiki')).volumes[0]?.host ?? '';
       const before = await cluster.routerWorkers();
       const load = cluster.load(shopUrl, 50);
-      const text = await run(4, `drain ${host} --reason kernel`);
+      const text = await run(4, `hosts drain ${host} --reason kernel`);
       expect(text).toMatch(/shop\/web.* to web\d.* ready; 0 connections left on web\d after/);
       expect(text).toMatch(/wiki\/web +stays: its volume "data".*\n1 instance is still there. --stop-rest/);
-      expect(await run(0, `drain ${host} --stop-rest`)).toContain(`wiki/web has stopped. ${host} is empty`);
+      expect(await run(0, `hosts drain ${host} --stop-rest`)).toContain(`wiki/web has stopped. ${host} is empty`);
       expect((await cluster.host(host).tree.status()).containers).toMatchObject([{ sandbox: 'stellwerk-router' }]);
 
       // Nothing fits now.
@@ -108,7 +108,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
         expect(status).toMatch(
           new RegExp(`${name} +${name === host ? 'drained.*: kernel' : `the volume "data" is on ${host}`}`),
         );
-      expect(await run(0, `undrain ${host}`)).toContain(`${host} takes work again. wiki/web runs there.`);
+      expect(await run(0, `hosts undrain ${host}`)).toContain(`${host} takes work again. wiki/web runs there.`);
       expect((await load.stop()).failures).toEqual([]);
       expect(before, 'no nginx is reloaded').toEqual(expect.arrayContaining([...(await cluster.routerWorkers())]));
     });
@@ -139,7 +139,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       await until(() => deploying.output().includes('"accepted"'), { limitMs: 120_000, tell: deploying.output });
       deploying.child.kill('SIGINT');
       expect((await deploying).stderr).toContain('Interrupted. The update to r1 continues');
-      await run(0, 'remove slow');
+      await run(0, 'apps remove slow');
     });
 
     it('logs -f has each line of three hosts once and in order during a deployment', async () => {
@@ -186,7 +186,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
         /^web\d web\.\d+: POST line0$/m,
       );
       expect(await run(0, 'logs shop --requests -n 2')).toMatch(/^(web1 web: 200 .*"POST \/.*\n){2}$/);
-      expect(await run(0, 'top')).toMatch(/shop\/web +3 of 3 +[\d.]+ /);
+      expect(await run(0, 'apps top')).toMatch(/shop\/web +3 of 3 +[\d.]+ /);
     });
 
     it('restart and rollback lose no request, and pause holds on all hosts when it returns', async () => {
@@ -201,9 +201,9 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       await run(0, 'rollback r1', anna);
       expect((await cluster.entry.http(shopUrl, { method: 'POST' })).body).toContain('v1');
       expect((await load.stop()).failures).toEqual([]);
-      await run(0, 'pause shop --message soon');
+      await run(0, 'apps pause shop --message soon');
       expect(await statuses()).toEqual([503, 503, 503]);
-      expect(JSON.parse(await run(0, 'resume shop --json'))).toMatchObject({ app: 'shop', paused: false });
+      expect(JSON.parse(await run(0, 'apps resume shop --json'))).toMatchObject({ app: 'shop', paused: false });
       expect(await statuses()).toEqual([200, 200, 200]);
     });
 
@@ -215,7 +215,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       const next = { cwd: cluster.sample('next', { version: 'next', manifest: `http: news.test\n${keys}` }) };
       await run(0, 'deploy --take-from news', next);
       expect(await versionAt('http://news.test/')).toContain('next');
-      await Promise.all([run(0, 'remove next'), run(0, 'remove news')]);
+      await Promise.all([run(0, 'apps remove next'), run(0, 'apps remove news')]);
     });
 
     it('the key of one app is refused for another app and for a drain, with an entry in the audit log', async () => {
@@ -224,7 +224,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
         'logs wiki',
         'logs wiki -f',
         'restart wiki --all-at-once',
-        'drain web2',
+        'hosts drain web2',
         'exec wiki true',
       ];
       for (const text of await Promise.all(lines.map((line) => run(line.startsWith('exec') ? 124 : 1, line, anna))))
@@ -240,7 +240,7 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       expect(own.map(({ command }) => command)).toContainEqual(
         expect.stringMatching(/^role=shop action=deploy release=\w+/),
       );
-      await run(0, 'allow anna --remove');
+      await run(0, 'users remove anna');
       onTestFinished(async () => void (await allowAnna()));
       expect(await run(1, 'status', anna)).toContain('does not know this login');
     });
@@ -251,17 +251,17 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
         0,
         cluster.exec(`openssl ${request} -subj /CN=own.test -addext subjectAltName=DNS:own.test`.split(' ')),
       );
-      expect(await run(0, 'certificate own.test cert.pem key.pem')).toContain('own.test: own certificate until');
-      expect(JSON.parse(await run(0, 'certificate own.test --json'))).toMatchObject({ source: 'own' });
-      await run(0, 'certificate own.test --remove');
-      await run(1, 'certificate own.test');
+      expect(await run(0, 'certificates add own.test cert.pem key.pem')).toContain('own.test: own certificate until');
+      expect(JSON.parse(await run(0, 'certificates list own.test --json'))).toMatchObject({ source: 'own' });
+      await run(0, 'certificates remove own.test');
+      await run(1, 'certificates list own.test');
     });
 
     it('remove frees names and doors, and keeps volumes for the next deployment', async () => {
       const { door, volumes } = await webOf('wiki');
       const home = cluster.host(volumes[0]?.host ?? '');
       await run(0, ['exec', 'wiki', 'sh', '-c', 'echo kept > /data/file']);
-      expect(await run(0, 'remove wiki')).toContain(`The volume "data" stays on ${home.name}`);
+      expect(await run(0, 'apps remove wiki')).toContain(`The volume "data" stays on ${home.name}`);
       await until(async () => !JSON.stringify(await cluster.entry.get('/v1/doors')).includes(`:${door},`));
       await until(async () => (await home.http('http://wiki.apps.test/')).status === 421);
       await deployWithVolume('wiki');
@@ -272,10 +272,10 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       await deployWithVolume('diary');
       const home = (await webOf('diary')).volumes[0]?.host;
       const other = cluster.hosts.find(({ name }) => name !== home)!;
-      expect(await run(1, `move diary/web ${other.name}`)).toContain('--force');
-      expect(await run(0, `move diary/web ${other.name} --force --yes`)).toContain(`1 of 1 ready   ${other.name}`);
+      expect(await run(1, `volumes move diary/web ${other.name}`)).toContain('--force');
+      expect(await run(0, `volumes move diary/web ${other.name} --force --yes`)).toContain(`1 of 1 ready   ${other.name}`);
       expect(existsSync(other.path('data/volumes/diary/data'))).toBe(true);
-      await run(0, 'remove diary --volumes --yes');
+      await run(0, 'apps remove diary --volumes --yes');
       expect(existsSync(other.path('data/volumes/diary/data'))).toBe(false);
     });
   },

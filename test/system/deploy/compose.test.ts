@@ -205,7 +205,7 @@ describe.skipIf(noCluster)('on one host', slow, () => {
         edit('.env', 'first', 'second');
         await output('words', 'deploy');
         expect([await upload('six', 'first'), await upload('six', 'second')]).toEqual([401, 201]);
-        await succeed(cluster.run(['secret', 'UPLOAD_TOKEN'], { cwd: path('words'), input: 'third' }));
+        await succeed(cluster.run(['secrets', 'set', 'UPLOAD_TOKEN'], { cwd: path('words'), input: 'third' }));
         expect([await upload('7 8 9 10', 'second'), await upload('7 8 9 10', 'third')]).toEqual([401, 201]);
         await expectCounts(3, 2, 1, 4);
         expect(await programsOf('uploads', 'worker')).toEqual(others);

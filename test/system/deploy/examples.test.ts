@@ -153,7 +153,7 @@ describe.skipIf(noCluster)('on several hosts', () => {
 
   describe('a lithos image', () => {
     const manifest = 'memory: 16Mi\nsecrets: [KEY]\nupdate: {watch: 0s}\n';
-    const setKey = (input: string): Running => cluster.run(['secret', 'KEY'], { cwd: path('shop'), input });
+    const setKey = (input: string): Running => cluster.run(['secrets', 'set', 'KEY'], { cwd: path('shop'), input });
     async function expectNothingSent(app: string): Promise<void> {
       expect(JSON.stringify(await cluster.entry.get('/v1/sync'))).not.toContain(`/${app}/`);
       expect(JSON.stringify(await cluster.entry.get('/v1/schedule'))).not.toContain(app);
@@ -225,7 +225,7 @@ describe.skipIf(noCluster)('on several hosts', () => {
     step('gets a changed secret, which is in no file, answer or command line', async () => {
       const texts = [(await succeed(setKey(password))).output];
       texts.push(
-        await output('shop', 'secret'),
+        await output('shop', 'secrets'),
         await output('shop', 'deploy', '--plan'),
         await output('shop', 'logs'),
       );
@@ -247,9 +247,9 @@ describe.skipIf(noCluster)('on several hosts', () => {
     });
 
     step('does not keep a secret that breaks it', async () => {
-      const { code, output: text } = await cluster.run(['secret', 'shop', 'EXIT'], { input: '3' });
+      const { code, output: text } = await cluster.run(['secrets', 'set', 'shop', 'EXIT'], { input: '3' });
       expect([code, text]).toEqual([1, expect.stringContaining('r3 was not deployed')]);
-      expect(await output('shop', 'secret')).not.toContain('EXIT');
+      expect(await output('shop', 'secrets')).not.toContain('EXIT');
     });
 
     step('returns to a kept release without waiting', async () => {
@@ -292,7 +292,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       const app = 'python';
       await copy(app, 'app');
       await copy(app, 'postgresql');
-      await succeed(cluster.run(['secret', app, 'POSTGRES_PASSWORD'], { input: password }));
+      await succeed(cluster.run(['secrets', 'set', app, 'POSTGRES_PASSWORD'], { input: password }));
       expect(await output(app, 'deploy')).toContain('applying 001-notes.sql');
       await cluster.entry.http('http://python.apps.test/', { method: 'POST', body: 'Buy milk' });
       const database = await containersOf(app, 'db');
@@ -396,7 +396,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
     const processes = async (app: string) => (await cluster.app(app)).processes;
     // An example may have its only instance on any host.
     for (const { name } of cluster.hosts) {
-      const ended = await cluster.run(['drain', name]);
+      const ended = await cluster.run(['hosts', 'drain', name]);
       const all = (await Promise.all(deployed.map(processes))).flat();
       const pinned = all.filter(({ volumes }) => volumes.some(({ host }) => host === name));
       expect(ended.code, ended.output).toBe(pinned.length > 0 ? 4 : 0);
@@ -406,7 +406,7 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       );
       expect(staying).toEqual(pinned);
       for (const app of deployed) await expectGreeting(app, 'Hello');
-      await succeed(cluster.run(['undrain', name]));
+      await succeed(cluster.run(['hosts', 'undrain', name]));
     }
   });
 });

@@ -132,7 +132,7 @@ jobs:
       });
       expect(versions).toHaveProperty('next');
       expect(await shop.version()).not.toContain('next');
-      await succeed(shop.cluster.run(['remove', 'next']));
+      await succeed(shop.cluster.run(['apps', 'remove', 'next']));
     });
 
     step('takes back a release that answers with errors', async () => {

@@ -79,7 +79,7 @@ describe.skipIf(skipped(obstacle === null, 'logins', obstacle ?? '') || noBrowse
     for (const [name, text] of Object.entries(files)) writeFileSync(join(cluster.dir, name), text);
     await cluster.start({ env: { NODE_EXTRA_CA_CERTS: join(cluster.dir, 'authority') } });
     cluster.sample('shop', { manifest });
-    await exits(0, `certificate *.own.test ${join(cluster.dir, 'certificate')} ${join(cluster.dir, 'key')}`);
+    await exits(0, `certificates add *.own.test ${join(cluster.dir, 'certificate')} ${join(cluster.dir, 'key')}`);
     // One host issues the codes, and the other one uses them.
     const rules = `MAP ui.own.test ${cluster.host(1).ip}, MAP *.own.test ${cluster.host(2).ip}`;
     browser = await launch([`--host-resolver-rules=${rules}`, '--no-proxy-server']);

@@ -329,7 +329,7 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
   });
 
   step('applies a secret for a person who may act only on this app, and withdraws one that fails', async () => {
-    const token = (await succeed(cluster.run(['allow', 'ben', '--apps', 'shop']))).stdout.trim();
+    const token = (await succeed(cluster.run(['users', 'add', 'ben', '--apps', 'shop']))).stdout.trim();
     await page.context().clearCookies();
     await visit(`/apps/shop/settings#token=${token}`);
     async function set(name: string, value: string, outcome: 'done' | 'failed'): Promise<string> {

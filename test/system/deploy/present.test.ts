@@ -26,7 +26,7 @@ describe.skipIf(skipped(obstacle === null, 'present secrets', obstacle ?? ''))('
   beforeAll(async () => {
     cluster = new DeployCluster(1);
     await cluster.start();
-    await exits(0, 'secret shop', { input: 'ADMIN=leaked\nGUEST=former\n' });
+    await exits(0, 'secrets import shop', { input: 'ADMIN=leaked\nGUEST=former\n' });
     await deploy(0, 'v1', open);
   }, 300_000);
   afterAll(() => cluster?.stop());
@@ -40,8 +40,8 @@ describe.skipIf(skipped(obstacle === null, 'present secrets', obstacle ?? ''))('
   });
 
   step('keeps its password and its present secrets in a rollback', async () => {
-    await exits(0, 'secret shop ADMIN', { input: 'fresh' });
-    await exits(0, 'secret shop GUEST --remove');
+    await exits(0, 'secrets set shop ADMIN', { input: 'fresh' });
+    await exits(0, 'secrets remove shop GUEST');
     await exits(0, 'rollback shop');
     const { body, headers } = await ask('/environ', { authorization });
     expect([headers['x-version'], (await ask('/')).status]).toEqual(['v1', 401]);

@@ -112,7 +112,7 @@ describe.skipIf(skipped(obstacle === null, 'the defaults for privacy', obstacle 
   it('the connections of a removed person end, also those that an earlier agent has admitted', async () => {
     const files = Object.entries(selfSigned('DNS:*.own.test'));
     for (const [name, text] of files) writeFileSync(join(cluster.dir, name), text);
-    await exits(0, `certificate *.own.test ${join(cluster.dir, 'certificate')} ${join(cluster.dir, 'key')}`);
+    await exits(0, `certificates add *.own.test ${join(cluster.dir, 'certificate')} ${join(cluster.dir, 'key')}`);
     await exits(0, 'ui publish ui.own.test');
     const manifest = `${quick}http: chat.own.test\ntls: own\nlogin: team\n`;
     await exits(0, 'deploy', { cwd: cluster.sample('chat', { manifest }) });

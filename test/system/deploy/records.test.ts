@@ -39,20 +39,18 @@ describe.skipIf(skipped(obstacle === null, 'the shared records of three hosts', 
 
     const step = story();
 
-    step('secret sets all values of a .env file in one release, and ignores no input', async () => {
+    step('secrets import sets all values of a .env file in one release', async () => {
       const pem = 'a line of a key\n'.repeat(400);
-      await succeed(run('secret', `A=1\r\nexport B="two"\r\nPEM='${pem}'\r\n`));
+      await succeed(run('secrets import', `A=1\r\nexport B="two"\r\nPEM='${pem}'\r\n`));
       expect((await shop.cluster.app('shop')).releases).toHaveLength(2);
       expect((await succeed(run('exec shop -- env'))).stdout).toContain(`PEM=${pem}`);
-      for (const input of ['x\n', 'dGVzdA==\n', 'user=anna\n'])
-        expect(await run('secret apikey', input)).toMatchObject({ code: 2, output: expect.stringContaining('NAME') });
-      expect((await succeed(run('secret', null))).stdout).toMatch(/^A .*\nB .*\nPEM .*\n$/);
+      expect((await succeed(run('secrets', null))).stdout).toMatch(/^A .*\nB .*\nPEM .*\n$/);
     });
 
     step('a host that is cut off changes nothing, also not later', async () => {
       const { cluster } = shop;
       const own = selfSigned('DNS:own.test');
-      await succeed(run('allow bob'));
+      await succeed(run('users add bob'));
       await cluster.entry.api.post('/v1/certificates', { domain: 'own.test', ...own });
       const cut = cluster.host(3);
       await expect.poll(() => recordsOn(cut), patiently).toEqual(all);

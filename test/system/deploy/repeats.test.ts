@@ -94,7 +94,7 @@ describe.skipIf(skipped(obstacle === null, 'repeated requests', obstacle ?? ''))
   });
 
   step('spares one of two instances on one host, through either router', async () => {
-    await succeed('shop', 'drain', cluster.host(2).name);
+    await succeed('shop', 'hosts', 'drain', cluster.host(2).name);
     await cluster.until(
       'an empty host',
       async () => ![...(await cluster.host(2).running()).keys()].join().includes('shop/'),

@@ -88,9 +88,9 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   step('pauses and resumes under load without a reload, and counts no errors', async () => {
     const before = await cluster.routerWorkers();
     const load = cluster.load(plain, 60);
-    await succeed('pause', 'shop', '--message', 'Back soon');
+    await succeed('apps', 'pause', 'shop', '--message', 'Back soon');
     await onAllHosts('the page', async (host) => (await host.http(plain)).body.includes('Back soon'));
-    await succeed('resume', 'shop');
+    await succeed('apps', 'resume', 'shop');
     await onAllHosts('the app', async (host) => (await host.http(plain)).status === 200);
     const usage = await cluster.until('metrics', async () => {
       const { web } = (await cluster.entry.get<UsageView>('/v1/apps/shop/usage?seconds=60&points=1')).processes;
@@ -105,11 +105,11 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     const own = selfSigned('DNS:*.own.test');
     const files = { ...own, other: selfSigned('DNS:*.own.test').key };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(cluster.home, name), text);
-    expect(await cluster.run(['certificate', '*.own.test', 'certificate', 'other'])).toMatchObject({
+    expect(await cluster.run(['certificates', 'add', '*.own.test', 'certificate', 'other'])).toMatchObject({
       code: 1,
       output: expect.stringContaining('the key does not belong'),
     });
-    await succeed('certificate', '*.own.test', '../certificate', '../key');
+    await succeed('certificates', 'add', '*.own.test', '../certificate', '../key');
     await onAllHosts('https', (host) => host.http('https://a.own.test/', { ca: own.certificate }));
     expect(readFileSync(cluster.host(2).path('storage/records.json'), 'utf8')).not.toContain(own.key.split('\n')[1]);
   });
@@ -139,8 +139,8 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
     'logs a browser in by a link, whose session a sibling app can neither use nor replace',
     async () => {
       await succeed('ui', 'publish', 'ui.own.test');
-      await succeed('allow', 'vera', '--role', 'view');
-      const token = /[0-9a-f]{32,}|[\w-]{40,}/.exec(await succeed('allow', 'mallory'))?.[0];
+      await succeed('users', 'add', 'vera', '--role', 'view');
+      const token = /[0-9a-f]{32,}|[\w-]{40,}/.exec(await succeed('users', 'add', 'mallory'))?.[0];
       const [link = ''] = /https:\S+/.exec(await succeed('ui', 'link', 'vera')) ?? [];
       const router = cluster.hosts.find((host) => host !== cluster.entry)!;
       await onAllHosts(
@@ -184,12 +184,12 @@ describe.skipIf(skipped(obstacle === null, 'routing on three hosts', obstacle ??
   );
 
   step('renews a certificate of two minutes while the app is paused', async () => {
-    await succeed('pause', 'shop');
+    await succeed('apps', 'pause', 'shop');
     const end = (await certificateOf(cluster.entry, 'shop.test'))?.notAfter ?? Number.NaN;
     expect(end).toBeGreaterThan(0);
     await sleep(Math.max(0, end + 1_000 - Date.now()));
     await onAllHosts('https', (host) => host.http('https://shop.test/', { ca: pebble.root }));
-    await succeed('resume', 'shop');
+    await succeed('apps', 'resume', 'shop');
     await onAllHosts('the app', async (host) => (await host.http(plain)).status === 200);
   });
 

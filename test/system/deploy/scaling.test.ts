@@ -72,7 +72,7 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
         const counts = async () =>
           (await shop.cluster.app('work')).processes.map(({ name, ready }) => `${name} ${ready}`);
         await expect.poll(counts, patiently).toEqual(['busy 2', 'queue 3']);
-        await output('remove', 'work');
+        await output('apps', 'remove', 'work');
       });
 
       step('gives a host that returns its share, and then shrinks with the requests', async () => {
@@ -80,9 +80,9 @@ describe.skipIf(skipped(obstacle === null, 'scaling of apps', obstacle ?? ''))(
         await underWrk(1, async () => {
           // On a busy machine the requests vary, and an instance that is added for them would go to the host without a move.
           await output('scale', 'shop', 'web=4');
-          await output('drain', name);
+          await output('hosts', 'drain', name);
           await expect.poll(hosts, patiently).not.toContain(name);
-          await output('undrain', name);
+          await output('hosts', 'undrain', name);
           const share = async () => (await hosts()).filter((host) => host === name).length;
           await expect.poll(share, { ...patiently, timeout: 150_000 }).toBe(2);
           await output('scale', 'shop', 'web=auto');

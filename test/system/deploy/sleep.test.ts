@@ -238,7 +238,7 @@ end`,
         );
         for (const [name, text] of Object.entries(selfSigned('DNS:calls.apps.test')))
           writeFileSync(join(cluster.home, name), text);
-        await succeed(cluster.run(['certificate', 'calls.apps.test', 'certificate', 'key']));
+        await succeed(cluster.run(['certificates', 'add', 'calls.apps.test', 'certificate', 'key']));
         await deploy({}, 'calls');
         const tls = { servername: 'calls.apps.test', rejectUnauthorized: false };
         await cluster.until('the certificate', () =>

@@ -135,7 +135,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     ensureText(at('bin/stellwerk'), `#!/bin/sh\nexec ${stellwerk.join(' ')} "$@"\n`, 0o755);
     host.spawn('sshd', ['/usr/sbin/sshd', '-D', '-e', '-f', at('sshd')]);
     await until(() => host.log('sshd').includes('listening'));
-    return (await succeed(run('allow', 'previews', at('previews.pub'), '--apps', 'shop_'))).stdout.trim();
+    return (await succeed(run('users', 'add', 'previews', at('previews.pub'), '--apps', 'shop_'))).stdout.trim();
   }
 
   beforeAll(async () => {
@@ -152,7 +152,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     ensureText(at('shop/stages.env'), 'PASSWORD=correct-horse\nPAYMENT_KEY=sk_test_2\n');
     ensureText(at('shop/Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
     writeVersion('v1');
-    await succeed(cluster.run(['secret', 'shop', 'TOKEN'], { input: 'of-production' }));
+    await succeed(cluster.run(['secrets', 'set', 'shop', 'TOKEN'], { input: 'of-production' }));
     await output('deploy');
     await ask(
       null,
@@ -240,7 +240,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     const count = await rows(null);
     // BusyBox's httpd queues 9 connections. After a pause of this process, the load would catch up with more at once.
     const load = cluster.load('http://shop.example.test/cgi-bin/page', 20, cluster.hosts, { connections: 8 });
-    await succeed(cluster.run(['promote', 'staging', '--app', 'shop'])).finally(() => load.stop());
+    await succeed(cluster.run(['releases', 'promote', 'staging', '--app', 'shop'])).finally(() => load.stop());
     expect(load.report.failures).toEqual([]);
     expect([await ask(null), await rows(null)]).toEqual(['v2 live of-production', count]);
     expect(keptImagesOf(await releaseOf('shop'))).toEqual(keptImagesOf(await releaseOf('shop_staging')));
@@ -250,15 +250,15 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
 
   step('promotes to a new stage, and sends the images itself if the hosts cannot reuse them', async () => {
     const input = 'PGPASSWORD=own\nPOSTGRES_PASSWORD=own\nPAYMENT_KEY=own\n';
-    await succeed(cluster.run(['secret', '--stage', 'qa'], { cwd: at('shop'), input }));
+    await succeed(cluster.run(['secrets', 'import', '--stage', 'qa'], { cwd: at('shop'), input }));
     // The hosts reuse only images that the key may upload.
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at('tester')]);
-    await output('allow', 'tester', at('tester.pub'), '--apps', 'shop_qa');
-    expect(await output('promote', 'staging', 'qa', '-i', at('tester'))).toMatch(
+    await output('users', 'add', 'tester', at('tester.pub'), '--apps', 'shop_qa');
+    expect(await output('releases', 'promote', 'staging', 'qa', '-i', at('tester'))).toMatch(
       /send +.*\d\d(\.\d)? MiB( were new| {2})/,
     );
     expect([await ask('qa'), await ask('qa', 'SELECT 1')]).toEqual(['v2 test', '1']);
-    await output('remove', '--stage', 'qa', '--volumes', '--yes');
+    await output('apps', 'remove', '--stage', 'qa', '--volumes', '--yes');
   });
 
   step('removes a preview when it expires, and can bring its data back', async () => {
@@ -272,7 +272,7 @@ describe.skipIf(skipped(obstacle === null, 'stages', obstacle ?? ''))('stages', 
     expect(await output('events', '--stage', 'pr-7')).toContain('The stage has expired');
     await cluster.until('the removed volume', async () => (await volumesOf('shop_pr-7'))[0]?.state === 'removed');
     await succeed(
-      cluster.exec([...stellwerk, 'volume', 'remove', 'shop_pr-7/db', '--undo', '--to', cluster.entry.addr, '--yes']),
+      cluster.exec([...stellwerk, 'volumes', 'remove', 'shop_pr-7/db', '--undo', '--to', cluster.entry.addr, '--yes']),
     );
     await output('deploy', '--stage', 'pr-7');
     expect([await rows('pr-7'), await rows('staging')]).toEqual([3, 10]);

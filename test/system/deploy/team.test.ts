@@ -50,7 +50,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
   let cluster: TeamCluster;
   const tokens = new Map<string, string>();
   const inFolder = (name: string) => ({ cwd: cluster.at(name) });
-  const allow = (...words: readonly string[]) => succeed(cluster.as('ada', 'allow', words));
+  const users = (verb: string, ...words: readonly string[]) => succeed(cluster.as('ada', `users ${verb}`, words));
   const deploy = (key: string, folder: string, ...words: readonly string[]) =>
     cluster.as(key, 'deploy', words, inFolder(folder));
   const page = async (app: string, path = '/', host = 1) =>
@@ -69,7 +69,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       const given = [name, cluster.keygen(name), ...words];
       // Only these two are admitted from a laptop, because a login takes more time.
       const isRemote = name === 'ben' || name === 'vera';
-      tokens.set(name, (await (isRemote ? allow(...given) : succeed(cluster.run(['allow', ...given])))).stdout.trim());
+      tokens.set(name, (await (isRemote ? users('add', ...given) : succeed(cluster.run(['users', 'add', ...given])))).stdout.trim());
     }
     cluster.sample('shop', { manifest: shop });
     cluster.sample('blog', { manifest: quick });
@@ -85,8 +85,8 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
   step('lets a person deploy whom an administrator has admitted from a laptop, with each of his keys', async () => {
     git('blog', 'git init -q -b main; git add .; git commit -m first');
     await succeed(deploy('ben', 'blog'));
-    await allow('ben', '--add-key', cluster.keygen('desktop'));
-    tokens.set('ben', (await allow('ben', '--apps', 'blog,docs')).stdout.trim());
+    await users('change', 'ben', '--add-key', cluster.keygen('desktop'));
+    await users('change', 'ben', '--apps', 'blog,docs');
     cluster.sample('blog', { version: 'v2' });
     git('blog', 'git commit -am second');
     await succeed(deploy('desktop', 'blog'));
@@ -95,8 +95,12 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
   });
 
   step('keeps the only administrator from locking herself out, and names a way back that works', async () => {
-    for (const words of [['--remove'], ['--role', 'act'], ['--remove-key', cluster.at('key-ada.pub')]]) {
-      const { code, output } = await cluster.as('ada', 'allow', ['ada', ...words]);
+    for (const [verb, ...words] of [
+      ['remove'],
+      ['change', '--role', 'act'],
+      ['change', '--remove-key', cluster.at('key-ada.pub')],
+    ]) {
+      const { code, output } = await cluster.as('ada', `users ${verb}`, ['ada', ...words]);
       expect([code, output]).toEqual([1, expect.stringContaining('you are the only administrator')]);
     }
     const api = agentClient(`http://${cluster.entry.addr}`, tokens.get('ada') ?? null);
@@ -195,7 +199,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
     let samples: Samples;
 
     async function addSecretAndFailure(): Promise<void> {
-      await succeed(cluster.run(['secret', 'shop', 'TOKEN'], { input: marks.secret }));
+      await succeed(cluster.run(['secrets', 'set', 'shop', 'TOKEN'], { input: marks.secret }));
       await cluster.scale('shop', 'worker', 1);
       await cluster.until('the problem', async () => {
         const { problems } = await cluster.entry.get<{ problems: readonly Problem[] }>('/v1/problems');
@@ -292,7 +296,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       for (const [words, ...args] of [
         ['exec', 'shop/web', 'id'],
         ['logs', 'shop', '-f'],
-        ['forward', 'shop/web'],
+        ['apps forward', 'shop/web'],
       ] as const)
         expect((await cluster.as('ben', words, args)).output).toMatch(/^[^\n]*may act on blog, docs only[^\n]*\n$/);
     });
@@ -301,7 +305,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       step(
         `shows ${name} nothing more in any command`,
         async () => {
-          const endless = ['ui', 'forward', 'init'];
+          const endless = ['ui', 'apps forward', 'init'];
           for (const { name: words, args } of remoteCommands.filter((each) => !endless.includes(each.name))) {
             const { output } = await cluster.as(name, words, args, inFolder('shop'));
             const leaks = leaksIn(output, people[name]!.grant).filter((mark) => mark !== 'shop');
@@ -316,7 +320,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
   // Vitest collects a nested suite after its parent, so later steps need their own suite to keep their order.
   describe('then', () => {
     step('refuses a person whose time is over', async () => {
-      await succeed(cluster.run(['allow', 'otto', '--expires', '1ms']));
+      await succeed(cluster.run(['users', 'change', 'otto', '--expires', '1ms']));
       expect((await deploy('otto', 'blog')).output).toContain('the access of otto has expired');
       const push = await cluster.as('otto', 'sync push', [`${cluster.at('bin')}:/apps/blog/late`]);
       expect(push).toMatchObject({
@@ -333,10 +337,10 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       await cluster.until('the first release', async () => (await cluster.app('docs')).updates[0]?.outcome === 'done');
       writeFileSync(cluster.at('docs/index.html'), 'by ben');
       await succeed(deploy('ben', 'docs'));
-      await succeed(cluster.as('ben', 'secret', ['blog_x', 'EVIL'], { input: 'x' }));
+      await succeed(cluster.as('ben', 'secrets set', ['blog_x', 'EVIL'], { input: 'x' }));
       const following = cluster.as('ben', 'logs', ['blog', '-f']);
       await cluster.until('the log', () => following.output().includes('sample'));
-      expect((await allow('ben', '--remove')).output).toMatch(
+      expect((await users('remove', 'ben')).output).toMatch(
         /stay valid:\n {2}blog: r3, r2, r1\n {2}docs: r2 \(serves\)/,
       );
       expect(await following).toMatchObject({ code: 1, stderr: expect.stringContaining('no longer valid') });
@@ -357,7 +361,7 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       const { output } = await succeed(cluster.as('ada', 'users distrust', ['ben', '--yes']));
       expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
       expect(output).toContain('stellwerk secrets remove blog_x EVIL');
-      expect((await cluster.run(['allow', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');
+      expect((await cluster.run(['users', 'add', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');
       await cluster.until('the end of the site', async () => (await page('docs', '/', 3)).includes('docs is paused'));
       await succeed(cluster.run(['rollback', 'docs']));
       expect([await page('docs', '/', 3), await page('blog')]).toEqual(['by ada', expect.stringContaining('v3')]);

@@ -204,7 +204,7 @@ describe.skipIf(skipped(obstacle === null, 'the tunnel', obstacle ?? ''))('the t
     const key = (await leaving.tree.status()).tunnel?.key ?? 'no key';
     expect(await peersOf(host)).toContain(key);
     await leaving.kill('agent', 'SIGTERM');
-    await cluster.untilPasses('the removal', () => run('forget', leaving.name));
+    await cluster.untilPasses('the removal', () => run('hosts', 'remove', leaving.name));
     await cluster.until('the revocation', async () => !(await peersOf(host)).includes(key));
     expect((await peersOf(host)).trim()).toBe((await cluster.host(2).tree.status()).tunnel?.key);
   });

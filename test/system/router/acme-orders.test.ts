@@ -193,7 +193,7 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     // This is where version 0.2.0 looks.
     await until(() => entryOf('shop.apps.test')?.issued?.digest === entryOf(wildcard)?.issued?.digest);
     expect(agents[0]?.views(['*.other.test'])[0]?.problem).toContain('a wildcard needs a DNS provider');
-    expect(await stellwerk('certificate *.other.test --renew')).toMatchObject({ code: 1 });
+    expect(await stellwerk('certificates renew *.other.test')).toMatchObject({ code: 1 });
     expect(pebble.counts().certificates).toBe(2);
   });
 
@@ -203,13 +203,13 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     intercept = (path) => (path.startsWith('/chalZ') ? { status: 429, retryAfter } : null);
     // A new name, because pebble sometimes reuses an authorization even if it is told not to.
     want('db.corp.test');
-    const { code, output } = await stellwerk('certificate db.corp.test --renew');
+    const { code, output } = await stellwerk('certificates renew db.corp.test');
     expect([code, output]).toEqual([1, expect.stringContaining('too many orders (the authority asks to wait until')]);
     expect([await knot.serial(), await knot.challenges('db.corp.test')]).toEqual([serial + 2, []]);
 
     intercept = () => null;
     aheadMs += hourMs;
-    const [again] = await Promise.all([stellwerk('certificate db.corp.test --renew'), changeLeader()]);
+    const [again] = await Promise.all([stellwerk('certificates renew db.corp.test'), changeLeader()]);
     expect(again).toEqual({ code: 1, output: expect.stringContaining('the authority allows no order before') });
     expect(asked.filter((path) => !/renewalInfo|dir/.test(path)).at(-1)).toMatch(/^\/chalZ/);
     aheadMs += hourMs + 5_000;
@@ -237,7 +237,7 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
       () => said,
     );
     const before = entryOf('nat.test')?.issued?.digest;
-    expect(await stellwerk('certificate nat.test --renew')).toMatchObject({ code: 0 });
+    expect(await stellwerk('certificates renew nat.test')).toMatchObject({ code: 0 });
     expect(entryOf('nat.test')?.issued?.digest).not.toBe(before);
   });
 

@@ -355,7 +355,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
       await succeed(cluster.run(['deploy'], kept));
       await succeed(cluster.run(['exec', '--', 'sh', '-c', 'echo kept > /data/note'], kept));
       await succeed(backups('run'));
-      await succeed(cluster.run(['remove', 'archive'], kept));
+      await succeed(cluster.run(['apps', 'remove', 'archive'], kept));
       const untilMs = Date.now();
       await inApp('echo damaged > /data/note');
       await succeed(backups('run'));
@@ -403,7 +403,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
         onTestFinished(() => void receiver.close());
         await once(receiver.listen(8335, `${cluster.network.prefix}.254`), 'listening');
         const url = `http://${cluster.network.prefix}.254:8335/`;
-        await succeed(cluster.exec([...stellwerk, 'notify', 'add', url, '--no-test', '--to', host.addr]));
+        await succeed(cluster.exec([...stellwerk, 'receivers', 'add', url, '--no-test', '--to', host.addr]));
         await useRepository(client, restic, access, origin);
         await restoreData(recovering);
         expect((await awaitApps(client, 60_000, say)).isServing, lines.join('\n')).toBe(true);

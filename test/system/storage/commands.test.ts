@@ -77,7 +77,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec ${ssh} "$@"\n`, { mode: 0o755 });
     other.spawn('sshd', ['/usr/sbin/sshd', '-D', '-e', '-f', at('sshd')]);
     await until(() => other.log('sshd').includes('listening'));
-    await succeed(cluster.run(['allow', 'anna', at('anna.pub'), '--apps', 'shop']));
+    await succeed(cluster.run(['users', 'add', 'anna', at('anna.pub'), '--apps', 'shop']));
   }
 
   beforeAll(async () => {
@@ -97,9 +97,9 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
   step('restores volumes together, and undoes that', async () => {
     await write('first');
-    first = JSON.parse((await output('volume', 'snapshot', '--json')).split('\n')[0] ?? '');
+    first = JSON.parse((await output('volumes', 'snapshot', '--json')).split('\n')[0] ?? '');
     await write('second');
-    const restored = await output('volume', 'restore', 'shop', '--at', first.snapshot, '--yes');
+    const restored = await output('volumes', 'restore', 'shop', '--at', first.snapshot, '--yes');
     expect(restored).toContain('This stops web for a moment.');
     expect([note(), note('files')]).toEqual(['first', 'first']);
     await follow(restored);
@@ -107,43 +107,43 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
   });
 
   step('lists volumes and snapshots, in the time zone of the user', async () => {
-    const [data] = JSON.parse(await output('volume', 'list', '--json')).volumes as readonly VolumeSummary[];
+    const [data] = JSON.parse(await output('volumes', 'list', '--json')).volumes as readonly VolumeSummary[];
     expect(data).toMatchObject({ name: 'data', host: home.name, users: ['web'], limitBytes: 200 * 2 ** 20 });
     expect(data?.storage?.copies).toMatchObject([{ host: other.name }]);
     const time = new Date(first.atMs).toLocaleString('sv', { timeZone: 'Asia/Kolkata' });
-    expect(await output('volume', 'snapshots', 'data')).toMatch(new RegExp(`${first.snapshot} +${time} .*manual`));
-    const { atMs } = JSON.parse(await output('volume', 'export', 'data', at('old.tar'), '--at', time, '--json'));
+    expect(await output('volumes', 'snapshots', 'data')).toMatch(new RegExp(`${first.snapshot} +${time} .*manual`));
+    const { atMs } = JSON.parse(await output('volumes', 'export', 'data', at('old.tar'), '--at', time, '--json'));
     expect(Math.floor(atMs / 1000)).toBe(Math.floor(first.atMs / 1000));
   });
 
   step('fetches a file from a snapshot, and overwrites nothing', async () => {
-    await output('volume', 'fetch', 'data', 'note', cluster.home, '--at', first.snapshot);
+    await output('volumes', 'fetch', 'data', 'note', cluster.home, '--at', first.snapshot);
     expect(readFileSync(at('note'), 'utf8')).toBe('first\n');
-    expect((await run('volume', 'fetch', 'data', 'note', '-')).stdout).toBe('second\n');
-    expect(await refusal('volume', 'fetch', 'data', 'note', cluster.home)).toContain('note exists');
-    expect(await refusal('volume', 'fetch', 'data', 'none', cluster.home)).toContain('the volume has no none');
+    expect((await run('volumes', 'fetch', 'data', 'note', '-')).stdout).toBe('second\n');
+    expect(await refusal('volumes', 'fetch', 'data', 'note', cluster.home)).toContain('note exists');
+    expect(await refusal('volumes', 'fetch', 'data', 'none', cluster.home)).toContain('the volume has no none');
     expect(readdirSync(cluster.home).filter((name) => name.startsWith('.stellwerk-'))).toEqual([]);
   });
 
   step('exports and imports a tar archive, but no incomplete one', async () => {
     const large = randomBytes(3 * 2 ** 20);
     writeFileSync(live('data/large'), large);
-    await output('volume', 'export', 'data', at('data.tar'));
+    await output('volumes', 'export', 'data', at('data.tar'));
     await write('third');
     writeFileSync(at('cut.tar'), readFileSync(at('data.tar')).subarray(0, 2 ** 21));
-    await refusal('volume', 'import', 'data', at('cut.tar'), '--yes');
+    await refusal('volumes', 'import', 'data', at('cut.tar'), '--yes');
     writeFileSync(at('empty.tar'), Buffer.alloc(10_240));
-    expect(await refusal('volume', 'import', 'data', at('empty.tar'), '--yes')).toContain('--allow-empty');
+    expect(await refusal('volumes', 'import', 'data', at('empty.tar'), '--yes')).toContain('--allow-empty');
     expect(note()).toBe('third');
     execFileSync('gzip', ['-1', at('data.tar')]);
-    expect(await output('volume', 'import', 'data', at('data.tar.gz'), '--yes')).toContain('To undo it');
+    expect(await output('volumes', 'import', 'data', at('data.tar.gz'), '--yes')).toContain('To undo it');
     expect([note(), readFileSync(live('data/large')).equals(large)]).toEqual(['second', true]);
   });
 
   step('gives no files to an unencrypted connection, or for another app', async () => {
-    const clear = await cluster.exec([...stellwerk, 'volume', 'export', 'shop/data', '--to', home.addr]);
+    const clear = await cluster.exec([...stellwerk, 'volumes', 'export', 'shop/data', '--to', home.addr]);
     expect(clear).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('unencrypted connection') });
-    const foreign = await refusal('volume', 'import', 'wiki/data', at('data.tar.gz'), '--yes', '--host', home.name);
+    const foreign = await refusal('volumes', 'import', 'wiki/data', at('data.tar.gz'), '--yes', '--host', home.name);
     expect(foreign).toMatch(/you may act on .* only/);
   });
 
@@ -157,8 +157,8 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(await output(...preview)).toContain('shop_pr-1 keeps the data that it has in: data, files.');
     expect([note(), await exec('shop_pr-1', 'cat', '/tmp/note')]).toEqual(['second', 'preview\n']);
 
-    await output('promote', '-i', at('anna'), 'pr-1', 'qa', '--expires', '1s', '--no-wait');
-    await output('remove', '--stage', 'pr-1', '--volumes', '--yes');
+    await output('releases', 'promote', '-i', at('anna'), 'pr-1', 'qa', '--expires', '1s', '--no-wait');
+    await output('apps', 'remove', '--stage', 'pr-1', '--volumes', '--yes');
     await until(async () => (await output('events', '--stage', 'qa')).includes('The stage has expired'));
     await until(async () => JSON.parse((await run('status', '--all', '--json')).stdout).apps.length === 1);
     expect(await refusal('deploy', '-i', at('anna'), 'shop-admin', '--stage', 'qa')).toContain('may act on shop only');
@@ -233,26 +233,26 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
   step('renames a volume with its snapshots, and refuses releases with the old name', async () => {
     const before = note();
-    expect(await output('volume', 'rename', 'data', 'store', '--yes')).toContain('Stopped: web.');
+    expect(await output('volumes', 'rename', 'data', 'store', '--yes')).toContain('Stopped: web.');
     expect((await deploy('/tmp: data, /files: files')).output).toContain('which is now called "store"');
     await succeed(deploy('/tmp: store, /files: files'));
     expect((await succeed(cluster.run(['exec', 'shop', '--', 'cat', '/tmp/note']))).stdout).toBe(`${before}\n`);
-    expect(await output('volume', 'snapshots', 'store')).toContain(first.snapshot);
-    expect(await output('volume', 'list')).not.toContain('shop/data');
+    expect(await output('volumes', 'snapshots', 'store')).toContain(first.snapshot);
+    expect(await output('volumes', 'list')).not.toContain('shop/data');
   });
 
   step('deletes a single snapshot', async () => {
-    await output('volume', 'remove', 'store', '--snapshot', first.snapshot, '--yes');
-    expect(await output('volume', 'snapshots', 'store')).not.toContain(first.snapshot);
+    await output('volumes', 'remove', 'store', '--snapshot', first.snapshot, '--yes');
+    expect(await output('volumes', 'snapshots', 'store')).not.toContain(first.snapshot);
   });
 
   step('removes a volume that is not in use, and undoes that', async () => {
     const before = note('files');
-    expect(await refusal('volume', 'remove', 'files', '--yes')).toContain('Deploy a release without it first');
+    expect(await refusal('volumes', 'remove', 'files', '--yes')).toContain('Deploy a release without it first');
     await succeed(deploy('/tmp: store'));
-    const removed = await output('volume', 'remove', 'files', '--yes');
+    const removed = await output('volumes', 'remove', 'files', '--yes');
     expect(readdirSync(live(''))).not.toContain('files');
-    expect(await output('volume', 'list')).toContain('shop/files (removed)');
+    expect(await output('volumes', 'list')).toContain('shop/files (removed)');
     expect(await refusal('rollback')).toContain('which was removed');
     await follow(removed);
     await output('rollback');
@@ -297,17 +297,17 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
     // This keeper misses the rename, and gets only the removal.
     await other.killKeeper();
-    await output('volume', 'rename', 'papers', 'sheets', '--yes');
-    await output('volume', 'remove', 'sheets', '--yes');
+    await output('volumes', 'rename', 'papers', 'sheets', '--yes');
+    await output('volumes', 'remove', 'sheets', '--yes');
     await cluster.until('the order to arrive', async () =>
       JSON.stringify(await other.get('/v1/schedule')).includes('"kind":"remove"'),
     );
     await other.startKeeper();
     await finds('sheets', 'removed');
-    expect(await output('volume', 'list')).not.toContain('shop/papers');
-    await output('volume', 'remove', 'sheets', '--undo', '--yes');
+    expect(await output('volumes', 'list')).not.toContain('shop/papers');
+    await output('volumes', 'remove', 'sheets', '--undo', '--yes');
     await finds('sheets', 'ready');
-    await output('volume', 'rename', 'sheets', 'papers', '--yes');
+    await output('volumes', 'rename', 'sheets', 'papers', '--yes');
     await finds('papers', 'ready');
     expect(note('papers')).toBe(before);
 
@@ -332,10 +332,10 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await succeed(deploy('/tmp: store, /files: files'));
     await succeed(cluster.run(['exec', 'shop', '--', 'sh', '-c', 'echo old > /files/age']));
     await succeed(deploy('/tmp: store'));
-    await output('volume', 'remove', 'files', '--yes');
+    await output('volumes', 'remove', 'files', '--yes');
     await succeed(deploy('/tmp: store, /files: files'));
-    await output('volume', 'rename', 'files', 'newer', '--yes');
-    expect(await output('volume', 'remove', 'files', '--undo', '--yes')).toContain(
+    await output('volumes', 'rename', 'files', 'newer', '--yes');
+    expect(await output('volumes', 'remove', 'files', '--undo', '--yes')).toContain(
       'starts web with the data that returns',
     );
     await cluster.until(
@@ -349,7 +349,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     const folder = home.path('data/volumes/ghost/data');
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, 'note'), 'left');
-    await succeed(cluster.exec([...stellwerk, 'volume', 'remove', 'ghost/data', '--to', other.addr, '--yes']));
+    await succeed(cluster.exec([...stellwerk, 'volumes', 'remove', 'ghost/data', '--to', other.addr, '--yes']));
     expect(readdirSync(home.path('data/volumes/ghost'))).toEqual([]);
   });
 

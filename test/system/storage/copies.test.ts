@@ -127,7 +127,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       flipBit(to.path('data/volumes'), 'invoice-3000');
       expect((await volume()).copies).toMatchObject([{ host: to.name }]);
       expect(await hosts(`drain ${from.name} --plan`, 0)).toContain(`moves to ${to.name} with all its data`);
-      expect(await underWrites(() => run(`move db ${to.name}`))).toContain('ledger/db: 1 of 1 ready');
+      expect(await underWrites(() => run(`volumes move db ${to.name}`))).toContain('ledger/db: 1 of 1 ready');
       expect((await home()).name).toBe(to.name);
       expect(await lostWrites()).toEqual([]);
       await expect.poll(async () => (await snapshotsOn(from)).live, patiently).toBe(null);
@@ -167,7 +167,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
           .join()
           .includes('which is lost'),
       );
-      const output = await run('move db');
+      const output = await run('volumes move db');
       const { recovered, host } = await volume();
       expect(host).toBe(otherPool(lost).name);
       expect(output).toContain(
@@ -256,12 +256,12 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       const status = async () => (await asked('status')).output;
       await host.kill('agent');
       await expect.poll(status, rarely).toContain(`Only the agent of ${host.name} is down`);
-      await succeed(asked('forget', host.name, '--force'));
+      await succeed(asked('hosts', 'remove', host.name, '--force'));
       await expect.poll(status, rarely).toContain(`hosts remove --undo ${host.name}`);
-      await succeed(asked('forget', '--undo', host.name));
-      expect(await run('move db', 1)).toContain('still answers');
+      await succeed(asked('hosts', 'remove', '--undo', host.name));
+      expect(await run('volumes move db', 1)).toContain('still answers');
       await expect.poll(status, rarely).toContain(`Only the agent of ${host.name} is down`);
-      await succeed(asked('undrain', host.name));
+      await succeed(asked('hosts', 'undrain', host.name));
       expect(await run('scale db=0 --deadline 3s', 4)).toContain('may still accept writes');
       await host.start('agent');
       await run('scale db=1');
@@ -273,16 +273,16 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       'waits for its job, also after Ctrl-C, and leaves a host without a pool and returns to it by tar',
       async () => {
         await run('jobs run tidy --detach');
-        const move = cluster.run(['move', 'ledger/db', 'web3'], { to: [cluster.host('web3').addr] });
+        const move = cluster.run(['volumes', 'move', 'ledger/db', 'web3'], { to: [cluster.host('web3').addr] });
         await expect.poll(move.output, patiently).toContain('the move waits for the end of tidy.');
         move.child.kill('SIGINT');
         expect((await move).stderr).toContain('Interrupted. The move of ledger/db continues');
         expect(await run('jobs history tidy')).toContain('is running');
-        await underWrites(() => run('jobs cancel tidy').then(() => run('move db web3')));
+        await underWrites(() => run('jobs cancel tidy').then(() => run('volumes move db web3')));
         expect((await home()).name).toBe('web3');
         expect((await volume()).hint).toContain('no snapshots and no copy on web3');
-        expect(await underWrites(() => run('drain web3'))).toContain('web3 is empty');
-        await run('undrain web3');
+        expect(await underWrites(() => run('hosts drain web3'))).toContain('web3 is empty');
+        await run('hosts undrain web3');
         expect(await lostWrites()).toEqual([]);
       },
     );
@@ -291,7 +291,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       const [from, to] = [await home(), otherPool(await home())];
       await copied();
       ensureText(from.path('config/machine/copies.yaml'), 'mib-per-second: 0.001\n');
-      const moved = underWrites(() => run(`move db ${to.name}`, 1));
+      const moved = underWrites(() => run(`volumes move db ${to.name}`, 1));
       await cluster.until('the move', async () => (await volume()).moving);
       await to.switchOff();
       expect(await moved).toContain(`stays on ${from.name}`);

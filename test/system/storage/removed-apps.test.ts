@@ -37,7 +37,7 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
 
   step('can get its volume back after remove --volumes', async () => {
     const host = cluster.host(1);
-    await output('remove', 'shop', '--volumes', '--yes');
+    await output('apps', 'remove', 'shop', '--volumes', '--yes');
     await cluster.until('the removal', () => !existsSync(host.path('data/volumes/shop')));
     const kept = (await host.keeper.list()).volumes['shop/data'];
     expect([kept?.live, kept?.snapshots.every(({ removedAtMs }) => removedAtMs !== undefined)]).toEqual([null, true]);
@@ -49,7 +49,7 @@ describe.skipIf(skipped(obstacle === null, 'apps on a pool', obstacle ?? ''))('a
 
   step('is named by stellwerk hosts disk after its removal, with the command that frees its space', async () => {
     await output('exec', '--', 'sh', '-c', 'head -c 4194304 /dev/zero > /tmp/big');
-    await output('remove', 'shop', '--volumes', '--yes');
+    await output('apps', 'remove', 'shop', '--volumes', '--yes');
     await cluster.until('the removal', () => !existsSync(cluster.host(1).path('data/volumes/shop')));
     const report = await output('hosts', 'disk');
     expect(report).toMatch(/pool file +512 MiB.*4(\.\d)? MiB in the removed volume shop\/data/s);

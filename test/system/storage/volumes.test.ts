@@ -88,7 +88,7 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
       code: 1,
       output: expect.stringContaining('anyway? [y/N]'),
     });
-    for (const line of ['remove ledger --volumes', `move ledger/db ${host.name} --empty --force`])
+    for (const line of ['apps remove ledger --volumes', `volumes move ledger/db ${host.name} --empty --force`])
       expect(await onTerminal(line, 'n')).toMatchObject({
         code: 1,
         output: expect.stringMatching(/ledger\/data .*\[y\/N]/s),
@@ -136,16 +136,16 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     const from = await home();
     const to = cluster.hosts.find((each) => each !== from)!;
     copy(from, to);
-    expect(await run(1, `move ledger/db ${to.name} --force --yes`)).toContain(`still in use on ${from.name}`);
+    expect(await run(1, `volumes move ledger/db ${to.name} --force --yes`)).toContain(`still in use on ${from.name}`);
     await run(0, 'scale ledger db=0');
-    expect(await run(1, `move ledger/db ${to.name} --force --yes`)).toContain('has used the volume since');
+    expect(await run(1, `volumes move ledger/db ${to.name} --force --yes`)).toContain('has used the volume since');
     copy(from, to);
-    await run(0, `move ledger/db ${to.name}`);
+    await run(0, `volumes move ledger/db ${to.name}`);
     await run(0, 'scale ledger db=1');
     expect(log(to)).toEqual([...log(from), 'db starts']);
-    expect(await run(1, `move ledger/db ${from.name} --force --yes`)).toContain('is outdated: it has generation 1');
+    expect(await run(1, `volumes move ledger/db ${from.name} --force --yes`)).toContain('is outdated: it has generation 1');
     await expect.poll(status, patiently).toMatch(new RegExp(`ledger/data +old copy +${from.name} +\\d`));
-    await run(0, `move ledger/db ${from.name} --empty --force --yes`);
+    await run(0, `volumes move ledger/db ${from.name} --empty --force --yes`);
     expect(log(from)).toEqual(['db starts']);
     expect(readdirSync(folder(from, ''))).toContainEqual(expect.stringMatching(/^data@\d+T\d+$/));
   });
@@ -157,10 +157,10 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     await cluster.leader();
     await expect.poll(status, patiently).toContain(`stellwerk volumes move ledger/db ${host.name} --empty`);
     expect(await run(4, 'restart ledger')).toContain('is missing on');
-    expect(await run(1, `move ledger/db ${host.name}`)).toContain('has no data for the volume');
+    expect(await run(1, `volumes move ledger/db ${host.name}`)).toContain('has no data for the volume');
     await run(1, 'status');
     expect(existsSync(folder(host))).toBe(false);
-    await run(0, `move ledger/db ${host.name} --empty --yes`);
+    await run(0, `volumes move ledger/db ${host.name} --empty --yes`);
     expect(log(host)).toEqual(['db starts']);
     expect((await cluster.app('ledger')).warnings).toEqual([]);
   });
@@ -252,7 +252,7 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
       const to = cluster.hosts.find((each) => each !== from)!;
       await wiki('scale wiki web=0 worker=0');
       execFileSync('cp', ['-a', files(from), to.path('data/volumes/')]);
-      await wiki(`move wiki/worker ${to.name}`);
+      await wiki(`volumes move wiki/worker ${to.name}`);
       await wiki('scale wiki web=1 worker=1');
       expect(await hosts()).toEqual([to.name, to.name]);
       expect((await notes()).slice(8)).toEqual(['worker as 1000', 'web as 1000', 'worker as 1000']);
@@ -261,13 +261,13 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
     step(
       'completes a copy after a power cut, and gives the volume to a job',
       async () => {
-        await wiki('remove wiki --volumes --yes');
+        await wiki('apps remove wiki --volumes --yes');
         const job = 'jobs: { dump: { run: [/data/note, job], at: "* * * * *", volumes: { /data: files } } }';
         await writeProject(1000, 5_000, job);
         await wiki('deploy');
         const from = await wikiHome();
         const to = cluster.hosts.find((each) => each !== from)!;
-        const moving = cluster.run(['move', 'wiki/web', to.name, '--empty', '--force', '--yes']);
+        const moving = cluster.run(['volumes', 'move', 'wiki/web', to.name, '--empty', '--force', '--yes']);
         const isCopying = () => existsSync(files(to, 'files/.lithos-copying/pages/1'));
         await expect.poll(isCopying, { ...patiently, interval: 5 }).toBe(true);
         await to.tree.status();
@@ -317,7 +317,7 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
       await writeImage('/pg', '/pg/18/docker');
       expect(await run(0, 'deploy --plan', cwd)).toMatch(/warning: app gets PGDATA=.*above "store"/s);
       await writeImage('/pg/data', '/pg/data');
-      await run(0, 'remove stack', cwd);
+      await run(0, 'apps remove stack', cwd);
       expect(await run(0, 'deploy', cwd)).not.toContain('new volume');
       expect(await cluster.app('stack')).toMatchObject({
         processes: [{ volumes: [{ name: 'store' }] }],

@@ -30,7 +30,7 @@ export class MixedShop {
     for (const number of [1, 2]) this.cluster.host(number).agentOptions = ['--never-leader'];
     await this.cluster.start({ ...options, writeHostFiles });
     this.cluster.sample('shop', { manifest });
-    await this.run(released, 1, ['secret', 'KEY'], 'sealed by the release');
+    await this.run(released, 1, ['secrets set', 'KEY'], 'sealed by the release');
     await this.run(released, 1, ['deploy']);
     await expectVersions(this.cluster, released, released, released);
     await this.expectServed('v1');

@@ -28,7 +28,7 @@ async function continueFromCopy(operator: Operator, host: SoakHost, app: Databas
     if (storage.some(({ name, host: home }) => name === 'data' && home !== host.name)) return 'no';
     return warnings.some((text) => text.includes('than its copy')) && 'yes';
   });
-  if (isBehind === 'yes') await operator.run(`move ${(await operator.database(app)).subject}`);
+  if (isBehind === 'yes') await operator.run(`volumes move ${(await operator.database(app)).subject}`);
 }
 
 export async function resetHolder(operator: Operator, { database, lastsMs }: Step): Promise<string> {

@@ -22,7 +22,7 @@ const execute = promisify(execFile);
 const ledgerFiles = ['data', '.data.volume', 'log', '.log.volume'];
 
 async function moveTo(operator: Operator, app: DatabaseApp, to: SoakHost): Promise<void> {
-  await operator.run(`move ${(await operator.database(app)).subject} ${to.name}`);
+  await operator.run(`volumes move ${(await operator.database(app)).subject} ${to.name}`);
   const { home } = await operator.database(app);
   if (home !== to) throw new Error(`the volume is on ${home.name} after a move to ${to.name}`);
 }
@@ -37,7 +37,7 @@ async function move(operator: Operator, { database: app, pick }: Step): Promise<
 /** The id of a new snapshot, or a time shortly after one. */
 async function newMoment(operator: Operator, { database: app, pick }: Step): Promise<string> {
   if (pick < 0.5) {
-    const output = await operator.run(`volume snapshot ${app}`);
+    const output = await operator.run(`volumes snapshot ${app}`);
     return /\d{8}T\d{6}-\w+/.exec(output)?.[0] ?? Promise.reject(new Error(`no snapshot is named: ${output}`));
   }
   await copied(operator, app);
@@ -56,7 +56,7 @@ async function restore(operator: Operator, step: Step): Promise<string> {
   const later = await operator.nextWrite(app);
   const loss = { app, fromMs, toMs: Infinity };
   operator.history.losses.push(loss);
-  const output = await operator.run(`volume restore ${app} --at ${moment} --yes`).finally(() => {
+  const output = await operator.run(`volumes restore ${app} --at ${moment} --yes`).finally(() => {
     loss.toMs = operator.nowMs();
   });
   if (output.includes('may not show one moment')) throw new Error(`the restore has mixed snapshots: ${output}`);
@@ -76,7 +76,7 @@ async function continueWithout(operator: Operator, lost: SoakHost, app: Database
     return warnings.some(isWaiting) && warnings.some((text) => text.includes(`move ${subject}`)) && 'move';
   });
   if (next === 'nothing') return;
-  const output = await operator.run(`move ${subject}`);
+  const output = await operator.run(`volumes move ${subject}`);
   if (dataUpToIn(output) === null) throw new Error(`move reports no time: ${output}`);
 }
 
@@ -91,7 +91,7 @@ async function replace(operator: Operator, host: SoakHost, meanwhile: () => Prom
       );
     });
     await meanwhile();
-    await operator.run(`forget ${host.name}`);
+    await operator.run(`hosts remove ${host.name}`);
     await host.install(operator.setting.packageFile);
     await host.setUp(operator.nextHost());
   } finally {
@@ -160,7 +160,7 @@ function ledgerOn(host: SoakHost): string {
 
 /** A folder that was copied by hand has no snapshots. A further move makes it a part of a pool again. */
 async function useFolder(operator: Operator, host: SoakHost, then: string | null, pick: number): Promise<void> {
-  await operator.run(`move ${(await operator.database()).subject} ${host.name}`);
+  await operator.run(`volumes move ${(await operator.database()).subject} ${host.name}`);
   if (then !== null) await operator.run(then);
   await moveTo(operator, 'ledger', operator.other(host, pick));
 }
