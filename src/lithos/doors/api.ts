@@ -33,7 +33,7 @@ export const readinessAddress = '127.82.0.1';
 
 /** Programs that are configured for Docker send their DNS queries here. The knot routes it to the host. */
 export const dockerResolver = '127.0.0.11';
-/** In `extra-hosts`, it stands for an address of the container's host. Version 0.3.0 accepts it, and leads it nowhere. */
+/** In `extra-hosts`, it stands for an address of the container's host. */
 export const hostPlaceholder = '10.82.0.254';
 
 export const doorPorts = { first: 20_000, last: 24_999 } as const;
@@ -54,7 +54,6 @@ export interface DoorTable {
   /** Those of `hosts` and `closed` that are down. Connections that doors have led there are aborted. */
   readonly lost?: readonly string[];
   readonly doors: readonly Door[];
-  /** Version 0.2.0 neither sends nor reads this and `published`. */
   readonly names?: readonly NamedProcess[];
   /** Of several entries for one port, the first one with a ready instance applies. */
   readonly published?: readonly Publication[];
@@ -131,10 +130,10 @@ export interface InstanceNetwork extends SleepReport {
   readonly listens: readonly string[];
   /** The port behind the door: the configured one, or else the lowest reachable one. Null until the program listens. */
   readonly port: number | null;
-  /** The reachable TCP and UDP ports, as `53/udp`. Version 0.2.0 omits this and `isServing`. */
-  readonly ports?: readonly string[];
+  /** The reachable TCP and UDP ports, as `53/udp`. */
+  readonly ports: readonly string[];
   /** Its name leads to it. */
-  readonly isServing?: boolean;
+  readonly isServing: boolean;
   readonly door: 'shut' | 'open' | 'draining';
   /** The number of refused outgoing connections by `ADDRESS:PORT`. */
   readonly refused: Readonly<Record<string, number>>;
@@ -152,7 +151,7 @@ export interface DoorsStatus {
   readonly problem: string | null;
 }
 
-/** `publishing` of the tree's status. Present together with `doors`, except in version 0.2.0. */
+/** `publishing` of the tree's status. Present together with `doors`. */
 export interface PublishingStatus {
   /** `publish-ports` without the ports of doors, by pattern, and by sandbox where that differs. Absent: none. */
   readonly allowed: Readonly<Record<string, readonly NumberRange[]>>;

@@ -30,15 +30,15 @@ export interface FloatingStatus {
   readonly routed: readonly string[];
   /** By address, since this host has taken it: null after a successful call of the hook, or how the last one has failed. */
   readonly hookResults: Readonly<Record<string, string | null>>;
-  /** Whether it has addresses in its table. Absent before version 0.5.0, like `strangers`. */
-  readonly hasTable?: boolean;
+  /** Whether it has addresses in its table. */
+  readonly hasTable: boolean;
   /** By address: the machines that advertise it to this host, and are not among its peers. */
-  readonly strangers?: Readonly<Record<string, readonly string[]>>;
+  readonly strangers: Readonly<Record<string, readonly string[]>>;
 }
 
 export interface FloatingObstacle {
   readonly kind: 'no-keepalived' | 'not-set-up' | 'no-interface' | 'failed';
-  /** The agent holds the table back. This replaces `kind`, of which version 0.4.0 can explain no further value. */
+  /** The agent holds the table back. This replaces `kind`. */
   readonly cause?: 'no-vrrp' | 'unannounced';
   readonly text: string;
 }

@@ -4,7 +4,7 @@ import { withAddress } from '../config/network-files.ts';
 import { openSecrets } from '../config/secrets.ts';
 import { oomWords } from '../daemons/precedence.ts';
 import { type LogPlace, logWords, makeLogFolder } from '../logs/instance-log.ts';
-import { keeperCall } from '../tree/status.ts';
+import { type FailureKind, keeperCall } from '../tree/status.ts';
 import { identityProblem, isLocked, isSuperseded, noteUse } from '../volumes/identity.ts';
 import { inspectVolume } from '../volumes/record.ts';
 import type { Cgroups } from './cgroups.ts';
@@ -35,20 +35,26 @@ export function readyInstance(
   words: readonly string[] = [],
   /** In the door network. */
   address: string | null = null,
-): { readonly plan: string; readonly fds: readonly number[] } | { readonly message: string; readonly call?: string } {
+):
+  | { readonly plan: string; readonly fds: readonly number[] }
+  | { readonly message: string; readonly kind?: FailureKind } {
   const { volumes = [] } = instance;
   for (const volume of volumes) {
     const { path, expected } = volume;
     const message = expected && identityProblem(path, inspectVolume(path), expected);
-    if (message !== null) return { message, ...((isLocked(path) || isSuperseded(volume)) && { call: keeperCall }) };
+    if (message !== null)
+      return { message, ...((isLocked(path) || isSuperseded(volume)) && { kind: { call: keeperCall } }) };
   }
   const dir = stateDirOf(stateDir, instance.name);
   const secrets = join(dir, 'secrets');
   const sealed = instance.secrets === null ? [] : ['secrets-file', secrets];
   const { folders, missing } = cgroups?.create(instance.cgroupLeaf, instance.limits) ?? { folders: [], missing: [] };
   if (limitsRequired && cgroups !== null && missing.length > 0) {
+    const { memoryBytes, memoryHighBytes } = instance.limits;
+    const lacksMemory = (memoryBytes ?? memoryHighBytes) !== null && !cgroups.limitsMemory();
     return {
       message: `limits do not hold: ${missing.join(', ')}; to start anyway, set limits-required: false in master.yaml`,
+      ...(lacksMemory && { kind: { code: 'no-memory-controller' } }),
     };
   }
   makeLogFolder(logs.stdioLogDir, instance.name);

@@ -7,7 +7,7 @@ export const testDoor = doorPorts.last;
 /** If the tree of a host is down, this many doors of apps show whether its containers run. */
 export const sampleDoors = 3;
 
-/** A process that got this number from an earlier version keeps it. */
+/** A process keeps the number of its door, and the stored state may have given it this one. */
 export function isTestDoorTaken(table: Pick<DoorTable, 'doors' | 'names'> | null): boolean {
   return (
     table !== null &&
@@ -37,13 +37,13 @@ export interface LocalBlockage {
   readonly fix: string;
 }
 
-/** `paths` of the tree's status. Version 0.2.0 omits it. */
+/** `paths` of the tree's status. Present together with `doors`. */
 export interface PathsStatus {
   /** Other hosts can test the door. */
   readonly hasTestDoor: boolean;
   readonly blocked: LocalBlockage | null;
-  /** Those of `ways` in the door table whose doors do not answer. Version 0.3.0 omits it. */
-  readonly unreachable?: readonly string[];
+  /** Those of `ways` in the door table whose doors do not answer. */
+  readonly unreachable: readonly string[];
 }
 
 const consequences: Readonly<Record<LocalPath, string>> = {

@@ -17,7 +17,7 @@ export interface LocalPathsOptions {
 export interface LocalPaths {
   /** Can be called repeatedly. */
   start(): void;
-  status(): PathsStatus;
+  status(): Omit<PathsStatus, 'unreachable'>;
   /** Reports even a single failure. Rejects if no test is possible. */
   testNow(): Promise<LocalBlockage | null>;
   close(): void;

@@ -18,7 +18,7 @@ import {
 import { recordJobStart } from '../tree/job-records.ts';
 import { killsAfter, recentKills } from '../tree/kills.ts';
 import { leaseWords } from '../tree/leases.ts';
-import { failedEnd, type Kill } from '../tree/status.ts';
+import { type FailureKind, failedEnd, type Kill } from '../tree/status.ts';
 import type { WrittenFiles } from '../written/shell.ts';
 import type { CgroupLeaves } from './cgroup-leaves.ts';
 import type { Event, State } from './state.ts';
@@ -82,13 +82,13 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
     const host = { stateDir, cgroups: leaves.cgroups(), listeners, limitsRequired, logs: master };
     const ready = readyInstance(host, instance, words, network.addressOf(name));
     if ('message' in ready) {
-      fail(name, ready.message, ready.call);
+      fail(name, ready.message, ready.kind);
       return;
     }
     writeNames(instance, network);
     const spawned = startKnot(ready.plan, instance.logFile, ready.fds, (exitCode) => ended(name, exitCode));
     if (spawned.kind === 'failed') {
-      fail(name, spawned.message, 'spawn');
+      fail(name, spawned.message, { call: 'spawn' });
       return;
     }
     const { pid } = spawned.knot;
@@ -98,9 +98,9 @@ export function knotPool(options: KnotPoolOptions): KnotPool {
     dispatch({ kind: 'spawned', name, knot, nowMs: nowMs() });
   }
 
-  function fail(name: string, message: string, call = ''): void {
+  function fail(name: string, message: string, kind?: FailureKind): void {
     written.invalidate();
-    dispatch({ kind: 'not-spawned', name, end: failedEnd(name, message, nowMs(), call), nowMs: nowMs() });
+    dispatch({ kind: 'not-spawned', name, end: failedEnd(name, message, nowMs(), kind), nowMs: nowMs() });
   }
 
   function ended(name: string, exitCode: number | null): void {

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
 import { parseJson } from '../../base/json.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
+import { presentEnd } from '../../formats/container-end.ts';
 import { type UnixRequest, unixRequest } from '../../http/unix-request.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import type { FloatingStatus, FloatingTable, VrrpCount, VrrpProbe } from '../floating/api.ts';
@@ -21,10 +22,7 @@ export interface ReloadAnswer {
 
 export interface TreeClient {
   status(): Promise<TreeStatus>;
-  /**
-   * Calls `changed` at once, and whenever a container or its door has changed. Resolves when the connection has ended.
-   * A tree of version 0.2.0 ends it without a call.
-   */
+  /** Calls `changed` at once, and whenever a container or its door has changed. Resolves when the connection has ended. */
   watch(changed: () => void, signal: AbortSignal): Promise<void>;
   /** Returns the instances that should run according to the last loaded configs. */
   wanted(): Promise<readonly { readonly name: string; readonly instanceJson: string }[]>;
@@ -38,30 +36,26 @@ export interface TreeClient {
   putDoors(table: DoorTable): Promise<void>;
   /** The doors have followed the verdicts when this resolves. */
   putChecks(verdicts: CheckVerdicts): Promise<void>;
-  /** Only trees that report `isServing` accept it. */
   putReadiness(verdicts: CheckVerdicts): Promise<void>;
   /** Adds the problem of a check to the log of `SANDBOX/PROCESS.N`. */
   logCheck(name: string, problem: string): Promise<void>;
   /** Returns the last measurement, and starts another if that is a minute old. */
   volumes(): Promise<VolumeSizes>;
-  /** Reads the folders and records of all volumes. Only trees with `checksVolumes` can. */
+  /** Reads the folders and records of all volumes. */
   copies(): Promise<VolumeCopies>;
   claimVolume(sandbox: string, volume: string, claim: VolumeClaim): Promise<void>;
   /** Rejects while the sandbox has containers, and unless it has `allow-remove-volumes`. */
   removeVolumes(sandbox: string): Promise<void>;
   extendLeases(ends: LeaseEnds): Promise<void>;
-  /** Only for a tree whose status has `boot`. */
   confirm(confirmation: Confirmation | 'outdated'): Promise<void>;
-  /** Ends the wait for a confirmation without one. Version 0.4.0 refuses this. */
+  /** Ends the wait for a confirmation without one. */
   startWaiting(): Promise<void>;
   /** Replaces the faults of the last such request. They last as long as the tree. */
   putFaults(faults: readonly HostFault[]): Promise<void>;
-  /** Trees before version 0.4.0 refuse this and `putFloating`. */
   floating(): Promise<FloatingStatus>;
   putFloating(table: FloatingTable): Promise<void>;
-  /** Trees before version 0.5.0 refuse this. */
   probeVrrp(probe: VrrpProbe): Promise<VrrpCount>;
-  /** Tests the paths of containers now, which can take several seconds. Version 0.2.0 refuses this. */
+  /** Tests the paths of containers now, which can take several seconds. */
   testPaths(): Promise<LocalBlockage | null>;
   /** Resets TCP connections of the control users, and returns those of `kept` that are open. */
   sweepConnections(sweep: ConnectionSweep): Promise<readonly string[]>;
@@ -99,7 +93,13 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     }
   }
   return {
-    status: async () => (await ask('GET', '/v1/status')) as TreeStatus,
+    async status() {
+      const status = (await ask('GET', '/v1/status')) as TreeStatus;
+      const containers = status.containers.map((each) =>
+        each.lastEnd?.failure ? { ...each, lastEnd: presentEnd(each.lastEnd) } : each,
+      );
+      return { ...status, containers };
+    },
     async watch(changed, signal) {
       try {
         const reply = await open({ path: '/v1/changes', timeout: undefined, signal });

@@ -2,7 +2,6 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
-import { interruptedText } from '../../base/older-hosts.ts';
 import { replaceFile, syncFolder } from '../../base/replace-file.ts';
 import { knotHolds, readIfThere, readStatus } from '../instance/state-dirs.ts';
 import { endOf } from '../supervise/step.ts';
@@ -33,7 +32,8 @@ export function earlierEnd(record: string, dir: string, nowMs: number): Containe
   }
   const status = readStatus(dir);
   if (status?.phase === 'ended') return endOf(status, status.endedAtMs);
-  return failedEnd(record, interruptedText, nowMs);
+  const message = 'interrupted before its result was recorded, for example by a restart of the host';
+  return failedEnd(record, message, nowMs, { code: 'interrupted' });
 }
 
 /** Removes the records of Jobs that have left their process config. */

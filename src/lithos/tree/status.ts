@@ -1,4 +1,5 @@
 import type { ConfigProblem } from '../../config/problem.ts';
+import { presentEnd } from '../../formats/container-end.ts';
 import type { Freeze } from '../daemons/api.ts';
 import type { DoorsStatus, InstanceNetwork, PublishingStatus } from '../doors/api.ts';
 import type { PathsStatus } from '../paths/api.ts';
@@ -17,41 +18,39 @@ export interface TreeStatus {
   readonly problems: readonly ConfigProblem[];
   /** Listening sockets that the tree keeps open. */
   readonly sockets: readonly string[];
-  /** Those of the last 15 minutes. Trees that do not know `stop-signal` omit the field. */
-  readonly kills?: readonly Kill[];
-  /** Those of the last 2 minutes. Trees before version 0.4.0 omit the field. */
-  readonly freezes?: readonly Freeze[];
-  /** Those of the last 10 minutes. Trees before version 0.4.0 omit the field. */
-  readonly overflows?: readonly Overflow[];
-  /** The latest measurement, which a request repeats after 10 s. Older trees omit the field. */
-  readonly disks?: readonly VolumeDisk[];
+  /** Those of the last 15 minutes. */
+  readonly kills: readonly Kill[];
+  /** Those of the last 2 minutes. */
+  readonly freezes: readonly Freeze[];
+  /** Those of the last 10 minutes. */
+  readonly overflows: readonly Overflow[];
+  /** The latest measurement, which a request repeats after 10 s. */
+  readonly disks: readonly VolumeDisk[];
   readonly doors?: DoorsStatus;
   readonly tunnel?: TunnelStatus | undefined;
   readonly publishing?: PublishingStatus;
   readonly paths?: PathsStatus;
   /** The valid sandbox patterns, such as `app@`. */
-  readonly patterns?: readonly string[];
+  readonly patterns: readonly string[];
   /** Those of `patterns` that do not allow the image mode. */
-  readonly strictPatterns?: readonly string[];
+  readonly strictPatterns: readonly string[];
   /** Why processes cannot be started, by `SANDBOX/PROCESS`. They have no container unless they were valid before. */
-  readonly refused?: Readonly<Record<string, string>>;
-  /** It knows the identities of volumes. Older trees omit the field. */
+  readonly refused: Readonly<Record<string, string>>;
+  /** Only the agent of the preceding release reads these two. */
   readonly checksVolumes?: true;
-  /** It knows `sleep-after`. Older trees omit the field. */
   readonly knowsSleep?: true;
-  /** The wait for a confirmation of the process configs. Trees before version 0.4.0 omit the field. */
-  readonly boot?: BootStatus;
+  /** The wait for a confirmation of the process configs. */
+  readonly boot: BootStatus;
   /** Why this machine is not the host whose disk it has. No container starts. */
   readonly copy?: string | undefined;
-  /** Version 0.2.0 omits the field. */
-  readonly faults?: readonly HostFault[];
+  readonly faults: readonly HostFault[];
 }
 
 export interface BootStatus {
   readonly isWaiting: boolean;
   readonly waitsAtBoot: boolean;
   readonly isRefused?: true | undefined;
-  /** The containers have started without a confirmation. Version 0.4.0 omits this and `obstacle`. */
+  /** The containers have started without a confirmation. */
   readonly isAlone?: true | undefined;
   /** Why the wait has no limit, as a clause. */
   readonly obstacle?: string | undefined;
@@ -103,8 +102,8 @@ export interface ContainerStatus {
   /** Started by an earlier tree. */
   readonly adopted: boolean;
   readonly lastEnd: ContainerEnd | null;
-  /** Set while it keeps failing or has not yet run long enough since. Otherwise null. Older trees omit the field. */
-  readonly failing?: { readonly sinceMs: number; readonly ends: number } | null;
+  /** Set while it keeps failing or has not yet run long enough since. Otherwise null. */
+  readonly failing: { readonly sinceMs: number; readonly ends: number } | null;
   /** What the program printed last before it failed. */
   readonly lastOutput?: readonly string[];
   readonly nextStartAtMs: number | null;
@@ -123,8 +122,8 @@ export interface ContainerStatus {
   readonly written?: WrittenStatus | undefined;
   /** `keep-files.run` of its process config, once the former run has ended. */
   readonly run?: number | undefined;
-  /** Whether its sandbox had `allow-exec` when last loaded. Older trees omit the field. */
-  readonly allowsExec?: boolean;
+  /** Whether its sandbox had `allow-exec` when last loaded. */
+  readonly allowsExec: boolean;
   /** The folder of its cgroup (one of several on v1), or null. */
   readonly cgroup: string | null;
   /** Present from the first start on if its sandbox has a `door-network`. */
@@ -144,8 +143,8 @@ export interface ContainerEnd {
 }
 
 /** The end of a run for which no knot has reported anything. */
-export function failedEnd(subject: string, message: string, atMs: number, call = ''): ContainerEnd {
-  const failure = { step: 'start', call, subject, errno: 0, message };
+export function failedEnd(subject: string, message: string, atMs: number, kind: FailureKind = {}): ContainerEnd {
+  const failure = { step: 'start', call: '', subject, errno: 0, message, ...kind };
   return { atMs, exitCode: null, signal: null, failure, oomKilled: false, memoryPressure: null };
 }
 
@@ -160,14 +159,20 @@ export function awaitsKeeper(end: Pick<ContainerEnd, 'failure'> | null): boolean
 /** Parses a stored ContainerEnd. Returns null if it is invalid. */
 export function parseEnd(value: unknown): ContainerEnd | null {
   if (typeof value !== 'object' || value === null) return null;
-  const { atMs, exitCode, signal, failure, oomKilled, memoryPressure } = value as Readonly<Record<string, unknown>>;
+  const { atMs, exitCode, signal, failure, oomKilled, memoryPressure } = presentEnd(value) as Readonly<
+    Record<string, unknown>
+  >;
   if (typeof atMs !== 'number') return null;
-  const message = (failure as { message?: unknown } | null | undefined)?.message;
+  const { message, code } = (failure ?? {}) as { readonly message?: unknown; readonly code?: unknown };
+  const known = failureCodes.find((each) => each === code);
   return {
     atMs,
     exitCode: typeof exitCode === 'number' ? exitCode : null,
     signal: typeof signal === 'number' ? signal : null,
-    failure: typeof message === 'string' ? { step: '', call: '', subject: '', errno: 0, message } : null,
+    failure:
+      typeof message === 'string'
+        ? { step: '', call: '', subject: '', errno: 0, message, ...(known && { code: known }) }
+        : null,
     oomKilled: oomKilled === true,
     memoryPressure: typeof memoryPressure === 'string' ? memoryPressure : null,
   };
@@ -201,4 +206,14 @@ export interface StartFailure {
   readonly errno: number;
   /** The complete error message. */
   readonly message: string;
+  readonly code?: (typeof failureCodes)[number];
 }
+
+/**
+ * - `interrupted`: a Job has started, and its end is unknown.
+ * - `no-memory-controller`: its memory limit cannot be set on this host.
+ */
+const failureCodes = ['interrupted', 'no-memory-controller'] as const;
+
+/** What programs can tell about a refused start. */
+export type FailureKind = Partial<Pick<StartFailure, 'call' | 'code'>>;
