@@ -102,7 +102,7 @@ async function formerReleases(operator: Operator): Promise<readonly number[]> {
 async function promote(operator: Operator): Promise<void> {
   writeSite(operator.projects, operator.nextNumber());
   await operator.runIn('site', 'deploy --stage staging');
-  await operator.runIn('site', 'promote staging');
+  await operator.runIn('site', 'releases promote staging');
 }
 
 /** Deploys a release without the database's volume, and takes it back. */
@@ -125,7 +125,7 @@ async function drain(operator: Operator, { pick, lastsMs }: Step, host: SoakHost
   const options = picked(['', '--keep-volumes', '--keep-volumes --stop-rest'], pick);
   const homes = [(await operator.database('ledger')).home, (await operator.database('notes')).home];
   const stays = options === '--keep-volumes' && homes.includes(host);
-  const { code, output } = await operator.attempt(`drain ${host.name} ${options}`);
+  const { code, output } = await operator.attempt(`hosts drain ${host.name} ${options}`);
   await sleep(lastsMs / 2);
   await operator.run(`hosts undrain ${host.name}`);
   operator.history.undrains.push({ host: host.label, atMs: operator.nowMs() });

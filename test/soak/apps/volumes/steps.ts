@@ -187,7 +187,7 @@ async function moveBack(operator: Operator, { pick, lastsMs }: Step): Promise<st
   // Without a running program, only the records show that the folder is outdated.
   const isStopped = lastsMs % 2 === 1;
   if (isStopped) await scale('0');
-  const { code, output } = await operator.attempt(`move ${subject} ${other.name}`);
+  const { code, output } = await operator.attempt(`volumes move ${subject} ${other.name}`);
   const isRefused = code === 1 && output.includes('is outdated');
   if (isRefused) for (const each of ledgerFiles) rmSync(join(ledgerOn(other), each), { recursive: true });
   if (isStopped) await scale('auto');

@@ -69,7 +69,7 @@ export function perform(work: Work): Promise<void> {
       case 'copy':
         return transfer(work);
       case 'restore':
-        return command(`volume restore ${volume} --at ${work.snapshot} --yes`);
+        return command(`volumes restore ${volume} --at ${work.snapshot} --yes`);
       case 'deployment':
         return deploy('site', work.version);
       default:
