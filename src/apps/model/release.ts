@@ -21,7 +21,8 @@ export const volumeDrainMs = 3_000;
 export const unlimitedMemory = 2 ** 50;
 
 export interface Release {
-  readonly format: 1;
+  /** That of its file. After `presentRelease`, both have the same shape. */
+  readonly format: 1 | 2;
   readonly app: string;
   /** Who made it. */
   readonly by: string;
@@ -32,6 +33,7 @@ export interface Release {
   readonly ignoredFiles?: readonly string[];
   /** The subject of the commit, or the change if there is no new commit: `secret API_KEY`. */
   readonly note?: string;
+  readonly occasion?: Occasion;
   /** It was converted from a Compose file. */
   readonly source?: 'compose';
   /** The Compose files, relative to the project. */
@@ -76,6 +78,16 @@ export interface Release {
   readonly isPublic?: true;
   /** What its images were made from. Only commands read it. Absent: unknown, as in a release of version 0.3.0. */
   readonly origins?: readonly ImageOrigin[];
+}
+
+/** Why a release was derived from the serving one, where programs need to know that. */
+export interface Occasion {
+  /** `browser`: a host has signed it for a change of secrets in the web UI. The others: `db upgrade`, and its `--undo`. */
+  readonly code: 'browser' | 'upgrade' | 'undo';
+  /** Except for `browser`: the process, and what it runs in this release. */
+  readonly database?: string;
+  readonly engine?: string;
+  readonly version?: string;
 }
 
 export interface SourceEnv {
