@@ -33,18 +33,14 @@ export interface AppFacts {
   readonly address: string;
   /** The HTTP port of its router. */
   readonly router: number | undefined;
-  /** The HTTPS port of its router. Version 0.3.0 omits it. */
+  /** The HTTPS port of its router. */
   readonly https?: number | undefined;
-  /** `proxiesText` of the proxies that its router trusts. Version 0.4.0 omits it. */
+  /** `proxiesText` of the proxies that its router trusts. */
   readonly proxies?: string | undefined;
-  /** It is set up with a certificate authority. Version 0.3.0 omits it. */
+  /** It is set up with a certificate authority. */
   readonly acme?: true | undefined;
-  /** What it can do; see src/base/host-capabilities.ts. */
-  readonly level?: number | undefined;
-  /** Only a leader of version 0.3.0 reads it. */
-  readonly sleeps?: true | undefined;
-  /** `amd64` or `arm64`. Version 0.2.0 omits it. */
-  readonly architecture?: string | undefined;
+  /** `amd64` or `arm64`. */
+  readonly architecture: string;
   /** Another architecture whose programs it starts in an emulator. */
   readonly emulated?: string | undefined;
   /** Its sandbox for apps does not allow the image mode. */
@@ -53,8 +49,8 @@ export interface AppFacts {
   readonly publishing?: Pick<PublishingStatus, 'allowed' | 'used'> | undefined;
   /** Absent: it is set up without a tunnel. */
   readonly tunnel?: TunnelFacts | undefined;
-  /** By the name of a host that gossip has lost. Version 0.3.0 omits it. */
-  readonly sightings?: Table<Sighting> | undefined;
+  /** By the name of a host that gossip has lost. */
+  readonly sightings: Table<Sighting>;
   /** Why it cannot start apps. */
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */
@@ -63,7 +59,7 @@ export interface AppFacts {
   readonly partlyRouted?: { readonly serial: number; readonly except: Table<boolean> } | undefined;
   /** By `APP/LITHOS-PROCESS`. Absent while the tree does not answer. */
   readonly instances: Table<InstanceFacts> | undefined;
-  /** By `APP/VOLUME`. Absent while the tree does not answer, or does not know the identities of volumes. */
+  /** By `APP/VOLUME`. Absent while the tree does not answer, and then `instances` is absent too. */
   readonly volumes: Table<VolumeCopy> | undefined;
   /** Absent while no keeper answers. */
   readonly keeper?: KeeperFacts | undefined;
@@ -210,10 +206,10 @@ export interface RequestCounts {
   readonly errors: number;
   readonly requests_before: number;
   readonly errors_before: number;
-  /** `Requests` describes these. Version 0.2.0 omits them. */
-  readonly timeouts?: number;
-  readonly accepted?: number;
-  readonly refused?: number;
-  readonly accepted_before?: number;
-  readonly refused_before?: number;
+  /** `Requests` describes these. */
+  readonly timeouts: number;
+  readonly accepted: number;
+  readonly refused: number;
+  readonly accepted_before: number;
+  readonly refused_before: number;
 }

@@ -30,7 +30,7 @@ export type AppAction = {
         readonly allowVersionChange?: boolean;
         /** The update continues if a snapshot before it fails. */
         readonly allowFailedSnapshot?: boolean;
-        /** Neither `prepare` nor one-offs run. A leader of version 0.4.0 ignores this. */
+        /** Neither `prepare` nor one-offs run. */
         readonly skipsTasks?: true;
         /** Absent: the app keeps its list. */
         readonly sites?: AppSites;
@@ -49,8 +49,8 @@ export type AppAction = {
   /**
    * `careful`: refuse it if it leaves a volume unused. `withData`: the volumes return to the snapshots that were taken
    * when the release was replaced; refused if one is missing. After a failed deployment, `to` is then by default the
-   * release that serves. A leader of version 0.2.0 ignores `withData`; its views lack `storage`. `token` tells the
-   * repetition of a request `withData` from a new one, which replaces the files again.
+   * release that serves. `token` tells the repetition of a request `withData` from a new one, which replaces the files
+   * again.
    */
   | {
       readonly action: 'rollback';
@@ -189,7 +189,7 @@ export interface PromoteAction {
   readonly ids?: Readonly<Record<string, string>>;
 }
 
-/** If the answer has no `order`, they change only the state, and the sender must ask the keepers to change the folders. */
+/** They change the state, and order the keepers to change the folders. */
 export type NamingAction = { readonly volume: string } & (
   | { readonly action: 'rename-volume'; readonly to: string }
   | { readonly action: 'remove-volume' | 'unremove-volume' }
@@ -212,7 +212,7 @@ export type ActionAnswer =
   /** `retry`: the leader lacks something that is on its way, such as the release. */
   | {
       readonly error: string;
-      readonly code?: RefusalCode;
+      readonly code: RefusalCode;
       readonly retry?: boolean;
       readonly unused?: readonly string[];
     }
@@ -254,24 +254,18 @@ export type ActionAnswer =
 /** GET /v1/apps. Every node answers from the schedule that it holds. */
 export interface AppsView {
   readonly domain: string | null;
-  /** With `?only=APP`, at most that one. Version 0.2.0 ignores the parameter. */
+  /** With `?only=APP`, at most that one. */
   readonly apps: readonly AppView[];
   /** The schedule is lost, so apps that are not listed may exist. */
   readonly isLost?: true;
-  /** Of all apps, also with `only`. Version 0.2.0 omits it. */
-  readonly names?: readonly string[];
-  /** The hosts for apps that run version 0.2.0; all of them while the leader does. That version omits the field. */
-  readonly outdated?: readonly string[];
-  /** The hosts for apps that run version 0.3.0 or an older one. Those versions omit the field. */
-  readonly earlier?: readonly string[];
-  /** The lowest level of capabilities among the hosts. Versions before 0.5.0 omit it. */
-  readonly level?: number;
-  /** By host for apps. Null: the host has version 0.2.0. That version omits the field. */
-  readonly architectures?: Readonly<Record<string, string | null>>;
-  /** The hosts for apps that do not allow the image mode. Version 0.2.0 omits it. */
-  readonly strict?: readonly string[];
-  /** Also those of removed apps. Version 0.2.0 omits it. */
-  readonly idleVolumes?: readonly IdleVolumeView[];
+  /** Of all apps, also with `only`. */
+  readonly names: readonly string[];
+  /** By host for apps. Null: the host has never reported it. */
+  readonly architectures: Readonly<Record<string, string | null>>;
+  /** The hosts for apps that do not allow the image mode. */
+  readonly strict: readonly string[];
+  /** Also those of removed apps. */
+  readonly idleVolumes: readonly IdleVolumeView[];
 }
 
 /** A folder with data that no process uses. */
@@ -301,13 +295,13 @@ export interface AppView {
   readonly name: string;
   /**
    * Only with `?unless=TAG`, which waits up to a second while the app has that tag. Such a request does not ask the hosts,
-   * so sizes and warnings may be outdated. Version 0.2.0 answers at once and omits the field.
+   * so sizes and warnings may be outdated.
    */
   readonly tag?: string;
   readonly revision: number;
   /** The release that serves. */
   readonly release: number | null;
-  /** The target of a rollback without a number. Versions before 0.5.0 omit it. */
+  /** The target of a rollback without a number. */
   readonly previous?: number;
   readonly since: number | null;
   /** Nothing is starting, moving or being replaced. Old instances may still drain, and some may have no place. */
@@ -337,30 +331,29 @@ export interface AppView {
   /** Present if its visitors must log in. */
   readonly login?: 'team';
   readonly urls: readonly string[];
-  /** The process behind each of `urls`, or null for static files. Only in the view of one app. Version 0.3.0 omits it. */
+  /** The process behind each of `urls`, or null for static files. Only in the view of one app. */
   readonly urlProcesses?: readonly (string | null)[];
   readonly certificates: readonly CertificateView[];
   readonly processes: readonly ProcessView[];
   readonly jobs: readonly JobView[];
-  /** Of jobs and detached runs, newest first. The list of all apps has only those under way. Version 0.3.0 omits it. */
-  readonly jobRuns?: readonly JobRunView[];
+  /** Of jobs and detached runs, newest first. The list of all apps has only those under way. */
+  readonly jobRuns: readonly JobRunView[];
   /** Containers of jobs, `prepare`, one-offs and `run`. */
   readonly runs: readonly InstanceView[];
   /** Newest first. */
   readonly releases: readonly ReleaseView[];
   /** The last three, newest first. */
   readonly updates: readonly UpdateView[];
-  /** Version 0.2.0 omits it. */
-  readonly idleVolumes?: readonly IdleVolumeView[];
-  /** All volumes that the state knows. Version 0.2.0 omits it. */
-  readonly storage?: readonly StorageView[];
-  /** Complete sentences about things that are no problem. Version 0.2.0 omits it. */
-  readonly hints?: readonly string[];
+  readonly idleVolumes: readonly IdleVolumeView[];
+  /** All volumes that the state knows. */
+  readonly storage: readonly StorageView[];
+  /** Complete sentences about things that are no problem. */
+  readonly hints: readonly string[];
   /** The hints about volumes that have neither a copy nor a backup. */
   readonly unprotected?: readonly string[];
   /** Complete sentences. */
   readonly warnings: readonly string[];
-  /** For each of `warnings`: the problem that says the same after a delay, or null. Version 0.4.0 omits it. */
+  /** For each of `warnings`: the problem that says the same after a delay, or null. Absent if all are null. */
   readonly warningProblems?: readonly (ProblemName | null)[];
 }
 
@@ -554,7 +547,7 @@ export interface ContentsView {
 
 /** GET /v1/apps/APP/variables, and /v1/apps/APP/variables/values. */
 export interface VariablesView {
-  /** That of `?release=N`, which version 0.3.0 ignores, or else the one that serves. */
+  /** That of `?release=N`, or else the one that serves. */
   readonly release: number | null;
   /** The values of `appVariables`, if the release is in use and has them. They repeat what the view of the app tells. */
   readonly about?: Readonly<Record<string, string>>;
@@ -582,7 +575,7 @@ export interface VariablesView {
 export interface UpdateView {
   readonly id: number;
   readonly release: number;
-  /** The release that served when the update began. Version 0.2.0 omits it. */
+  /** The release that served when the update began. */
   readonly from?: number;
   readonly isRollback?: true;
   /** The data has changed for this release, so it stays the current one even if it fails. */
@@ -645,6 +638,8 @@ export interface PlanAnswer {
   readonly retry?: true;
   /** Why the release would be refused; possibly several lines. */
   readonly refusal: string | null;
+  /** Present with `refusal`. */
+  readonly code?: RefusalCode;
   /** The number that it would get. */
   readonly release: number;
   readonly urls: readonly string[];
@@ -656,7 +651,7 @@ export interface PlanAnswer {
   readonly warnings: readonly string[];
   /** Each needs the user's consent. */
   readonly doubts?: readonly string[];
-  /** The processes whose instances it ends. Version 0.3.0 omits it. */
+  /** The processes whose instances it ends. Absent if no release serves. */
   readonly replaces?: readonly string[];
   /** By instance: `kept` if a successor gets its written files, or the new volumes that get a part of them. */
   readonly files?: Readonly<Record<string, 'kept' | readonly string[]>>;
@@ -668,7 +663,10 @@ export interface PlanAnswer {
   readonly unused?: readonly string[];
 }
 
-/** GET /v1/apps/APP/secrets, also before the first release. POST takes `{name, sealed}`; null removes the secret. */
+/**
+ * GET /v1/apps/APP/secrets, also before the first release. POST takes `{name, sealed}` or `{secrets: {NAME: sealed}}`;
+ * null removes the secret.
+ */
 export interface SecretsView {
   /** A line in the format of OpenSSH. Null: this host is not set up for apps. */
   readonly publicKey: string | null;
@@ -676,11 +674,9 @@ export interface SecretsView {
   readonly secrets: Readonly<
     Record<string, { readonly sealed: string; readonly at: number; readonly by: string; readonly isPutBack?: true }>
   >;
-  /** Names of stored secrets that no cluster key verifies. Absent, like the next field, in version 0.2.0. */
-  readonly unverified?: readonly string[];
-  /** POST also takes `{secrets: {NAME: sealed}}`. */
-  readonly takesSeveral?: true;
-  /** In Base64, for `sealSecret`. Only for those who may act on the app, and if all hosts open such values. */
+  /** Names of stored secrets that no cluster key verifies. */
+  readonly unverified: readonly string[];
+  /** In Base64, for `sealSecret`. Only for those who may act on the app. */
   readonly salt?: string;
   /** With `salt`: the hashes of the values in the releases in use. */
   readonly usedHashes?: readonly string[];
@@ -695,7 +691,7 @@ export interface UsageView {
   readonly missing: readonly string[];
 }
 
-/** GET /v1/usage?seconds=60: one interval of all apps. `&traffic` leaves memory and CPU unknown. Not in version 0.2.0. */
+/** GET /v1/usage?seconds=60: one interval of all apps. `&traffic` leaves memory and CPU unknown. */
 export interface AllUsageView {
   readonly apps: Readonly<Record<string, UsageView>>;
 }

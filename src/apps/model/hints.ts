@@ -3,7 +3,6 @@
 import { type AdvisedCommand, adviceText, stellwerk } from '../../base/advice.ts';
 import type { Cause, CauseCode } from '../../base/codes.ts';
 import { escapeSequences } from '../../base/escape-sequences.ts';
-import { causeIn } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { memoryLimitOf } from './process-text.ts';
 
@@ -153,7 +152,7 @@ const causeHints: { readonly [Code in CauseCode]?: string | ((failed: FailedStar
 
 /** Complete sentences, the most likely cause first. */
 export function hintsFor(failed: FailedStart): readonly string[] {
-  const { code, subject } = causeIn({ text: failed.end, cause: failed.cause }) ?? {};
+  const { code, subject } = failed.cause ?? {};
   const known = code && causeHints[code];
   const ofEnd = known === undefined ? [] : [typeof known === 'string' ? known : known(failed, subject)];
   // The errors in the output did not cause these.

@@ -16,7 +16,7 @@ export interface JobWarning {
 
 /** The run that has failed or that holds up the others. */
 export interface JobCause {
-  /** Unknown under a leader of version 0.3.0. */
+  /** Undefined if the history lacks its number. */
   readonly run: number | undefined;
   /** Its host, if that was lost before it reported a result. */
   readonly lostOn?: string;

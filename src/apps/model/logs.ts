@@ -22,6 +22,6 @@ export interface LogAnswer {
   readonly lines: readonly LogLine[];
   /** Why lines are missing: hosts that did not answer, and logs that cannot be read. */
   readonly notes: readonly LogNote[];
-  /** Only in the answer to a search, which version 0.2.0 cannot do: whether older lines match too. */
+  /** Only in the answer to a search: whether older lines match too. */
   readonly more?: boolean;
 }

@@ -1,7 +1,6 @@
 // What `status` and a deployment say about a process that lacks instances or has a doubtful check.
 
-import type { ObstacleCode } from '../../base/codes.ts';
-import { hostsWithObstacle } from '../../base/older-hosts.ts';
+import { hostsWithObstacle, type ObstacleCode } from '../../base/codes.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ProcessView, UsageView } from './api.ts';
 import { unknownHostHint } from './hints.ts';

@@ -39,7 +39,7 @@ export interface SiteLocation {
   /** Both are absent for static files, whose path is a key of `static`. */
   readonly process?: string;
   readonly door?: number;
-  /** Absent if the app restricts access. An agent of version 0.2.0 then omits the location instead of serving it to all. */
+  /** Absent if the app restricts access. */
   readonly limits?: Release['limits'];
   /** Takes the place of `limits` if the app restricts access. */
   readonly restricted_limits?: Release['limits'];

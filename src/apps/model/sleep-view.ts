@@ -8,10 +8,9 @@ export function sleepView(app: AppState, process: string): { readonly sleep?: Sl
   if (afterMs === undefined) return {};
   const all = Object.values(app.instances).filter((each) => each.process === process && !each.kind && !each.leaving);
   const isAsleep = all.length > 0 && all.every(({ asleep }) => asleep !== undefined);
-  const obstacles = all.flatMap(({ host, older_host: older, sleep_obstacle: own }) => {
-    if (older !== undefined) return `${older} has an older version of Stellwerk; upgrade it`;
-    return own === undefined ? [] : `${host} cannot hold its requests: ${own}`;
-  });
+  const obstacles = all.flatMap(({ host, sleep_obstacle: own }) =>
+    own === undefined ? [] : `${host} cannot hold its requests: ${own}`,
+  );
   return {
     sleep: {
       afterMs,

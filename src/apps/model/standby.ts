@@ -189,7 +189,7 @@ export interface PairReport extends PairState {
   /** By origin: the highest number. A later release with the same content has another signature. */
   readonly distrusted: Table<number>;
   readonly settings: ToldSettings;
-  /** Of the active site. Version 0.4.0 omits it. */
+  /** Of the active site. */
   readonly progress?: PairProgress;
 }
 

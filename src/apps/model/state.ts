@@ -21,6 +21,8 @@ import type { EndedPair, StandbyState } from './standby.ts';
 type Table<T> = Readonly<Record<string, T>>;
 
 export interface AppsState {
+  /** Absent until the scheduler has stored it in the present format; see src/formats/apps-state.ts. */
+  readonly format?: number;
   readonly apps: Table<AppState>;
   /** The hosts that are set up for apps. */
   readonly hosts: Table<HostState>;
@@ -87,8 +89,6 @@ export interface HostState {
   readonly router?: number;
   /** `proxies` of its facts. */
   readonly proxies?: string;
-  /** `level` of its facts. */
-  readonly level?: number;
   /** `architecture` of its facts. */
   readonly architecture?: string;
   /** `strict` of its facts. */
@@ -126,7 +126,7 @@ export interface TunnelState {
 }
 
 export interface LoadedRelease extends Release {
-  /** The values of `appVariables`. Absent: the release refers to none and came into use beside a host of 0.3.0. */
+  /** The values of `appVariables`. Absent: its instances have started without them. */
   readonly variables?: Table<string>;
 }
 
@@ -204,7 +204,7 @@ export interface AppState {
   /** The release that served at the last `purge`. */
   readonly purged?: number;
   readonly updates: readonly UpdateState[];
-  /** The last ones, newest first, for the timeline. A leader of version 0.2.0 adds none. */
+  /** The last ones, newest first, for the timeline. */
   readonly actions?: readonly KeptAction[];
   /** By the name of the lithos process. */
   readonly instances: Table<InstanceState>;
@@ -222,7 +222,7 @@ export interface AppState {
     readonly manifest?: number;
     readonly range?: string;
   }>;
-  /** The processes that had two instances without the key `instances` in version 0.5.0, and keep them. Absent in its state. */
+  /** The processes that have two instances on several hosts, although their release lacks the key `instances`. */
   readonly doubled?: Table<true>;
   /** By the name of a process with a range. */
   readonly sizes?: Table<SizeState>;
@@ -233,8 +233,8 @@ export interface AppState {
   readonly regression?: RegressionState;
   /** The host of each volume. */
   readonly volumes: Table<string>;
-  /** By the name of the volume. Absent until a leader newer than version 0.2.0 has run a round. */
-  readonly identities?: Table<VolumeState>;
+  /** By the name of the volume. */
+  readonly identities: Table<VolumeState>;
   /** By the host that has asked. */
   readonly backup_stops?: Table<BackupStop>;
   /** The next `move` waits until the hosts have read their volumes for this mark. */
@@ -418,8 +418,6 @@ export interface InstanceState extends ActiveRun {
   readonly finished?: true;
   /** Its host may stop it after this time without use, and starts it for the next connection. */
   readonly sleep_after?: number;
-  /** It may not sleep until this host is upgraded. */
-  readonly older_host?: string;
   /** `InstanceFacts` describes these three. A sleeping instance is `ready` and has no load. */
   readonly asleep?: number;
   readonly waking?: true;
@@ -491,9 +489,9 @@ export function specOf(app: AppState, release: number | undefined): Release | un
   return app.specs[`r${release}`];
 }
 
-/** A leader of version 0.2.0 moves and deletes volumes without updating their identities. */
+/** The identity of a deleted volume stays in the state for one more round. */
 export function identityOf(app: AppState, volume: string): VolumeState | undefined {
-  const identity = app.identities?.[volume];
+  const identity = app.identities[volume];
   return identity?.host === app.volumes[volume] ? identity : undefined;
 }
 
@@ -502,7 +500,7 @@ export function heldSpecOf(app: AppState): Release | undefined {
   return specOf(app, app.release ?? (app.removing ? undefined : app.stopped));
 }
 
-/** No release serves because of `distrust`. `stopped` is absent if none has served yet, or after an older leader. */
+/** No release serves because of `distrust`. `stopped` is absent if none has served yet. */
 export function isStopped({ release, removing, stopped, releases }: AppState): boolean {
   return release === undefined && !removing && (stopped !== undefined || releases.some((each) => each.distrusted));
 }

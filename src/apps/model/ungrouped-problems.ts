@@ -1,4 +1,4 @@
-/** The problems as the hosts have reported them. Agents of version 0.2.0 list no symptoms. */
+/** The problems as the hosts have reported them. */
 export function ungrouped<T extends { readonly kind: string; readonly message: string }>(
   problems: readonly (T & { readonly symptoms?: readonly T[] })[],
 ): readonly T[] {

@@ -1,4 +1,4 @@
-// The details in the answer of GET /v1/apps/APP/usage. Not in version 0.2.0.
+// The details in the answer of GET /v1/apps/APP/usage.
 import type { UsageView } from './api.ts';
 
 /** One value for each of `times`; null: not measured. */
@@ -63,7 +63,7 @@ export interface Trend {
   readonly errors?: UsageColumn;
 }
 
-/** GET /v1/usage?trend. Version 0.3.0 ignores the parameter. */
+/** GET /v1/usage?trend. */
 export interface TrendsView {
   readonly apps: Readonly<Record<string, { readonly trend?: Trend }>>;
 }

@@ -95,6 +95,8 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
     runs,
     releases: app.releases.map((release) => releaseView(app, release, details.changes?.(release))),
     updates: app.updates.map((update) => updateView(app, update)),
+    // Only the agent can fill these, because they need more than the state.
+    ...{ storage: [], idleVolumes: [], hints: [] },
     ...warningsOf(state, app, details),
   };
 }
