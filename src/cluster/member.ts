@@ -65,10 +65,7 @@ export function sameAddrs(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((addr, index) => addr === b[index]);
 }
 
-/**
- * Whether the copy `a` has the content of `b`, apart from incarnation and liveness. A copy may lack `sync` and
- * `trouble`, because nodes of 0.1.0 and 0.3.0 respectively drop them when they pass a record on.
- */
+/** Whether two records have the same content, apart from incarnation and liveness. */
 export function sameContent(a: NodeRecord, b: NodeRecord): boolean {
   return (
     a.addr === b.addr &&
@@ -78,8 +75,8 @@ export function sameContent(a: NodeRecord, b: NodeRecord): boolean {
     a.version === b.version &&
     a.errors === b.errors &&
     a.hasRemote === b.hasRemote &&
-    (a.sync === undefined || a.sync === b.sync) &&
-    (a.trouble === undefined || a.trouble === b.trouble) &&
+    a.sync === b.sync &&
+    a.trouble === b.trouble &&
     sameStamp(a.schedule, b.schedule)
   );
 }

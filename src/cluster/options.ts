@@ -27,8 +27,6 @@ export interface ClusterOptions {
   readonly datacenter?: string | undefined;
   /** The first key encrypts, all keys are accepted. Without a key, anybody can read the packets and join. */
   readonly keys: readonly Uint8Array[];
-  /** As in clear-text.ts. Absent: a node with a key sends no clear text. */
-  readonly isOld?: ((addr: string) => Promise<boolean>) | undefined;
   /** "ip:port" of nodes through which to join. */
   readonly join: readonly string[];
   readonly allowMinority: boolean;

@@ -18,9 +18,7 @@ import { openTransport } from './transport.ts';
 import type { Twin } from './twins.ts';
 import {
   type ElectionView,
-  type EncryptionView,
   electionView,
-  encryptionView,
   type GossipView,
   gossipView,
   type Member,
@@ -68,8 +66,8 @@ export interface Cluster {
    * that came back. It is called for each of its packets.
    */
   onOutdated(listener: (addr: string) => void): void;
-  /** For /status. Other nodes conclude from its presence that this one reads encrypted packets. */
-  encryption(): EncryptionView;
+  /** For /status. False: this node has no cluster key, so all its packets are readable. */
+  encryption(): { readonly encrypted: boolean };
   peerViews(): readonly PeerView[];
   gossipView(): GossipView & { readonly packets: PacketCounts };
   /** The same counts as in gossipView(), without building the whole view. */
@@ -180,7 +178,6 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     queueMicrotask(() => {
       notifying = false;
       if (stopped) return;
-      transport.followPeers();
       for (const listener of [...listeners]) listener();
     });
   }
@@ -227,7 +224,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     },
     forget: (forgotten) => step({ kind: 'forgotten', forgotten }),
     onOutdated: (listener) => void outdatedListeners.add(listener),
-    encryption: () => encryptionView(state.gossip, options.keys.length > 0, transport.clearTextAddresses()),
+    encryption: () => ({ encrypted: options.keys.length > 0 }),
     peerViews() {
       const nowMs = clock.nowMs();
       return [...state.gossip.peers.values()].map((peer) => peerView(peer, state.gossip, nowMs, epoch()));

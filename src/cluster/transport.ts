@@ -1,9 +1,5 @@
 import type { StepClock } from '../base/clock.ts';
-import { errorText } from '../base/error-text.ts';
-import { can, levelOfVersion } from '../base/host-capabilities.ts';
-import { createClearText } from './clear-text.ts';
 import { addressesOf } from './gossip/addresses.ts';
-import { isLive } from './gossip/edit.ts';
 import type { GossipState } from './gossip/state.ts';
 import type { NodeEvent } from './node.ts';
 import type { ClusterOptions } from './options.ts';
@@ -19,7 +15,7 @@ import { datacenterHash } from './wire/envelope.ts';
 import { split } from './wire/split.ts';
 
 export interface TransportOptions
-  extends Pick<ClusterOptions, 'host' | 'port' | 'machineId' | 'clusterName' | 'datacenter' | 'keys' | 'isOld'> {
+  extends Pick<ClusterOptions, 'host' | 'port' | 'machineId' | 'clusterName' | 'datacenter' | 'keys'> {
   /** Counts the starts of this node. */
   readonly life: number;
   readonly clock: StepClock;
@@ -41,7 +37,6 @@ export async function openTransport(options: TransportOptions) {
   const replays = createReplayGuard();
   const counter = packetCounter();
   const twins = createTwins();
-  let stopped = false;
   let sequence = 0;
   let datacenter = options.datacenter === undefined ? undefined : datacenterHash(options.datacenter);
 
@@ -54,21 +49,6 @@ export async function openTransport(options: TransportOptions) {
       say(`socket ${code}`, `UDP ${options.host}:${options.port}: ${code}`);
     },
   });
-  const { isOld } = options;
-  const clearText =
-    isOld === undefined
-      ? null
-      : createClearText({
-          isOld,
-          resend: (addr, body) => transmit(addr, seal.sign(body)),
-          failed(addr, error) {
-            if (stopped || !oldAddrs.has(addr)) return;
-            say(`old ${addr}`, `${addr} needs gossip in clear text, but does not confirm that: ${errorText(error)}`);
-          },
-          nowMs: clock.nowMs,
-        });
-  /** The addresses of living nodes that are old according to their records. */
-  let oldAddrs: ReadonlySet<string> = new Set();
 
   function send(addr: string, packet: Packet): void {
     sequence += 1;
@@ -79,13 +59,7 @@ export async function openTransport(options: TransportOptions) {
       for (const part of parts) send(addr, part);
       return;
     }
-    // An old node ignores the first attempt to join it, as it is encrypted.
-    if (oldAddrs.has(addr) || (gossip().joins.get(addr)?.attempts ?? 0) > 1) clearText?.suspect(addr);
-    const { body } = encoded;
-    transmit(addr, clearText?.isNeeded(addr, body) ? seal.sign(body) : seal.seal(body));
-  }
-
-  function transmit(addr: string, datagram: Uint8Array): void {
+    const datagram = seal.seal(encoded.body);
     counter.sent(datagram.length);
     udp.send(addr, datagram, (code) => {
       counter.sendFailed(code);
@@ -127,8 +101,6 @@ export async function openTransport(options: TransportOptions) {
       refuse(verdict, addr, sender);
       return;
     }
-    if (opened.isEncrypted) clearText?.encrypts(addr);
-    else clearText?.suspect(addr);
     options.deliver({ kind: 'packet', from: sender, addr, packet });
     const skewMs = gossip().peers.get(sender)?.skewMs ?? 0;
     if (Math.abs(skewMs) > maxSkewMs) {
@@ -148,21 +120,10 @@ export async function openTransport(options: TransportOptions) {
     send,
     counter,
     twins,
-    clearTextAddresses: () => clearText?.addresses() ?? [],
     setDatacenter(name: string | null): void {
       datacenter = name === null ? undefined : datacenterHash(name);
     },
-    /** Call it after the members have changed. */
-    followPeers(): void {
-      const old = [...gossip().peers.values()].filter(
-        (peer) => isLive(peer) && !can(levelOfVersion(peer.record.version), 'encrypted-gossip'),
-      );
-      oldAddrs = new Set(old.map(({ addr }) => addr));
-    },
-    close(): Promise<void> {
-      stopped = true;
-      return udp.close();
-    },
+    close: (): Promise<void> => udp.close(),
   };
 }
 

@@ -150,25 +150,6 @@ export function gossipView({ gossip }: NodeState, nowMs: number): GossipView {
   };
 }
 
-export interface EncryptionView {
-  /** False: this node has no cluster key, so all its packets are readable. */
-  readonly encrypted: boolean;
-  /** The nodes that get clear text because of their version. Name and version are null until the node answers. */
-  readonly unencrypted: readonly {
-    readonly addr: string;
-    readonly hostname: string | null;
-    readonly version: string | null;
-  }[];
-}
-
-export function encryptionView(gossip: GossipState, encrypted: boolean, addrs: readonly string[]): EncryptionView {
-  const unencrypted = addrs.map((addr) => {
-    const record = [...gossip.peers.values()].find((peer) => addressesOf(peer).includes(addr))?.record;
-    return { addr, hostname: record?.hostname ?? null, version: record?.version ?? null };
-  });
-  return { encrypted, unencrypted };
-}
-
 export interface ElectionView {
   readonly leadership: Leadership;
   /** Id of the leader, as far as this node knows; null: none. */

@@ -48,11 +48,11 @@ export interface SiteFigures {
   readonly memory: Usage | null;
   /** The number of its problems that are errors or critical. */
   readonly errors: number;
-  /** The message of the most serious one. Version 0.2.0 omits it. */
+  /** The message of the most serious one. Absent: there is none. */
   readonly first_error?: string;
-  /** Absent: it keeps no name, or has version 0.3.0. */
+  /** Absent: it keeps no name. */
   readonly dns?: SiteDns;
-  /** Absent: it has no such app, or has version 0.3.0. */
+  /** Absent: it has no such app. */
   readonly apps?: ByName<SiteApp>;
   readonly roles: ByName<RoleFigures>;
 }

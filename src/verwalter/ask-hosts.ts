@@ -1,18 +1,15 @@
 // Asks hosts of the cluster. A host without an answer never fails the call: its reply says why.
 import { errorText } from '../base/error-text.ts';
-import { type Capability, peerFailure } from '../base/host-capabilities.ts';
 import type { Member, Peers } from './ports.ts';
 
 type Hosts = Pick<Peers, 'self' | 'members'>;
-type Peer = Pick<Member, 'addr' | 'liveness' | 'version'>;
+type Peer = Pick<Member, 'addr' | 'liveness'>;
 /** A host name, or a machine. */
 type Addressee = string | { readonly id: string };
 
 export interface PeerQuestion<T, M = Member> {
   /** Must have a time limit. It is not called for a host that gossip has declared dead. */
   other(member: M): Promise<T>;
-  /** Explains the failure of a host whose version lacks this. */
-  readonly needs?: Capability;
   /** The reason for a host that is dead or unknown. */
   readonly lostText?: string;
 }
@@ -37,13 +34,12 @@ async function askMember<H, T, M extends Peer>(
   member: M | undefined,
   question: PeerQuestion<T, M>,
 ): Promise<Reply<H, T>> {
-  const { needs, lostText = 'it is lost' } = question;
+  const { lostText = 'it is lost' } = question;
   if (member === undefined || member.liveness === 'dead') return { host, silence: 'lost', reason: lostText };
   try {
     return { host, silence: null, value: await question.other(member) };
   } catch (error) {
-    const reason = errorText(error);
-    return { host, silence: 'failed', reason: needs ? peerFailure([member], member.addr, needs, reason) : reason };
+    return { host, silence: 'failed', reason: errorText(error) };
   }
 }
 

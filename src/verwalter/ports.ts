@@ -29,7 +29,6 @@ export interface Member {
   readonly schedule: ScheduleStamp | null;
   /** Number of its errors and failed roles, as reported in pongs. */
   readonly errors: number;
-  /** Version 0.3.0 reports none. */
   readonly trouble?: Trouble;
 }
 

@@ -1,6 +1,5 @@
 // Turns a request to add, change or remove a person into changes of the shared records.
 import { isDeepStrictEqual } from 'node:util';
-import { lackOf } from '../../base/host-capabilities.ts';
 import { isObject, type Json } from '../../base/json.ts';
 import { isValidName } from '../../http/access/token.ts';
 import { RequestFailure } from '../../http/route.ts';
@@ -8,7 +7,6 @@ import { fingerprintOf } from '../../ssh/public-key.ts';
 import type { Signed } from '../../ssh/signature.ts';
 import { parseSigningKey, storedKey } from '../../ssh/signing-key.ts';
 import { type Grant, grantText, readGrant } from '../../sync/trust/grant.ts';
-import { keyTypeProblem, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
 import type { Changes, RecordStore } from '../records/store.ts';
 import { holdersByKey, revocations } from './key-owners.ts';
 import { type Lockout, lossOf } from './lockout.ts';
@@ -31,8 +29,6 @@ import { membersKind } from './provider/accounts.ts';
 export interface Circumstances {
   readonly records: Pick<RecordStore, 'get' | 'all'>;
   readonly cluster: string;
-  /** All other hosts, including lost ones. */
-  readonly members: readonly { readonly hostname: string; readonly version: string }[];
   /** With deploy.key. */
   readonly sign: ((text: string) => Signed) | null;
   readonly nowMs: number;
@@ -92,7 +88,6 @@ function changeOne(
   const [before, hadKeys] = [grantsOf(stored, name), former === null ? [] : keysOf(stored, name)];
   const ofClient = grantsIn(body, name, before);
   const keys = person === null ? [] : keysIn(body, name, ofClient, hadKeys, given);
-  if (person?.expires !== undefined || person?.sees !== undefined) requireLimits(person, former, given);
   if (person !== null) requireOwnLogins(name, person, former, given);
 
   const paths = person === null ? [] : uploadPaths(person);
@@ -158,12 +153,12 @@ function personIn(body: Fields, former: Person | null, nowMs: number): Person {
   };
 }
 
-/** An address or a group leads to one person. An older host would drop them with its next change of that person. */
+/** An address or a group leads to one person. */
 function requireOwnLogins(
   name: string,
   person: Person,
   former: Person | null,
-  { records, members }: Circumstances,
+  { records }: Circumstances,
 ): void {
   const loginsOf = (each: Person | null): readonly string[] => [
     ...(each?.emails ?? []).map((email) => `the address ${email}`),
@@ -175,10 +170,6 @@ function requireOwnLogins(
     const taken = other === name ? undefined : loginsOf(readPerson(value)).find((each) => added.includes(each));
     if (taken !== undefined)
       throw new RequestFailure(409, `${taken} already belongs to ${other}; see: stellwerk users`);
-  }
-  for (const { hostname, version } of members) {
-    const lack = lackOf(version, 'login');
-    if (lack !== null) throw new RequestFailure(409, `${hostname} ${lack}`);
   }
 }
 
@@ -208,7 +199,7 @@ function keysIn(
   name: string,
   ofClient: readonly Grant[],
   had: readonly string[],
-  { cluster, members, records }: Circumstances,
+  { records }: Circumstances,
 ): readonly string[] {
   const signed = ofClient.flatMap(({ holder }) => holder || []);
   const keys = Array.isArray(body.keys)
@@ -218,7 +209,6 @@ function keysIn(
     throw new RequestFailure(400, 'keys is a list of public SSH keys, such as the line of ~/.ssh/id_ed25519.pub');
   if (keys.length > maxKeys) throw new RequestFailure(400, `a person has at most ${maxKeys} keys`);
   if (signed.some((key) => !keys.includes(key))) throw new RequestFailure(400, 'a grant is for a key that keys lacks');
-  const keyTypes = verifiableKeyTypes(members.map(({ version }) => version));
   const all = (kind: string) => records.all(kind);
   const [holders, isRevoked] = [holdersByKey(all), revocations(all)];
   for (const key of keys.filter((each) => !had.includes(each))) {
@@ -231,20 +221,9 @@ function keysIn(
     const victim = records.get(stolenRecord(fingerprintOf(key)));
     if (victim !== null)
       throw new RequestFailure(409, `the key ${fingerprintOf(key)} was stolen from ${victim}; create a new one`);
-    const problem = keyTypeProblem(key, { cluster, keyTypes });
-    if (problem !== null) throw new RequestFailure(409, problem);
   }
   // A new grant would make a revoked key valid again.
   return [...new Set<string>(keys)].filter((key) => !had.includes(key) || !isRevoked(name, key));
-}
-
-/** An older host would ignore a new limit. */
-function requireLimits(person: Person, former: Person | null, { members }: Circumstances): void {
-  if (person.expires === former?.expires && isDeepStrictEqual(person.sees, former?.sees)) return;
-  for (const { hostname, version } of members) {
-    const lack = lackOf(version, 'limited-people');
-    if (lack !== null) throw new RequestFailure(409, `${hostname} ${lack}`);
-  }
 }
 
 export function formerKeysOf(records: Pick<RecordStore, 'get'>, name: string): readonly string[] {

@@ -1,4 +1,4 @@
-// A key belongs to one person. Earlier versions have stored one key for several, and this decides what such a key may do.
+// A key belongs to one person. Stored records may still give one key to several, and this decides what such a key may do.
 import type { Json } from '../../base/json.ts';
 import { type Grant, mayAct, mayReadOutput, maySee } from '../../http/access/rights.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';

@@ -22,14 +22,14 @@ export interface PersonView extends Rights, Logins {
   readonly name: string;
   /** When the token was made. */
   readonly at: number;
-  /** In the stored form of signing-key.ts. Version 0.3.0 omits it. */
-  readonly keys?: readonly string[];
+  /** In the stored form of signing-key.ts. */
+  readonly keys: readonly string[];
 }
 
 export interface PeopleView {
   readonly people: readonly PersonView[];
-  /** The agent's own signature is enough for all shares of its host. Version 0.3.0 omits it, and signs nothing. */
-  readonly signs?: boolean;
+  /** The agent's own signature is enough for all shares of its host. */
+  readonly signs: boolean;
 }
 
 /** An absent list of `Logins` stays as it is. */
@@ -86,10 +86,10 @@ export interface SignedRelease {
   readonly isServing: boolean;
 }
 
-/** The other people who have one of these keys. Only earlier versions have stored a key twice. */
+/** The other people who have one of these keys. Stored records may have a key twice, but no change adds that. */
 export function othersWith(people: readonly PersonView[], name: string, keys: readonly string[]): readonly string[] {
   return people.flatMap((each) =>
-    each.name !== name && each.keys?.some((key) => keys.includes(key)) ? each.name : [],
+    each.name !== name && each.keys.some((key) => keys.includes(key)) ? each.name : [],
   );
 }
 

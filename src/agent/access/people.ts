@@ -6,7 +6,7 @@ import { fingerprintOf, keyText } from '../../ssh/public-key.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { readTickets, ticketText } from '../../sync/trust/ticket.ts';
 import type { RecordStore } from '../records/store.ts';
-import { type Circumstances, changePerson, formerKeysOf } from './change-person.ts';
+import { changePerson, formerKeysOf } from './change-person.ts';
 import { appShares, deployAuthority, deployKeys, type KeyFolders } from './deploy-key.ts';
 import { isLastAdmin, lockoutText } from './lockout.ts';
 import { type PeopleView, peoplePath, type SignedView } from './people-api.ts';
@@ -19,7 +19,6 @@ export interface PeopleOptions extends KeyFolders {
   /** Without a cluster key, no host trusts the list. */
   readonly hasKey: boolean;
   readonly clusterName: string;
-  readonly members: () => Circumstances['members'];
   readonly sync: Pick<Sync, 'mover'>;
   readonly state: () => AppsState | null;
   readonly nowMs: () => number;
@@ -43,7 +42,7 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
   async function change({ body, principal }: HttpRequest): Promise<object> {
     if (!options.hasKey)
       throw new RequestFailure(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
-    const given = { records, cluster, members: options.members(), sign: deployAuthority(options).sign, nowMs: nowMs() };
+    const given = { records, cluster, sign: deployAuthority(options).sign, nowMs: nowMs() };
     const { changes, answer, loss } = changePerson(body, given);
     const self = personBehind(records, principal);
     const isUnconfirmed = isObject(body) && body.name === self && body.allowLockout !== true;

@@ -110,10 +110,7 @@ export function grantRecord(name: string, index: number): string {
   return index === 0 ? name : `${name}:${index}`;
 }
 
-/**
- * The grants of a person, from the records of this kind. An agent of version 0.3.0 replaces only the first record, which
- * ends the others.
- */
+/** The grants of a person, from the records of this kind. Only those with the time of the first one are valid. */
 export function grantsOf(records: ReadonlyMap<string, Json>, name: string): readonly Grant[] {
   const grants: Grant[] = [];
   for (;;) {

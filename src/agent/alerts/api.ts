@@ -9,8 +9,6 @@ export interface AlertsAnswer {
   readonly now: number;
   readonly alerts: readonly (Alert & { readonly silencedUntil: number | null })[];
   readonly silences: readonly Silence[];
-  /** Version 0.2.0 omits it, and would ignore the app of a silence. */
-  readonly silencesApps?: true;
   /** The reader sees only some apps, and gets no rules and receivers. */
   readonly isPartial?: true;
   readonly rules: readonly (AlertRule & { readonly matches: number; readonly error: string | null })[];

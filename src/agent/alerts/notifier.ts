@@ -21,8 +21,8 @@ export interface PeerAlerts extends NodeAlerts {
   /** Ids of the receivers that it offers to serve. */
   readonly receivers: readonly string[];
   readonly deliveries: readonly Delivery[];
-  /** By file or key: why its last request to a receiver failed. Version 0.2.0 omits it. */
-  readonly failures?: Readonly<Record<string, string>>;
+  /** By file or key: why its last request to a receiver failed. */
+  readonly failures: Readonly<Record<string, string>>;
 }
 
 export interface NotifierOptions {

@@ -70,7 +70,6 @@ async function alertsAnswer(options: AlertRoutesOptions): Promise<AlertsAnswer> 
     now,
     alerts: firing.map((alert) => ({ ...alert, silencedUntil: silencedUntil(silences, alert, now) })),
     silences,
-    silencesApps: true,
     rules: rules.config().rules.map((rule) => {
       const { matches = [], leftOut = 0, error = null } = results.get(rule.name) ?? {};
       return { ...rule, matches: matches.length + leftOut, error };

@@ -134,7 +134,7 @@ function start(
     const session =
       host === cluster.self.hostname
         ? hostSession(tree, request, outlet)
-        : remoteSession({ addr, host, members, keys, connector }, request, outlet);
+        : remoteSession({ addr, host, keys, connector }, request, outlet);
     queueMicrotask(opened);
     return { send: session.receive, close: session.leave };
   }, argv);

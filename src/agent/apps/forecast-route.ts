@@ -1,7 +1,6 @@
 import { forecastPath } from '../../apps/forecast/api.ts';
 import { forecast, type Grounds, livingHosts } from '../../apps/forecast/forecast.ts';
 import { errorText } from '../../base/error-text.ts';
-import { lackOf } from '../../base/host-capabilities.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import type { OtherNodes } from '../../verwalter/api/other-nodes.ts';
 import { hostsOf } from '../../verwalter/round/run-input.ts';
@@ -9,15 +8,13 @@ import { hostsOf } from '../../verwalter/round/run-input.ts';
 export interface ForecastRouteOptions extends Pick<OtherNodes, 'askLeader'> {
   /** Null unless this host leads and has made a schedule. */
   readonly grounds: () => Omit<Grounds, 'hasTime'> | null;
-  /** The one that this host follows. */
-  readonly leader: () => { readonly hostname: string; readonly version?: string } | undefined;
 }
 
 const budgetMs = 20_000;
 /** Each reader may ask, and the answers share one thread. */
 const maxAtOnce = 4;
 
-export function forecastRoute({ grounds, leader, askLeader }: ForecastRouteOptions): Route {
+export function forecastRoute({ grounds, askLeader }: ForecastRouteOptions): Route {
   let running = 0;
   return {
     method: 'GET',
@@ -29,9 +26,6 @@ export function forecastRoute({ grounds, leader, askLeader }: ForecastRouteOptio
       const [host, event] = [query.get('host'), query.get('event') ?? 'loss'];
       if (host === null || (event !== 'loss' && event !== 'drain'))
         return problem(400, 'the query is host=NAME&event=loss or host=NAME&event=drain');
-      const followed = leader();
-      const lack = followed && lackOf(followed.version, 'forecasts');
-      if (lack) return problem(409, `the leader ${followed.hostname} ${lack}`);
       const asked = askLeader(`${forecastPath}?${query}`, request, 2 * budgetMs);
       if (asked) return asked;
       const given = grounds();

@@ -1,6 +1,6 @@
 import { type AppState, appsOf, appsStateOf } from '../../apps/model/state.ts';
 import { ownBursts } from '../../base/heap-bursts.ts';
-import { isObject, type JsonObject } from '../../base/json.ts';
+import type { JsonObject } from '../../base/json.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { Member } from '../../verwalter/ports.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
@@ -67,21 +67,7 @@ function mayAwaitImage({ updates, processes, jobs }: AppState): boolean {
   return isUnplaced || updates[0]?.outcome === 'running';
 }
 
-/**
- * The ids of the hosts to which a leader with the included scheduler should give way. In version 0.1.0 only hosts with
- * a scheduler file could lead, and clusters may rely on that. Hosts of that version do not report whether they have
- * one, so each gets one chance: `declined` names those that did not take it.
- */
-export function betterLeaders(
-  members: readonly Member[],
-  hosts: Readonly<Record<string, JsonObject>>,
-  schedule: JsonObject | undefined,
-  declined: ReadonlySet<string>,
-): readonly string[] {
-  const roles = Object.values(isObject(schedule?.roles) ? schedule.roles : {});
-  const hasOtherRoles = roles.some((role) => !isObject(role) || !String(role.template).startsWith('stellwerk/'));
-  return members.flatMap(({ id, liveness, hostname, schedule: held }) => {
-    const hasScheduler = hosts[hostname]?.own_scheduler ?? (hasOtherRoles && held !== null && !declined.has(id));
-    return liveness === 'alive' && hasScheduler === true ? [id] : [];
-  });
+/** Whether a leader with the included scheduler should give way, because a living host has a scheduler of its own. */
+export function hasBetterLeader(members: readonly Member[], hosts: Readonly<Record<string, JsonObject>>): boolean {
+  return members.some(({ liveness, hostname }) => liveness === 'alive' && hosts[hostname]?.own_scheduler === true);
 }

@@ -26,7 +26,6 @@ import { idleVolumes } from '../../apps/storage/model/volume-view.ts';
 import { type Period, parsePeriod } from '../../apps/usage/period.ts';
 import { trendPeriod, trendsView } from '../../apps/usage/trend.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
-import { type Capability, can, levelOfHost, ownLevel } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
@@ -155,8 +154,6 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
           domain: null,
           apps: [],
           names: [],
-          outdated: [],
-          earlier: [],
           idleVolumes: [],
           ...(options.isScheduleLost() && { isLost: true }),
         } satisfies AppsView);
@@ -166,8 +163,6 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       const details = await hostDetails(state, shown, only !== '');
       const backups = options.backups();
       const apps = shown.map((app) => viewOf(state, app, details, only !== null, backups));
-      const lacking = (capability: Capability): readonly string[] =>
-        Object.entries(state.hosts).flatMap(([name, host]) => (can(levelOfHost(host), capability) ? [] : name));
       const architectures = Object.fromEntries(
         Object.entries(state.hosts).map(([name, host]) => [name, host.architecture ?? null]),
       );
@@ -175,9 +170,6 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
         domain: state.domain ?? null,
         apps,
         names: all.map(({ name }) => name),
-        outdated: lacking('manifest-keys'),
-        earlier: lacking('app-variables'),
-        level: Math.min(ownLevel, ...Object.values(state.hosts).map(levelOfHost)),
         architectures,
         strict: Object.entries(state.hosts).flatMap(([name, { strict }]) => (strict ? name : [])),
         idleVolumes: details.idle,

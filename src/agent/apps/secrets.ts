@@ -3,7 +3,6 @@ import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
 import { isHeldBack, type StandbyState } from '../../apps/model/standby.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { secretsKind, storedSecrets } from '../../apps/model/stored-secrets.ts';
-import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import { mayAct, refusalFor } from '../../http/access/rights.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
@@ -16,7 +15,7 @@ const path = '/v1/apps/:app/secrets';
 export const maxBytes = 40 * 1024;
 export const tooLarge = `the sealed secrets of an app may have at most ${maxBytes / 1024} KiB`;
 
-/** Empty if a host could not open a salted value, or if the agent cannot read the key. */
+/** Empty if the agent cannot read the key. */
 export function saltingOf(
   state: AppsState | null,
   keyFile: string,
@@ -24,9 +23,7 @@ export function saltingOf(
 ): Pick<SecretsView, 'salt' | 'usedHashes'> {
   const read = readPrivateKeys(keyFile);
   const [key] = 'keys' in read ? read.keys : [];
-  const hosts = Object.values(state?.hosts ?? {});
-  if (key === undefined || hosts.length === 0 || !hosts.every((host) => can(levelOfHost(host), 'salted-secrets')))
-    return {};
+  if (key === undefined) return {};
   const wires = JSON.stringify(state?.apps[app]?.specs ?? {}).matchAll(/"v2:[^:"]{8}:[^:"]{8}:([^:"]{8}):/g);
   const usedHashes = [...new Set([...wires].map(([, hash = '']) => hash))];
   return { salt: Buffer.from(saltOf(key, app)).toString('base64'), usedHashes };
@@ -51,7 +48,7 @@ export function secretRoutes(
           .flatMap((key) => (key.startsWith(`${app}:`) ? key.slice(app.length + 1) : []));
         const secrets = storedSecrets(records, app);
         const own = grant !== undefined && mayAct(grant, app) && salting(app);
-        return json({ publicKey: publicKey(), secrets, unverified, takesSeveral: true, ...own });
+        return json({ publicKey: publicKey(), secrets, unverified, ...own });
       },
     },
     {

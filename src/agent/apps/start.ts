@@ -63,7 +63,7 @@ import { machineRecorder } from './machine-record.ts';
 import { otherHosts } from './other-hosts.ts';
 import { placedImages } from './placed-images.ts';
 import { keptReleases, type Releases } from './releases.ts';
-import { betterLeaders, growHeapForUpdates, hurryRounds } from './rounds.ts';
+import { growHeapForUpdates, hasBetterLeader, hurryRounds } from './rounds.ts';
 import { type AppRoutesOptions, appRoutes } from './routes.ts';
 import { secretReleaseRoute } from './secret-release.ts';
 import { saltingOf, secretRoutes } from './secrets.ts';
@@ -264,14 +264,9 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
   }, warn);
   pathTests.wake();
 
-  const declined = new Set<string>();
   function giveWay(): void {
-    const leadership = peers.leadership();
-    if (leadership.role === 'follower') declined.delete(leadership.leaderId);
-    if (verwalter.status().phase !== 'leading') return;
-    const better = betterLeaders(peers.members(), exchange.all(), verwalter.schedule()?.data, declined);
-    for (const id of better) declined.add(id);
-    if (better.length > 0) verwalter.standAside();
+    const isLeading = verwalter.status().phase === 'leading';
+    if (isLeading && hasBetterLeader(peers.members(), exchange.all())) verwalter.standAside();
   }
 
   const recordMachine = machineRecorder(options, warn);

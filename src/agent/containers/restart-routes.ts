@@ -1,5 +1,4 @@
 import { errorText } from '../../base/error-text.ts';
-import { peerFailure } from '../../base/host-capabilities.ts';
 import type { Audit } from '../../http/access/audit.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { RestartAnswer } from '../../lithos/tree/status.ts';
@@ -45,7 +44,7 @@ export function restartRoutes(options: RestartRoutesOptions): readonly Route[] {
           : await http.postOnce(addr, peerPath, { name, principal, remoteAddress }, timeoutMs, maxReplyBytes);
       return json({ host, ...(begun as RestartAnswer) } satisfies RestartBegun);
     } catch (error) {
-      return problem(502, `${host}: ${peerFailure(peers.members(), addr, 'restart', errorText(error))}`);
+      return problem(502, `${host}: ${errorText(error)}`);
     }
   };
 

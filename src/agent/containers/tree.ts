@@ -18,7 +18,7 @@ export interface TreeAccess extends HostTree {
   recentStatus(): Promise<TreeStatus>;
   /** Calls `changed` after changes of containers, until `signal` ends it. There may be only one such watch. */
   watch(changed: () => void, signal: AbortSignal): void;
-  /** False while the tree does not run, or is too old to announce changes. */
+  /** False while the tree does not run. */
   isWatched(): boolean;
   /** Passes on each status that any caller gets from the tree. Returns a function that unsubscribes. */
   onStatus(listener: (status: TreeStatus) => void): () => void;

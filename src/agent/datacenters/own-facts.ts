@@ -56,7 +56,7 @@ export class OwnSite {
     const living = members.filter(({ liveness }) => liveness !== 'dead');
     const leads = this.#cluster.leadership().role === 'leader';
     const { errors = {}, failedRoles = [] } = this.verwalter?.status() ?? {};
-    // Gossip knows of these sooner, and also from agents of version 0.1.0.
+    // Gossip knows of these sooner.
     const gossiped = living.reduce(
       (sum, member) => sum + member.errors,
       Object.keys(errors).length + failedRoles.length,

@@ -3,7 +3,6 @@
 import { holdersOf, type IngressView, ingressPath } from '../../apps/ingress/api.ts';
 import { addressesOn, namesOn, removedRouterLines, type Way } from '../../apps/ingress/leaving.ts';
 import { accepted } from '../../client/agent.ts';
-import { lackIn } from '../../client/capabilities.ts';
 import { clockOf } from '../../client/clock.ts';
 import type { Drain } from './context.ts';
 
@@ -13,9 +12,8 @@ const doubtMs = 5_000;
 
 /** Null: the cluster has neither floating addresses nor names. */
 async function usedView({ cluster }: Pick<Drain, 'cluster'>): Promise<IngressView | null> {
-  const reply = await cluster.get(`${ingressPath}?if-used`);
-  const view = lackIn(reply, 'ingress') === null ? (accepted(reply) as IngressView) : null;
-  return view?.routers.length ? view : null;
+  const view = accepted(await cluster.get(`${ingressPath}?if-used`)) as IngressView;
+  return view.routers.length ? view : null;
 }
 
 /** Returns the last view, when nothing is left that waiting could change in time. */

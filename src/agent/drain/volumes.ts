@@ -34,9 +34,8 @@ interface Owner {
 export async function moveVolumes(drain: Drain, apps: readonly AppView[]): Promise<Moves> {
   const { cluster, host, saved, deadlineMs } = drain;
   let [hasMoved, awaitedMs] = [saved.moving !== undefined, saved.awaitedMs ?? 0];
-  // A leader of version 0.2.0 cannot move data.
-  const owners = apps.flatMap(({ name: app, processes, storage }) =>
-    (storage ? processes : []).map(({ name, volumes }) => ({ app, process: name, title: `${app}/${name}`, volumes })),
+  const owners = apps.flatMap(({ name: app, processes }) =>
+    processes.map(({ name, volumes }) => ({ app, process: name, title: `${app}/${name}`, volumes })),
   );
   const resumed = owners.findIndex(({ title }) => title === saved.moving);
   const tried = new Set<string>();

@@ -1,4 +1,4 @@
-// The events that follow from the schedule. Each host derives the same ones, whichever version the leader has.
+// The events that follow from the schedule. Each host derives the same ones.
 
 import type { Comparison } from '../../apps/changes/compare.ts';
 import type { Adjustment } from '../../apps/model/autoscale.ts';
@@ -116,21 +116,4 @@ function actionEvents(
   const level = warned.includes(action) && !expired ? 'warning' : 'info';
   const kind = eventKinds.find((each) => each === action) ?? (site === undefined ? 'job' : 'move');
   return [recordOf(['action', app, at, action, process], { at, kind, level, app, by: by ?? null, text })];
-}
-
-/** A leader of version 0.2.0 keeps no actions, so they are inferred from their effects. */
-export function inferredEvents(before: AppState, app: AppState): readonly EventRecord[] {
-  const { revision, changed: at } = app;
-  if (revision <= before.revision || app.actions?.some((each) => each.revision > before.revision)) return [];
-  const actions: Omit<KeptAction, 'revision' | 'at'>[] = [];
-  const isGone = ({ removing, removed }: AppState): boolean => (removing ?? removed) === true;
-  if (isGone(app) && !isGone(before)) actions.push({ action: 'remove' });
-  if (!isGone(app) && !app.paused !== !before.paused) actions.push({ action: app.paused ? 'pause' : 'resume' });
-  for (const process of isGone(app) ? [] : Object.keys({ ...before.scaled, ...app.scaled })) {
-    const [was, is] = [before.scaled[process], app.scaled[process]];
-    const instances = is?.count ?? was?.manifest;
-    if (was?.count !== is?.count && instances !== undefined && (is !== undefined || app.release === before.release))
-      actions.push({ action: 'scale', process, instances, ...(is && { by: is.by }) });
-  }
-  return actions.flatMap((action) => actionEvents(app.name, { revision, at, ...action }));
 }

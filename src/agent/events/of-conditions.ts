@@ -96,7 +96,7 @@ function placeSubjectOf({ kind, app, host, sandbox, role, file }: Partial<Proble
   return `problem ${[kind, app, host, sandbox, role, file].join(' ')}`;
 }
 
-/** Version 0.3.0 records one event for all jobs or volumes of an app, under the broad subject. */
+/** Each job or volume of an app has a problem of its own. */
 function subjectOf(problem: Problem): string {
   const isPart = problem.subject !== undefined && appGroupOf(problem) === null;
   return isPart ? `${broadSubjectOf(problem)} ${problem.subject}` : broadSubjectOf(problem);
@@ -117,17 +117,11 @@ export function problemEvents(
   { open, absences }: { readonly open: readonly EventRecord[]; readonly absences: Absences },
   latest: Latest,
 ): { readonly records: readonly EventRecord[]; readonly absences: Absences } {
-  // Under a leader of version 0.3.0, one problem without a subject stands for all.
-  const isPartOf = (record: EventRecord, problem: Problem): boolean =>
-    problem.subject === undefined &&
-    record.app !== null &&
-    record.subject?.startsWith(`${subjectOf(problem)} `) === true;
   const heads = problems.filter(({ kind }) => !declarationOf(kind)?.hasOwnEvent);
   const begun = [...new Map(heads.toReversed().map((each) => [subjectOf(each), each]))].flatMap(
     ([subject, problem]) => {
       const last = latest(subject);
-      if (last?.kind === 'problem' || latest(broadSubjectOf(problem))?.kind === 'problem') return [];
-      if (open.some((record) => isPartOf(record, problem))) return [];
+      if (last?.kind === 'problem') return [];
       const { app, host, since, severity, message, instance, kind } = problem;
       const log = app === null ? instance : sandboxOf(app);
       const alerts = firing
@@ -144,11 +138,10 @@ export function problemEvents(
     },
   );
   const all = problems.flatMap((each) => [each, ...each.symptoms]);
-  const present = new Set([...all.map(subjectOf), ...all.map(broadSubjectOf)]);
+  const present = new Set(all.map(subjectOf));
   const stillAbsent = new Map<string, number>();
   const ended = open.flatMap((record) => {
     const { subject = '', alerts = [], app, host, text } = record;
-    if (all.some((problem) => isPartOf(record, problem))) return [];
     if (present.has(subject) || alerts.some((id) => active.has(id)) || !isVisible(record)) return [];
     const at = absences.get(subject) ?? nowMs;
     if (nowMs - at >= endsAfterMs)

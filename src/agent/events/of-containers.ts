@@ -3,7 +3,6 @@ import { describeKill } from '../../apps/model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../../apps/model/names.ts';
 import { appContainerOf, programIn } from '../../apps/model/programs.ts';
 import type { AppsState } from '../../apps/model/state.ts';
-import { interruptedText } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ContainerEnd, ContainerStatus, Kill } from '../../lithos/tree/status.ts';
 import { awaitsKeeper } from '../../lithos/tree/status.ts';
@@ -110,7 +109,7 @@ function limitText({ sandbox, process }: Container, apps: AppsState | null): str
 }
 
 function endText({ failure, signal, exitCode }: ContainerEnd): string {
-  if (failure?.message === interruptedText) return 'was interrupted before its result was recorded';
+  if (failure?.code === 'interrupted') return 'was interrupted before its result was recorded';
   if (failure !== null) return `could not start (${failure.message.slice(0, 300)})`;
   if (signal !== null) return `was ended by signal ${signal}`;
   return exitCode === null ? 'was killed' : `exited with code ${exitCode}`;

@@ -5,14 +5,13 @@ import { detachedJob, isFailure } from '../../apps/model/job-state.ts';
 import { runName } from '../../apps/model/job-view.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { AppState } from '../../apps/model/state.ts';
-import { causeIn } from '../../base/older-hosts.ts';
 import { type EventRecord, recordOf } from './record.ts';
 
 type Incident = JobRunView & { readonly end: number };
 
 /** The last case is a run that a move, a drain or the end of its release has stopped. */
-function isSchedulersEnd({ outcome, ...run }: Pick<JobRunView, 'outcome' | 'text' | 'cause'>): boolean {
-  return outcome === 'timeout' || outcome === 'unknown' || (outcome === 'failed' && causeIn(run)?.code === 'stopped');
+function isSchedulersEnd({ outcome, cause }: Pick<JobRunView, 'outcome' | 'cause'>): boolean {
+  return outcome === 'timeout' || outcome === 'unknown' || (outcome === 'failed' && cause?.code === 'stopped');
 }
 
 export function jobIncidents({ jobs, detached = [] }: AppState): readonly Incident[] {

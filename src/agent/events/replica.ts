@@ -1,6 +1,5 @@
 // Each host keeps all events. It sends its new ones to others at once, and regularly compares the digests of its days.
 import pLimit from 'p-limit';
-import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
@@ -9,7 +8,7 @@ import type { Member } from '../../verwalter/ports.ts';
 import { bytesOf, type EventRecord } from './record.ts';
 import { keptDays, type Timeline } from './timeline.ts';
 
-type Peer = Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness' | 'schedule' | 'version'>;
+type Peer = Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness'>;
 
 export interface ReplicaOptions {
   readonly id: string;
@@ -29,8 +28,6 @@ export interface Replica {
   catchUp(): Promise<void>;
   /** Whether this host records what all hosts can see. It needs no majority, whose loss is an event too. */
   isRecorder(): boolean;
-  /** The living hosts whose version has no timeline. */
-  outdated(): readonly Peer[];
   stop(): void;
 }
 
@@ -59,7 +56,7 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
     members()
       .filter(({ liveness }) => liveness !== 'dead')
       .sort((a, b) => (a.id < b.id ? -1 : 1));
-  const able = (): readonly Peer[] => living().filter((peer) => !isOutdated(peer) && !declining.has(peer.id));
+  const able = (): readonly Peer[] => living().filter((peer) => !declining.has(peer.id));
   const recorder = (): Peer | undefined => able().find((peer) => peer.id < id);
 
   /** Null: there is no answer. */
@@ -162,18 +159,12 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
     meet,
     catchUp,
     isRecorder: () => recorder() === undefined,
-    // An agent that only monitors has neither a timeline nor a schedule.
-    outdated: () => living().filter((peer) => isOutdated(peer) && peer.schedule !== null),
     stop() {
       clearInterval(timer);
       fetcher.stop();
       sender.stop();
     },
   };
-}
-
-function isOutdated({ version }: Peer): boolean {
-  return !can(levelOfVersion(version), 'events');
 }
 
 /** Newest days first. `before` in the answer is the day before which the next request continues. */

@@ -38,14 +38,14 @@ export function startEvents(node: AgentNode, sources: EventSources, { stops, war
   const replica = startReplica({ id: node.id, timeline, members: () => cluster.members(), http, log });
   const state = () => appsStateOf(sources.verwalter.schedule()?.data);
 
-  const containersByHost = new Map<string, ReadonlyMap<string, Container>>();
-  function onContainers(host: string, containers: readonly Container[], kills: readonly Kill[] = []): void {
-    const before = containersByHost.get(host) ?? new Map();
+  let seenContainers: ReadonlyMap<string, Container> = new Map();
+  function onContainers(containers: readonly Container[], kills: readonly Kill[] = []): void {
+    const before = seenContainers;
     // Only containers that have ended or lost a process can give an event.
     const notable = containers.filter(({ lastEnd, oomKills }) => lastEnd !== null || oomKills > 0);
-    containersByHost.set(host, new Map(containers.map((each) => [each.name, each])));
+    seenContainers = new Map(containers.map((each) => [each.name, each]));
     if (notable.length + kills.length === 0) return;
-    const facts = { host, containers: notable, kills, before, apps: state(), nowMs: nowMs() };
+    const facts = { host: node.hostname, containers: notable, kills, before, apps: state(), nowMs: nowMs() };
     replica.publish(containerEvents(facts, timeline.latest));
   }
 
@@ -79,7 +79,6 @@ export function startEvents(node: AgentNode, sources: EventSources, { stops, war
     replica,
     cluster,
     http,
-    onContainers,
     nowMs,
   });
   const clusterWatch = repeater(async () => {
@@ -106,19 +105,13 @@ export function startEvents(node: AgentNode, sources: EventSources, { stops, war
     sources.verwalter.onChange(() => queueMicrotask(onSchedule)),
     records.onChange(recordWatch.wake),
     cluster.onChange(replica.meet),
-    tree.onStatus(({ containers, kills }) => onContainers(node.hostname, containers, kills)),
+    tree.onStatus(({ containers, kills }) => onContainers(containers, kills)),
     tree.onStatus(({ containers }) => replica.publish(sleepEvents(node.hostname, containers, timeline.latest))),
   );
 
   function notes(): readonly string[] {
-    const outdated = replica.outdated().map(({ hostname }) => hostname);
     const problem = stored.problem();
-    return [
-      ...(outdated.length > 0
-        ? [`Hosts with an older version keep no copy of the events: ${outdated.join(', ')}.`]
-        : []),
-      ...(problem === null ? [] : [`${problem}.`]),
-    ];
+    return problem === null ? [] : [`${problem}.`];
   }
 
   sources.apps.showChanges((app, atMs) => timeline.get(updateEventId(app, atMs))?.changes);

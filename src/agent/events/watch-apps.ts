@@ -1,6 +1,6 @@
 import type { AppState, AppsState } from '../../apps/model/state.ts';
 import type { Releases } from '../apps/releases.ts';
-import { appEvents, described, inferredEvents, uiEvents, updateEvent, withChanges } from './of-apps.ts';
+import { appEvents, described, uiEvents, updateEvent, withChanges } from './of-apps.ts';
 import { jobIncidents } from './of-jobs.ts';
 import { folderEvents, volumeEvents } from './of-volumes.ts';
 import type { Replica } from './replica.ts';
@@ -42,8 +42,7 @@ export function watchApps({ timeline, replica, compare, nowMs }: AppWatchOptions
     timeline.merge(derived.filter(({ id }) => timeline.get(id) === undefined));
     for (const app of changed) {
       const old = before[app.name];
-      if (old !== undefined && replica.isRecorder())
-        replica.publish([...inferredEvents(old, app), ...folderEvents(old, app, nowMs())]);
+      if (old !== undefined && replica.isRecorder()) replica.publish(folderEvents(old, app, nowMs()));
     }
     for (const app of changed) await describe(app);
   };

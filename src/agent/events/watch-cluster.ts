@@ -12,7 +12,6 @@ import {
   type ProblemsSeen,
   problemEvents,
 } from './of-conditions.ts';
-import type { Container } from './of-containers.ts';
 import type { EventRecord } from './record.ts';
 import type { Replica } from './replica.ts';
 import type { Timeline } from './timeline.ts';
@@ -32,8 +31,6 @@ export interface ClusterWatchOptions {
   readonly absences: () => NonNullable<HostsSeen['absences']>;
   readonly ownAlerts: () => HostAlerts;
   readonly overview: () => Promise<Pick<Overview, 'nodes' | 'problems' | 'leaderId'>>;
-  /** Takes the containers of a host that does not record their ends itself. */
-  readonly onContainers: (host: string, containers: readonly Container[]) => void;
   readonly nowMs: () => number;
 }
 
@@ -66,15 +63,12 @@ export function watchCluster(options: ClusterWatchOptions): () => Promise<void> 
     const active = new Set(answers.flatMap(([, each]) => each?.active ?? []));
     const open = timeline.allLatest().filter(({ kind }) => kind === 'problem');
     const alerts = JSON.stringify([firing.map(({ id }) => id).sort(), answers.map(([, each]) => each?.complete)]);
-    const outdated = replica.outdated();
     const everyMs = open.length + firing.length > 0 ? reportsEveryMs.withProblems : reportsEveryMs.without;
     const isUnchanged = alerts === last.alerts && Math.abs(nowMs() - last.readMs) < everyMs;
-    if (isUnchanged && absences.size + outdated.length === 0) return;
+    if (isUnchanged && absences.size === 0) return;
     last = { alerts, readMs: nowMs() };
 
     const { nodes, problems, leaderId } = await options.overview();
-    for (const { id, hostname, reachable, containers } of nodes)
-      if (reachable && outdated.some((peer) => peer.id === id)) options.onContainers(hostname, containers);
     const isHeard = (host: string): boolean =>
       answers.some(([name, each]) => name === host && each?.complete) &&
       nodes.some(({ hostname, reachable }) => hostname === host && reachable);

@@ -2,7 +2,7 @@
  * Messages of the WebSocket /v1/exec/NAME, each a JSON object with one key. Bytes are in base64. Each side sends at
  * most `windowBytes` of unacknowledged data.
  *
- * With `?bulk`, the host answers `window` if all agents on the way know it. `stdout` then travels in blocks, and so may
+ * With `?bulk`, the host answers `window`. `stdout` then travels in blocks, and so may
  * `stdin`.
  */
 export type FromClient =
@@ -38,7 +38,7 @@ export interface TerminalSize {
   readonly rows: number;
 }
 
-/** Agents of version 0.4.0 accept 16 KiB from each other. */
+/** The limit of a JSON message. */
 export const maxMessageBytes = 15 * 1024;
 /** Two fill the window of the knot, and one fits into a message of 64 KiB. */
 export const maxBlockBytes = 63 * 1024;

@@ -1,9 +1,7 @@
 import type { Socket } from 'node:net';
-import { peerFailure } from '../../base/host-capabilities.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket } from '../../http/peers/peer-socket.ts';
 import { frameReader } from '../../lithos/instance/exec-frames.ts';
-import type { Member } from '../../verwalter/ports.ts';
 import type { HostTree } from '../containers/tree.ts';
 import { bytesOf, type Packet, packetOf, type ToClient } from './messages.ts';
 import { readPacket } from './read-message.ts';
@@ -29,7 +27,7 @@ export interface ExecRequest {
   readonly name: string;
   readonly principal: string;
   readonly address: string;
-  /** The client and its agent take blocks and a large window. Version 0.4.0 neither sends nor reads it. */
+  /** The client and its agent take blocks and a large window. */
   readonly isBulk?: boolean;
 }
 
@@ -139,7 +137,6 @@ function ignoreWriteErrors(socket: Socket): void {
 /** Another host, and how its agent is reached. */
 export interface RemoteHost {
   readonly addr: string;
-  readonly members: readonly Member[];
   readonly host: string;
   readonly keys: readonly Uint8Array[];
   readonly connector: PeerConnector | undefined;
@@ -147,7 +144,7 @@ export interface RemoteHost {
 
 /** A session in a container of another host, through its agent. */
 export function remoteSession(
-  { addr, host, members, keys, connector }: RemoteHost,
+  { addr, host, keys, connector }: RemoteHost,
   request: ExecRequest,
   outlet: ExecOutlet,
 ): ExecSession {
@@ -176,7 +173,7 @@ export function remoteSession(
         if (isOver) return;
         isOver = true;
         if (hasAnswered) outlet.close(broken, `${host}: ${reason}`);
-        else fail(outlet, `${host}: ${peerFailure(members, addr, 'exec', reason)}`);
+        else fail(outlet, `${host}: ${reason}`);
       },
     },
   );

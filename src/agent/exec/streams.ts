@@ -103,7 +103,7 @@ function found(
       session =
         id === peers.self.id
           ? hostSession(tree, asked, outlet)
-          : remoteSession({ addr, host: hostname, members: peers.members(), keys, connector }, asked, outlet);
+          : remoteSession({ addr, host: hostname, keys, connector }, asked, outlet);
       for (const packet of early) session.receive(packet);
     },
     (error: Error) => fail(outlet, error.message),

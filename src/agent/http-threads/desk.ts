@@ -7,7 +7,7 @@ const order: readonly Rank[] = ['health', 'peer', 'admin', 'reader'];
 
 /**
  * A peer adds this query parameter to a read that must not wait for the share of readers. On an overloaded host, that
- * wait is longer than the time limits of peers. Version 0.2.0 ignores the parameter.
+ * wait is longer than the time limits of peers.
  */
 export const urgentParameter = 'urgent';
 

@@ -88,7 +88,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       try {
         return (await http.postJson(addr, admitPath, { name, host, record }, timeoutMs, maxBytes)) as Verdict;
       } catch (error) {
-        // Older versions do not have this path.
+        // The leader has answered, so another attempt would not help.
         if (error instanceof PeerError && error.status !== null) break;
       }
       await sleep(options.againMs ?? 1_000);

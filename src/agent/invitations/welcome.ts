@@ -51,8 +51,7 @@ export function readWelcome(value: Json): Welcome | null {
   if (!isObject(value)) return null;
   const { keys, options, join, hosts, apps } = value;
   if (!isTexts(keys) || !isTexts(join) || !isTexts(hosts) || !isObject(options) || keys.length === 0) return null;
-  // Earlier versions send `firstScheduler`.
-  const ownScheduler = value.ownScheduler === true || value.firstScheduler === false;
+  const ownScheduler = value.ownScheduler === true;
   const seen = {
     addresses: isTexts(value.addresses) ? value.addresses : null,
     isBehindNat: value.isBehindNat === true,

@@ -62,6 +62,4 @@ export interface AddedDrain {
   readonly replaced: boolean;
   /** Chosen apps that do not exist at present. */
   readonly unknownApps: readonly string[];
-  /** Hosts whose version sends no logs. */
-  readonly olderHosts: readonly string[];
 }

@@ -2,7 +2,6 @@
 import { drillOf } from '../../apps/model/drill.ts';
 import { appNamePattern } from '../../apps/model/names.ts';
 import { errorText } from '../../base/error-text.ts';
-import { lackOf } from '../../base/host-capabilities.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
@@ -72,9 +71,7 @@ async function list({ records, peers, http, keyFile, own }: DrainRoutesOptions):
   const read = readPrivateKeys(keyFile);
   const [key] = 'problem' in read ? [] : read.keys;
   const drains = storedDrains(records);
-  const ask = async ({ addr, version, liveness }: Member): Promise<readonly OwnDrain[] | string> => {
-    const lack = lackOf(version, 'log-drains');
-    if (lack !== null) return `its agent ${lack}`;
+  const ask = async ({ addr, liveness }: Member): Promise<readonly OwnDrain[] | string> => {
     if (liveness === 'dead') return 'the host is gone';
     const answer = await http.getJson(addr, peerPath, peerTimeoutMs, maxPeerBytes).catch(() => null);
     const { drains: theirs } = (answer ?? {}) as { readonly drains?: readonly OwnDrain[] };
@@ -149,9 +146,6 @@ async function add(options: DrainRoutesOptions, body: JsonObject, by: string): P
     origin,
     replaced: former !== undefined,
     unknownApps: (apps ?? []).filter((app) => !options.appNames().includes(app)),
-    olderHosts: options.peers
-      .members()
-      .flatMap(({ hostname, version }) => (lackOf(version, 'log-drains') ? hostname : [])),
   };
   return json({ ...added, untold });
 }

@@ -217,7 +217,7 @@ export async function askForLogs<T extends Pick<OwnAnswer, 'notes'>>(
   host: Host,
   question: Question<T>,
 ): Promise<HostAnswer<T>> {
-  const reply = await askHost(peers, host, { ...question, needs: 'logs', lostText: 'the host is not reachable' });
+  const reply = await askHost(peers, host, { ...question, lostText: 'the host is not reachable' });
   const notes = reply.silence === null ? reply.value.notes : [`no logs: ${reply.reason}`];
   return { host, answer: reply.value ?? null, notes: notes.map((text) => ({ host: host.hostname, text })) };
 }

@@ -87,14 +87,14 @@ export function ownLogs(
     }
 
     const own = meant.filter((each) => stored.includes(each));
-    // Version 0.1.0 started these containers, so their lines are only in the sandbox log.
+    // Knots outlive upgrades, and one may have run since before instances got their own logs.
     const without = meant.filter((each) => !stored.includes(each));
     const sharedPath = sharedLogOf(stdioLogDir, name.sandbox);
     const needsShared = without.length > 0 && (own.length === 0 || after?.[shared] !== undefined);
     const notes: string[] = [];
     if (without.length > 0 && after === null && existsSync(sharedPath)) {
       notes.push(
-        `${without.join(', ')}: started by version 0.1.0, so the lines are only in ${sharedPath}, which has no names of instances, until the next start`,
+        `${without.join(', ')}: the lines are only in ${sharedPath}, which has no names of instances, until the next start`,
       );
     }
     const read = async (instance: string, path: string): Promise<readonly [string, ReadLines]> => {

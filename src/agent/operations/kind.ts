@@ -5,7 +5,7 @@ import type { RemoteProgram } from '../exec/program.ts';
 import type { Progress, Subject } from './api.ts';
 
 /**
- * One kind of long operation. The leader runs it. In a cluster with older hosts, the command runs the same code.
+ * One kind of long operation. The leader runs it.
  * Input and checkpoint are JSON of at most 16 KiB together. All hosts store them, so they must not contain secrets.
  */
 export interface OperationKind<Input = unknown, Checkpoint = unknown> {

@@ -56,7 +56,6 @@ export function serveMembers(
         ...options,
         records,
         hasKey: keys.length > 0,
-        members: () => cluster.members(),
         sync,
         state,
         nowMs,

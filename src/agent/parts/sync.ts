@@ -1,10 +1,11 @@
 import { resolve } from 'node:path';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import { signText } from '../../ssh/signature.ts';
+import { signingKeyTypes } from '../../ssh/signing-key.ts';
 import { syncMetrics, syncRoutes, syncStream } from '../../sync/routes.ts';
 import { Sync } from '../../sync/shell.ts';
 import { acceptanceText } from '../../sync/trust/acceptance.ts';
-import { type Greeting, verifiableKeyTypes } from '../../sync/trust/greeting.ts';
+import type { Greeting } from '../../sync/trust/greeting.ts';
 import { deployKeys } from '../access/deploy-key.ts';
 import { keyOwners } from '../access/key-owners.ts';
 import { grantsKind, grantsOf, keysOf } from '../access/person.ts';
@@ -48,12 +49,12 @@ export function startSync({ options, hostname, keys, cluster, records }: AgentNo
   return sync;
 }
 
-export function serveSync(sync: Sync, { options, cluster, records }: AgentNode): Served {
+export function serveSync(sync: Sync, { options, records }: AgentNode): Served {
   const greet = (name: string | null): Greeting => {
     const [holder, ...others] = name === null ? [] : keysOf(records.all(grantsKind), name);
     return {
       cluster: options.clusterName,
-      keyTypes: verifiableKeyTypes(cluster.members().map(({ version }) => version)),
+      keyTypes: signingKeyTypes,
       ...(holder && others.length === 0 && { signer: fingerprintOf(holder) }),
     };
   };

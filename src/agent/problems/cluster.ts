@@ -2,7 +2,7 @@ import { type AppsState, appsOf } from '../../apps/model/state.ts';
 import { doubledOn, leasedOn } from '../../apps/storage/model/writers.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
-import type { ClusterFacts, ElectionFacts, MemberFacts, NodeFacts } from './facts.ts';
+import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
 import { type Declared, declared } from './kinds/all.ts';
 import { plannedAbsenceMs } from './kinds/cluster.ts';
 import type { Finding } from './problem.ts';
@@ -204,9 +204,4 @@ function notesIn(notes: unknown, list: 'errors' | 'warnings'): readonly Finding[
       },
     ];
   });
-}
-
-/** `upgrade` of the versions before 0.5.0 stops at each new problem, even if the upgrade has not caused it. */
-export function mayBeUpgrading(peers: NodeFacts['peers'] = []): boolean {
-  return peers.some(({ liveness, version }) => liveness === 'alive' && /^0\.[0-4]\./.test(version));
 }

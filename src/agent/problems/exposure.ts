@@ -4,17 +4,13 @@ import { listText } from '../../apps/changes/settings.ts';
 import { specOf } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { shortened } from '../../base/shortened.ts';
-import { mayBeUpgrading } from './cluster.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
 const [maxNames, maxLength] = [12, 100];
 
-type Facts = Pick<NodeFacts, 'apps' | 'startedAtMs' | 'peers'>;
-
-export function exposureFindings({ apps, startedAtMs = 0, peers }: Facts): readonly Finding[] {
-  if (mayBeUpgrading(peers)) return [];
+export function exposureFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
   return [...groupBy(apps?.exposures ?? [], ({ app }) => app)].flatMap(([name, all]): readonly Finding[] => {
     const app = apps?.held?.apps[name];
     const spec = app && specOf(app, app.release);
@@ -25,7 +21,7 @@ export function exposureFindings({ apps, startedAtMs = 0, peers }: Facts): reado
     const paths = shown.flatMap(({ path, files }) => files.map((file) => shortened(posix.join(path, file), maxLength)));
     return [
       {
-        ...declared('private-files-served', { app: name, isInherited: (app.since ?? 0) < startedAtMs }),
+        ...declared('private-files-served', { app: name }),
         role: name,
         app: name,
         subject: name,

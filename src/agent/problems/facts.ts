@@ -31,9 +31,6 @@ import type { RecordFacts } from '../records/store.ts';
 export interface NodeFacts {
   readonly nowMs: number;
   readonly version: string;
-  /** Of this agent. */
-  readonly startedAtMs?: number;
-  readonly peers?: readonly Pick<MemberFacts, 'liveness' | 'version'>[] | undefined;
   readonly tree: TreeFacts;
   readonly verwalter: Pick<VerwalterStatus, 'errors' | 'roles' | 'held' | 'lost'>;
   readonly spaces: readonly Space[];

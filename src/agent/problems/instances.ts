@@ -5,7 +5,6 @@ import { appContainerOf, programIn } from '../../apps/model/programs.ts';
 import type { Program } from '../../apps/model/release.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { interruptedText } from '../../base/older-hosts.ts';
 import { awaitsKeeper, type ContainerEnd } from '../../lithos/tree/status.ts';
 import type { ContainerFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
@@ -108,31 +107,18 @@ function failing(
 
 /** Null: it works, or has failed only once and was started again. */
 function failingSince(container: ContainerFacts, nowMs: number): number | null {
-  const { failing: told, lastEnd, phase, startedAtMs } = container;
+  const { failing: told, lastEnd, phase } = container;
   // If this lasts, the app's own problem reports it.
   if (awaitsKeeper(lastEnd)) return null;
   const isUp = phase === 'running';
-  if (told === undefined) {
-    // An older tree reports only how the last run ended.
-    if (lastEnd === null || !isFailure(lastEnd)) return null;
-    const isNew = startedAtMs === null || nowMs - startedAtMs < downMs;
-    return (isUp && !isNew) || (container.restarts < 2 && nowMs - lastEnd.atMs < downMs) ? null : lastEnd.atMs;
-  }
-  if (told === null) return null;
+  if (!told) return null;
   const isCertain = told.ends > 1 || lastEnd?.failure != null;
   return isCertain || (!isUp && nowMs - told.sinceMs >= downMs) ? told.sinceMs : null;
 }
 
-const sigterm = 15;
-
-function isFailure({ exitCode, signal, failure, oomKilled }: ContainerEnd): boolean {
-  if (failure !== null || oomKilled) return true;
-  return signal === null ? exitCode !== 0 : signal !== sigterm;
-}
-
 function endText(end: ContainerEnd | null, program: Program | undefined): string {
   if (end === null) return 'unknown reason';
-  if (end.failure?.message === interruptedText) return `it was ${interruptedText}`;
+  if (end.failure?.code === 'interrupted') return `it was ${end.failure.message}`;
   if (end.failure !== null) return `it cannot be started: ${end.failure.message}`;
   if (end.oomKilled) return `it ${shortageText(program)}`;
   if (end.signal !== null) return `ended by signal ${end.signal}`;

@@ -8,10 +8,9 @@ export function withoutOtherApps(
   apps: readonly string[],
 ): readonly Problem[] {
   const isRelevant = ({ app, role }: Problem): boolean => (app ?? apps.find((name) => name === role) ?? own) === own;
-  // Agents of version 0.2.0 list no symptoms.
   return problems
     .filter(isRelevant)
-    .map(({ symptoms = [], ...problem }) => ({ ...problem, symptoms: symptoms.filter(isRelevant) }));
+    .map(({ symptoms, ...problem }) => ({ ...problem, symptoms: symptoms.filter(isRelevant) }));
 }
 
 export interface SortedProblems {

@@ -5,7 +5,6 @@ import { memoryLimitOf } from '../../apps/model/process-text.ts';
 import { programIn } from '../../apps/model/programs.ts';
 import type { Program } from '../../apps/model/release.ts';
 import { type AppState, specOf } from '../../apps/model/state.ts';
-import { causeIn } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { ContainerFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
@@ -17,7 +16,7 @@ const sigterm = 15;
 
 /** When the kernel last killed a process of the container; null: not recently. */
 export function recentOomKillMs({ lastEnd, oomKillAtMs = 0, phase }: ContainerFacts, nowMs: number): number | null {
-  // `oomKilled` is also set if a run has survived a kill long ago, and was then stopped from outside or by an older tree.
+  // `oomKilled` is also set if a run has survived a kill long ago, and was then stopped from outside.
   const wasStopped = lastEnd?.signal === sigterm || [0, 128 + sigterm].includes(lastEnd?.exitCode ?? -1);
   const atMs = Math.max(oomKillAtMs, lastEnd?.oomKilled && !wasStopped ? lastEnd.atMs : 0);
   // The result of a job outlasts its container, so the leader reports that.
@@ -42,7 +41,7 @@ export function killedJobFindings(app: AppState, nowMs: number): readonly Findin
   return Object.entries(app.halt ? {} : app.jobs).flatMap(([name, { last, queued }]): readonly Finding[] => {
     if (last === undefined || last.ok || queued || nowMs - last.end >= listedMs) return [];
     // A new release may have another limit.
-    if (last.end < (app.since ?? 0) || causeIn(last)?.code !== 'out-of-memory') return [];
+    if (last.end < (app.since ?? 0) || last.cause?.code !== 'out-of-memory') return [];
     const program = programIn(specOf(app, app.release), name);
     return [
       {

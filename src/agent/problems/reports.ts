@@ -1,9 +1,6 @@
 import type { NodeReport } from '../overview/api.ts';
-import { instanceFindings } from './instances.ts';
 import { declared } from './kinds/all.ts';
 import { type Finding, type Problem, readProblems } from './problem.ts';
-import { errorFindings, heldFindings, renderFailed } from './scheduling.ts';
-import { treeSilent } from './tree.ts';
 
 /** A node with the result of the latest request for its report. */
 export interface AskedNode {
@@ -37,10 +34,10 @@ export function lastingProblems(report: NodeReport | null): readonly Problem[] {
     }));
 }
 
-/** Findings derived from the reports of the nodes. */
+/** Finds the nodes without a report. */
 export function reportFindings(nodes: readonly AskedNode[], nowMs: number): readonly Finding[] {
   return nodes.flatMap(({ hostname, liveness, knownSince, report }): readonly Finding[] => {
-    if (report !== null) return report.problems === undefined ? olderFindings(report, nowMs) : [];
+    if (report !== null) return [];
     // Another check reports dead nodes.
     return liveness === 'dead' || isJoining(knownSince, nowMs) ? [] : [agentSilent(hostname)];
   });
@@ -52,20 +49,4 @@ export function agentSilent(host: string): Finding {
     host,
     message: `The agent of ${host} does not answer: its problems are not known`,
   };
-}
-
-/** Agents of version 0.1.0 send no problems, so these are derived from the other fields of the report. */
-function olderFindings(report: NodeReport, nowMs: number): readonly Finding[] {
-  const { hostname, containers, treeRunning, failedRoles, errors, held } = report;
-  const told = errors.map((error) => /^(?<part>\w+): (?<text>.*)$/s.exec(error)?.groups ?? { part: '', text: error });
-  const config = told.filter(({ part }) => part === 'lithos');
-  const others = Object.fromEntries(told.map(({ part, text }) => [part, text]));
-  return [
-    ...instanceFindings(containers, nowMs),
-    ...(treeRunning ? [] : [treeSilent('it is not running')]),
-    ...failedRoles.map((role) => renderFailed(role, 'the reason is in its log, on the page Logs')),
-    ...heldFindings({ verwalter: { errors: {}, roles: [], held: held ?? null } }),
-    ...errorFindings({ verwalter: { errors: others, roles: [], held: null } }),
-    ...config.map(({ text = '' }): Finding => ({ ...declared('config-refused'), subject: text, message: text })),
-  ].map((finding) => ({ host: hostname, ...finding }));
 }

@@ -20,7 +20,7 @@ export function renderFindings({ verwalter }: Pick<NodeFacts, 'verwalter'>): rea
   });
 }
 
-export function renderFailed(role: string, error: string, { hasLeft = false } = {}): Finding {
+function renderFailed(role: string, error: string, { hasLeft = false } = {}): Finding {
   return {
     ...declared('render-failed', { hasLeft }),
     subject: role,

@@ -37,7 +37,7 @@ export function treeFindings({ tree, version, nowMs, verwalter, apps }: Facts): 
   }
 }
 
-export function treeSilent(reason: string): Finding {
+function treeSilent(reason: string): Finding {
   return {
     ...declared('tree-silent'),
     message: `The supervisor does not answer: ${reason}`,

@@ -1,6 +1,5 @@
 import { isIPv4 } from 'node:net';
 import type { AppsState, HostState } from '../../apps/model/state.ts';
-import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
@@ -15,7 +14,7 @@ export function tunnelFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Find
   });
 }
 
-/** The `setup` of version 0.4.0 has left a copy of a disk with the key of the original. */
+/** A copy of a disk may have the key of the original. */
 function sharedKey(name: string, { tunnel }: HostState, { hosts }: AppsState): Finding | null {
   const twin =
     tunnel?.key && Object.keys(hosts).find((each) => each !== name && hosts[each]?.tunnel?.key === tunnel.key);
@@ -33,9 +32,8 @@ function findingOf(host: HostState, { hosts }: AppsState): Finding | null {
   const effect = hasIPv4
     ? 'Connections between its apps and other hosts are not encrypted.'
     : 'Its apps and other hosts cannot reach each other, because its address is not IPv4.';
-  const outdated = Object.keys(hosts).filter((name) => !can(levelOfHost(hosts[name]), 'tunnel'));
   return {
-    ...declared('tunnel-unused', { hasIPv4, hasTunnel, outdated }),
+    ...declared('tunnel-unused', { hasIPv4, hasTunnel }),
     message: `This host ${hasTunnel ? 'has not switched to its tunnel yet' : 'has no tunnel'}. ${effect}`,
   };
 }

@@ -16,7 +16,6 @@ import { clusterFindings, nodeFindings } from './checks.ts';
 import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
 import { causesOf, isKind } from './kinds/all.ts';
 import { forget, type Memory, remember } from './memory.ts';
-import { pageOf } from './pages.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from './problem.ts';
 import { type AskedNode, reportFindings } from './reports.ts';
 import { readSpaces, withVolumes } from './space.ts';
@@ -79,8 +78,6 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
     nodeFindings({
       nowMs: nowMs(),
       version,
-      startedAtMs: startMs,
-      peers: cluster?.peerViews(),
       tree,
       verwalter: verwalter?.status() ?? { errors: {}, roles: [], held: null },
       spaces: withVolumes(readSpaces(cantal.moment()), tree.kind === 'answers' ? (tree.disks ?? []) : []),
@@ -147,10 +144,9 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
   return {
     ofNode: (tree) => sortProblems(known(ofNode(tree)).problems).slice(0, maxOfNode),
     ofAll(nodes) {
-      // Version 0.2.0 names no page. That of any other version stays, because its notifications lead there.
-      const told = nodes
-        .flatMap(({ report, lasting = [] }) => (report === null ? lasting : readProblems(report.problems)))
-        .map((problem) => ({ ...problem, page: problem.page ?? pageOf(problem) }));
+      const told = nodes.flatMap(({ report, lasting = [] }) =>
+        report === null ? lasting : readProblems(report.problems),
+      );
       const heard = nodes.flatMap(({ hostname, report }) => (report === null ? [] : hostname));
       memory = forget(memory, 'agent-silent', heard);
       // `clock-difference` explains why these refuse requests.

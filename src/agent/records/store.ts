@@ -56,7 +56,7 @@ export interface RecordStore {
   rewrite(formOf: (key: string, value: Json) => Json): Promise<void>;
   /** Increases with each change or removal of a record of this kind whose name has the prefix; 0 if there never was one. */
   version(kind: string, prefix?: string): number;
-  /** Exchanges all records with the agent at this address. Rejects on failure, for example with a 0.1.0 agent. */
+  /** Exchanges all records with the agent at this address. Rejects on failure. */
   exchange(addr: string): Promise<void>;
   /** Calls the listener after each change from any node. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
@@ -290,7 +290,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     if (isAhead) void catchUp();
     const others = alive();
     const other = others[Math.floor(options.random() * others.length)];
-    // Older versions do not have this path. An unreachable node is compared later.
+    // An unreachable node is compared later.
     if (other !== undefined) compareWith(other.addr).catch(() => {});
   }, options.compareMs ?? 30_000).unref();
 

@@ -53,7 +53,7 @@ export function followRemovals({ records, cluster, nowMs, warn }: RemovalFollowe
     for (const [each, atMs] of toldMs) if (now - atMs >= tellAgainMs) toldMs.delete(each);
     if (toldMs.has(addr)) return;
     toldMs.set(addr, now);
-    // A 0.1.0 node does not support this. An unreachable node gets the records later.
+    // An unreachable node gets the records later.
     records.exchange(addr).catch(() => {});
   });
 }

@@ -248,9 +248,9 @@ function minorityText(of: {
   readonly untold: readonly string[];
 }): string {
   const { what, told, needed, known, untold } = of;
-  const old = untold.length === 0 ? '' : `; these did not confirm, or run version 0.1.0: ${untold.join(', ')}`;
+  const silent = untold.length === 0 ? '' : `; these did not confirm: ${untold.join(', ')}`;
   return (
-    `only ${told} of ${known} hosts can be told that ${what}, ${needed} are needed${old}. ` +
+    `only ${told} of ${known} hosts can be told that ${what}, ${needed} are needed${silent}. ` +
     'If the missing hosts are running and only cut off from here, they may have a leader of their own: then two ' +
     'leaders start and stop containers without knowing of each other. Make sure that the missing hosts are off'
   );

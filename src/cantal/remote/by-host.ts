@@ -225,7 +225,7 @@ function answerOf(
   return { values: Object.fromEntries(entries) as Values, ageMs: ageIn(reply) };
 }
 
-/** Returns null if an older version of the peer does not report it. */
+/** Returns null if the reply lacks the times. */
 function ageIn(reply: object): number | null {
   const { scan_time: scan, current_time: current } = reply as Readonly<Record<string, unknown>>;
   return typeof scan === 'number' && typeof current === 'number' ? Math.max(0, Math.round(current - scan)) : null;

@@ -59,7 +59,7 @@ export function meet(draft: Edit, { me, report, message }: GossipPacket, addr: s
     return rumourOf(heard, atMs);
   }
   const returned = held.liveness === 'dead';
-  if (told.incarnation > held.incarnation || !sameOptions(told, held)) revive(draft, heard, told);
+  if (told.incarnation > held.incarnation) revive(draft, heard, told);
   else put(draft, heard);
   if (returned) met(draft, me.id);
   return null;
@@ -206,7 +206,7 @@ function revive(draft: Edit, peer: Peer, record: NodeRecord): void {
     if (held[name] === plain[name]) continue;
     draft.sends.push({ kind: 'renamed', id: held.id, from: held[name], to: plain[name] });
   }
-  const visible = held.liveness !== 'alive' || !sameOptions(held, plain) || !sameContent(held, plain);
+  const visible = held.liveness !== 'alive' || !sameContent(held, plain);
   put(draft, { ...peer, record: plain, lastSignMs: env.nowMs, suspicion: null });
   state.suspects.delete(held.id);
   if (visible) draft.changed = true;
@@ -238,11 +238,6 @@ function plainRecord(record: NodeRecord): NodeRecord {
   const withRemote = hasRemote === undefined ? told : { ...told, hasRemote };
   const withSync = record.sync === undefined ? withRemote : { ...withRemote, sync: record.sync };
   return record.trouble === undefined ? withSync : { ...withSync, trouble: record.trouble };
-}
-
-/** Compares the fields that a relay of an older version drops. */
-function sameOptions(a: NodeRecord, b: NodeRecord): boolean {
-  return a.sync === b.sync && a.trouble === b.trouble;
 }
 
 type Word = Pick<NodeRecord, 'incarnation' | 'liveness'>;

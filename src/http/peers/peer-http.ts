@@ -26,7 +26,7 @@ export interface PeerClient {
 }
 
 export interface PeerBytes {
-  /** For the next part of a stream. It is never repeated, because version 0.3.0 could then answer with the part after it. */
+  /** For the next part of a stream. It is never repeated, because the peer may have advanced its stream. */
   postForBytes(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<Buffer>;
 }
 

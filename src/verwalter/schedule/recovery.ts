@@ -31,7 +31,7 @@ export function recoverSchedule(remains: Remains, policy: Pick<Policy, 'dropped'
   const { timestamp, input } = round;
   const parents = Array.isArray(input.parents) ? input.parents.filter(isObject) : [];
   const output = policy.keep(parents, round.output);
-  // Version 0.3.0 does not update the copy, so a later round may have left it behind.
+  // A copy that is older than the last round is not as new as the lost file.
   if (copy && (copy.timestamp >= timestamp || [output, ...parents].some((data) => hashJson(data) === copy.hash)))
     return fromCopy;
   // Another host may have led since.

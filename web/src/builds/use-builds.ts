@@ -10,7 +10,7 @@ const everyMs = { idle: 30_000, active: 3_000 } as const;
 
 export interface Builds extends BuildsView {
   readonly isLoaded: boolean;
-  /** False for an agent before version 0.5.0. */
+  /** False for an agent that only monitors. */
   readonly isServed: boolean;
   readonly problem: string | null;
 }

@@ -45,10 +45,7 @@ function parseOverview(data: unknown): Overview | null {
   if (typeof data !== 'string') return null;
   try {
     const value: unknown = JSON.parse(data);
-    // After a downgrade, the agent sends no problem list.
-    return typeof value === 'object' && value !== null && 'nodes' in value
-      ? ({ problems: [], ...value } as unknown as Overview)
-      : null;
+    return typeof value === 'object' && value !== null && 'nodes' in value ? (value as unknown as Overview) : null;
   } catch {
     // Ignore a truncated message. The next one comes in 2 s, and a stream without valid ones times out.
     return null;

@@ -1,4 +1,3 @@
-import { interruptedText } from '../../../src/base/older-hosts.ts';
 import type { ContainerEnd } from '../client/api.ts';
 import { formatAge } from '../common/format.ts';
 
@@ -27,8 +26,7 @@ const signals: Readonly<Record<number, string>> = {
 /** "exit 1", "SIGKILL", "not started: mount: mount: /proc: permission denied". */
 export function endCause(end: ContainerEnd): string {
   const { failure } = end;
-  if (failure !== null)
-    return failure.message === interruptedText ? interruptedText : `not started: ${failure.message}`;
+  if (failure !== null) return failure.code === 'interrupted' ? failure.message : `not started: ${failure.message}`;
   if (end.signal !== null) return signals[end.signal] ?? `signal ${end.signal}`;
   if (end.exitCode !== null) return `exit ${end.exitCode}`;
   return 'ended';

@@ -3,7 +3,6 @@ import { randomBytes } from 'node:crypto';
 import { openCredentials } from '../../../apps/model/credentials.ts';
 import { uiObstacle } from '../../../apps/model/published-ui.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { lackOf } from '../../../base/host-capabilities.ts';
 import { isObject, type Json } from '../../../base/json.ts';
 import { anonymousCalls } from '../../../http/access/anonymous-calls.ts';
 import { setCookie } from '../../../http/access/session.ts';
@@ -85,10 +84,6 @@ export function providerRoutes(options: ProviderOptions): readonly Route[] {
     const [wrong] = Object.entries(providerChecks).find(([name, check]) => !check(fields[name])) ?? [];
     if (wrong !== undefined) throw new RequestFailure(400, `${wrong} is missing or invalid`);
     const { issuer, clientId, groupsClaim, sealed } = fields as unknown as ProviderChange;
-    for (const { hostname, version } of options.peers.members()) {
-      const lack = lackOf(version, 'login');
-      if (lack !== null) throw new RequestFailure(409, `${hostname} ${lack}`);
-    }
     const { redirectUri } = view();
     if (redirectUri === null) throw new RequestFailure(409, String(uiObstacle(null)));
     const method = await acceptedMethod({ issuer, clientId }, secretOf(sealed), redirectUri).catch((error: unknown) => {

@@ -36,8 +36,6 @@ export interface EndedView {
   readonly count: number;
   /** The hosts that did not answer. */
   readonly untold: readonly string[];
-  /** The hosts whose version cannot end sessions. */
-  readonly outdated: readonly string[];
 }
 
 export interface LinkView {
@@ -47,13 +45,10 @@ export interface LinkView {
 }
 
 /** Where the ended sessions still work. */
-export function endingDoubts({ untold, outdated }: EndedView): readonly string[] {
-  return [
-    ...untold.map(
-      (host) => `${host} has not confirmed the change. The sessions end there when it reaches the other hosts.`,
-    ),
-    ...outdated.map((host) => `${host} has an older version. Its port accepts the sessions for up to 12 hours.`),
-  ];
+export function endingDoubts({ untold }: EndedView): readonly string[] {
+  return untold.map(
+    (host) => `${host} has not confirmed the change. The sessions end there when it reaches the other hosts.`,
+  );
 }
 
 /** The parts of the code in a login link: a tag of the host that keeps it, and the person. */

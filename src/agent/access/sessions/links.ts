@@ -16,11 +16,13 @@ import {
   RequestFailure,
   type Route,
 } from '../../../http/route.ts';
+import type { Peers } from '../../../verwalter/ports.ts';
 import type { LeaderHttp } from '../../peers/leader.ts';
 import { type LinkView, linkLoginPath, linkMs, linksPath, readCode } from './api.ts';
 import { ownChange, type SessionRoutesOptions, subjectOf } from './routes.ts';
 
 export interface LinkOptions extends Omit<SessionRoutesOptions, 'validOf'> {
+  readonly peers: Pick<Peers, 'self' | 'members'>;
   /** The tokens that all hosts know. */
   readonly people: () => readonly KeptToken[];
   readonly ui: () => PublishedUi | null;

@@ -1,13 +1,11 @@
 // Lists and ends sessions.
 import { isDeepStrictEqual } from 'node:util';
-import { lackOf } from '../../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import type { Audit } from '../../../http/access/audit.ts';
 import { startOf } from '../../../http/access/session.ts';
 import { grantOf, type KeptToken } from '../../../http/access/token.ts';
 import { errorOf } from '../../../http/answers/answer.ts';
 import { failable, type HttpRequest, json, RequestFailure, type Route } from '../../../http/route.ts';
-import type { Peers } from '../../../verwalter/ports.ts';
 import { type EndedView, endSessionsPath, type SessionView, sessionsPath } from './api.ts';
 import { type Entry, endingOf } from './ledger.ts';
 import type { SessionStore } from './store.ts';
@@ -17,7 +15,6 @@ export interface SessionRoutesOptions {
   readonly tokens: () => readonly KeptToken[];
   /** The sessions that this host would accept. */
   readonly validOf: (name: string) => readonly Entry[];
-  readonly peers: Pick<Peers, 'self' | 'members'>;
   readonly audit: Audit;
   readonly nowMs: () => number;
 }
@@ -70,7 +67,6 @@ export function sessionListRoutes({
   store,
   tokens,
   validOf,
-  peers,
   audit,
   nowMs,
 }: SessionRoutesOptions): readonly Route[] {
@@ -99,8 +95,7 @@ export function sessionListRoutes({
     const count = entry === undefined ? validOf(name).length : 1;
     const endedUpTo = Math.max(startOf(ledger, nowMs()), ...ledger.open.map(({ sinceMs }) => sinceMs));
     const untold = await store.store(name, entry === undefined ? { endedUpTo } : endingOf(entry));
-    const outdated = peers.members().flatMap(({ hostname, version }) => (lackOf(version, 'sessions') ? hostname : []));
-    return { name, count, untold, outdated };
+    return { name, count, untold };
   }
 
   return [

@@ -3,7 +3,7 @@ import { continuingText } from '../../../apps/model/move-view.ts';
 import { appOfSandbox, routerSandbox } from '../../../apps/model/names.ts';
 import { ungrouped } from '../../../apps/model/ungrouped-problems.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { hostsWithObstacle } from '../../../base/older-hosts.ts';
+import { hostsWithObstacle } from '../../../base/codes.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { appInstanceOf } from '../../logs/name.ts';
 import type { ContainerReport, Overview, OverviewNode } from '../../overview/api.ts';
@@ -145,8 +145,7 @@ const stalls = ['apps-dropped', 'schedule-lost'];
 
 /** Why the scheduler moves none of the work on the host. Null: it may, or there is none. */
 export function stallText(host: string, { problems, nodes }: Overview, apps: readonly AppView[]): string | null {
-  // Version 0.1.0 does not list problems.
-  const stall = ungrouped(problems ?? []).find(({ kind }) => stalls.includes(kind));
+  const stall = ungrouped(problems).find(({ kind }) => stalls.includes(kind));
   const containers = nodes.find(({ hostname }) => hostname === host)?.containers ?? [];
   if (stall === undefined || workOn(host, containers, apps).length === 0) return null;
   return `${host} is drained, but its work cannot leave yet. ${stall.message}. ${stall.advice}`;

@@ -1,23 +1,12 @@
 import type { HostSettings } from '../../../apps/model/host-settings.ts';
-import { type LogAnswer, maxLines } from '../../../apps/model/logs.ts';
+import type { LogAnswer } from '../../../apps/model/logs.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import { requestLogOf } from '../../../apps/router/layout.ts';
-import { can, levelOfVersion } from '../../../base/host-capabilities.ts';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import { loadMaster } from '../../../lithos/config/master.ts';
 import type { Member, Peers } from '../../../verwalter/ports.ts';
 import { urgentParameter } from '../../http-threads/desk.ts';
-import {
-  askForLogs,
-  isOwnAnswer,
-  type LogQuestion,
-  logHosts,
-  merged,
-  type NoLog,
-  peerLogsPath,
-  whyNoLog,
-} from '../cluster-logs.ts';
-import type { OwnQuestion } from '../own-logs.ts';
+import { askForLogs, isOwnAnswer, type LogQuestion, logHosts, merged, type NoLog, whyNoLog } from '../cluster-logs.ts';
 import type { Found, Search } from './scan.ts';
 import { type Searcher, searchTimeoutMs } from './thread.ts';
 
@@ -50,26 +39,11 @@ export function logSearch({ peers, http, searcher, masterFile, settings }: LogSe
     return loaded.kind === 'refused' ? nothing : searcher({ ...search, place: { folder: loaded.master.stdioLogDir } });
   }
 
-  async function post(addr: string, path: string, body: object): Promise<Found> {
-    const answer = await http.postOnce(addr, `${path}?${urgentParameter}`, body, peerTimeoutMs, maxAnswerBytes);
+  async function ofPeer({ addr }: Member, search: Search): Promise<Found> {
+    const path = `${peerSearchPath}?${urgentParameter}`;
+    const answer = await http.postOnce(addr, path, search, peerTimeoutMs, maxAnswerBytes);
     if (!isOwnAnswer({ places: {}, ...(answer as object) })) throw new Error('its answer is not understood');
     return answer as Found;
-  }
-
-  async function ofPeer({ addr, version }: Member, search: Search): Promise<Found> {
-    if (can(levelOfVersion(version), 'log-search')) return post(addr, peerSearchPath, search);
-    const question: OwnQuestion = {
-      name: search.name,
-      lines: maxLines,
-      since: search.since,
-      after: null,
-      follow: false,
-    };
-    const { lines, notes, others } = await post(addr, peerLogsPath, question);
-    if (lines.length === 0) return { lines, notes, others, more: false };
-    const found = await searcher({ ...search, place: { lines } });
-    const note = `it runs an older version, so only its last ${lines.length} lines were searched`;
-    return { ...found, notes: [...notes, ...found.notes, note] };
   }
 
   return {

@@ -20,8 +20,8 @@ export interface Search {
 }
 
 export interface SearchJob extends Search {
-  /** The `stdio-log-dir` of lithos, the router's log of the app, or lines from a host that cannot search. */
-  readonly place: { readonly folder: string } | { readonly requests: string } | { readonly lines: readonly OwnLine[] };
+  /** The `stdio-log-dir` of lithos, or the router's log of the app. */
+  readonly place: { readonly folder: string } | { readonly requests: string };
   readonly limitMs: number;
 }
 
@@ -53,19 +53,13 @@ const disorderMs = 60_000;
 
 export function search(job: SearchJob): Found {
   const { place, name, limitMs } = job;
-  const sources =
-    'lines' in place
-      ? []
-      : 'folder' in place
-        ? instanceSources(place.folder, name)
-        : [requestSource(place.requests, name)];
+  const sources = 'folder' in place ? instanceSources(place.folder, name) : [requestSource(place.requests, name)];
   if ('folder' in place && sources.length === 0 && appOfSandbox(name.sandbox) === null)
     return { lines: [], more: false, notes: [], others: instanceLogs(place.folder).map((log) => log.name) };
 
   const matches = new Matches(job);
   const notes = new Set<string>();
   const run = (): void => {
-    if ('lines' in place) for (const line of place.lines.toReversed()) if (matches.fits(line.text)) matches.add(line);
     for (const source of sources) {
       try {
         scan(source, matches);
@@ -194,7 +188,7 @@ function* blocksFromEnd({ fd, size }: OpenLog): Generator<Buffer> {
 function instanceSources(folder: string, name: LogName): readonly Source[] {
   const logs = instanceLogs(folder, [name.sandbox]);
   const shared = sharedLogOf(folder, name.sandbox);
-  // Containers that version 0.1.0 has started have only this log.
+  // A knot that has run since before instances got their own logs writes only this one.
   if (logs.length === 0 && name.process === null && appOfSandbox(name.sandbox) === null && existsSync(shared))
     return [{ path: shared, parse: (line) => parseLine(null, line), textOf: (line) => line }];
   return logs

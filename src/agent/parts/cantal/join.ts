@@ -3,19 +3,16 @@ import { timingOf } from '../../../cluster/network-timing.ts';
 import { type Cluster, startCluster } from '../../../cluster/shell.ts';
 import type { Identity } from '../../access/identity.ts';
 import type { Stops } from '../../daemon.ts';
-import { gossipStatusClient } from '../../peers/gossip-status.ts';
 import type { CantalPartOptions, ClusterPartOptions } from './options.ts';
 
 export async function joinCluster(
   { name: clusterName, datacenter, join: targets, network, storageDir, allowMinority, election }: ClusterPartOptions,
   own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> &
-    Pick<CantalPartOptions, 'host' | 'advertise' | 'port' | 'peerTls'>,
+    Pick<CantalPartOptions, 'host' | 'advertise' | 'port'>,
   { stops, warn }: Pick<Stops, 'stops' | 'warn'>,
 ): Promise<Cluster> {
   const { id: machineId, host, port, hostname, name, keys } = own;
   const timing = timingOf(network);
-  const statuses = gossipStatusClient(own.peerTls, keys);
-  if (statuses !== null) stops.push(statuses.stop);
   const cluster = await startCluster({
     host,
     advertise: own.advertise,
@@ -24,7 +21,6 @@ export async function joinCluster(
     hostname,
     name,
     keys,
-    isOld: statuses?.isOld,
     clusterName,
     datacenter,
     storageDir,

@@ -75,17 +75,11 @@ export const appKinds = {
     advice: seeApp,
     manual: 'the errors of an app have [risen after an update](deploy-scaling.md#errors-after-an-update)',
   }),
-  'private-files-served': kind<OfApp & { readonly isInherited?: boolean }>({
+  'private-files-served': kind<OfApp>({
     severity: 'error',
-    // `upgrade` of version 0.4.0 fails on any new problem, and watches the last host for up to 135 seconds.
-    except: {
-      applies: ({ isInherited }) => isInherited === true,
-      afterMs: 180_000,
-      manual: 'after the start of an agent',
-    },
     page: 'app',
     advice: () =>
-      advice`Earlier versions have served these files, so revoke the passwords and keys in them. Remove them from a site, or write "build: ." into stellwerk.yaml for a program. If they are meant to be public, name their folder there, as in "static: {/: .}". Then run in the project: ${stellwerk('deploy')}`,
+      advice`These files may have been public, so revoke the passwords and keys in them. Remove them from a site, or write "build: ." into stellwerk.yaml for a program. If they are meant to be public, name their folder there, as in "static: {/: .}". Then run in the project: ${stellwerk('deploy')}`,
     manual: 'the [static files](deploy-routing.md#private-files) of an app include the source of a program, or keys',
   }),
   'job-failing': kind<OfJob>({

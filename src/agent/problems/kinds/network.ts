@@ -5,8 +5,6 @@ import { kind } from './declaration.ts';
 interface UnusedTunnel {
   readonly hasIPv4: boolean;
   readonly hasTunnel: boolean;
-  /** The hosts whose version has no tunnel. */
-  readonly outdated: readonly string[];
 }
 
 // The path tests have already waited until a failure lasts, so their kinds have no delay.
@@ -49,9 +47,8 @@ export const networkKinds = {
     afterMs: 20_000,
     except: { applies: ({ hasIPv4 }) => !hasIPv4, severity: 'error', manual: 'for a host without IPv4' },
     page: 'host',
-    advice({ hasTunnel, outdated }) {
+    advice({ hasTunnel }) {
       if (!hasTunnel) return advice`Run ${stellwerk('setup', '--tunnel')} there. See docs/concepts/tunnel.md.`;
-      if (outdated.length > 0) return `Upgrade ${outdated.join(', ')} first.`;
       return advice`Let UDP ${String(tunnelPort)} pass between all hosts. "${command('wg', 'show')}" there lists the last handshake with each.`;
     },
     manual: 'a host has not switched to its [tunnel](tunnel.md), or has none although it needs one or others have one',

@@ -6,7 +6,6 @@ import { runName } from '../../../../src/apps/model/job-view.ts';
 import { sandboxOf } from '../../../../src/apps/model/names.ts';
 import { readyText, reasonsText } from '../../../../src/apps/model/process-text.ts';
 import { isProgramEnd } from '../../../../src/base/codes.ts';
-import { causeIn } from '../../../../src/base/older-hosts.ts';
 import type { Result } from '../../actions/action.ts';
 import { containerLogHref } from '../../container-log/address.ts';
 
@@ -33,8 +32,8 @@ const crashingMs = 30_000;
 export function crashWatch(): (instances: readonly InstanceView[], nowMs: number) => Result | null {
   const firstEnds = new Map<string, number>();
   return (instances, nowMs) => {
-    for (const { name, container, host, detail, cause } of instances) {
-      if (!isProgramEnd(causeIn({ text: detail, cause }))) continue;
+    for (const { name, container, host, cause } of instances) {
+      if (!isProgramEnd(cause)) continue;
       const firstMs = firstEnds.get(container) ?? nowMs;
       firstEnds.set(container, firstMs);
       if (nowMs - firstMs >= crashingMs)

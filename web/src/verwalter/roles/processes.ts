@@ -111,8 +111,8 @@ interface Instances {
 }
 
 /**
- * Counts the containers in each role's sandboxes, for schedules that list no daemons. Older agents do not report a
- * role's sandboxes, so assume one with the role's name.
+ * Counts the containers in each role's sandboxes, for schedules that list no daemons. A sandbox that no role defines
+ * counts for the role of its name.
  */
 export function containersByRole(nodes: readonly NodeOverview[]): ReadonlyMap<string, Instances> {
   const sums = new Map<string, { running: number; wanted: number }>();

@@ -4,7 +4,7 @@ import type { Overview } from '../../client/api.ts';
 export interface ServerRow {
   readonly id: string;
   readonly hostname: string;
-  /** Null if not reported. An older agent omits its own name. */
+  /** Null if not reported. */
   readonly name: string | null;
   readonly addr: string;
   readonly liveness: string;
