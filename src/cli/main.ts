@@ -51,7 +51,7 @@ async function refusalOf(name: string, args: readonly string[]): Promise<string 
 
 async function run(name: string, args: readonly string[]): Promise<void> {
   if (!isCommandName(name)) {
-    process.stderr.write((await import('./program/typos.ts')).unknownCommandText(name, args));
+    process.stderr.write(await (await import('./program/typos.ts')).unknownCommandText(name, args));
     process.exitCode = 2;
     return;
   }

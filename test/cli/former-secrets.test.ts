@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { unappliedSecrets } from '../../src/apps/model/secret-release.ts';
-import { secret } from '../../src/cli/apps/deploy/secret.ts';
+import { secrets } from '../../src/cli/apps/deploy/secret.ts';
 import { connectTo } from '../../src/cli/remote/connect.ts';
 import { answering } from './answering.ts';
 
@@ -20,12 +20,12 @@ afterEach(() => {
 
 const sealed = (key: string, value: string): string => `v2:${key.repeat(8)}:nnnnnnnn:${value.repeat(8)}:AAAA`;
 
-function shop(secrets: object, release: number | null = 5) {
+function shop(stored: object, release: number | null = 5) {
   const session = answering({
     '/v1/apps/shop': { release, releases: [{ number: 5, at: 100 }], updates: [] },
     '/v1/apps/shop/releases/5': { processes: {}, routes: [], secrets: { API_KEY: sealed('k', 'a') } },
     '/v1/apps/shop/plan': { refusal: null, warnings: [] },
-    '/v1/apps/shop/secrets': { secrets },
+    '/v1/apps/shop/secrets': { secrets: stored },
   });
   vi.mocked(connectTo).mockResolvedValue({ ...session.cluster, close: () => {} });
   return session;
@@ -51,13 +51,13 @@ it.each([
 it('a removed secret that still serves can be removed again', async () => {
   const said = capture(process.stdout);
   shop({});
-  await secret('shop', 'API_KEY', { remove: true } as never);
+  await secrets('secrets remove', { verb: 'remove', app: 'shop', name: 'API_KEY' }, {} as never);
   expect([said(), process.exitCode]).toEqual([expect.stringContaining('r5 with secret API_KEY removed'), 0]);
 });
 
 it('a secret of a stopped app is not for its first release', async () => {
   const said = capture(process.stdout);
   shop({}, null);
-  await secret('shop', 'API_KEY', { remove: false } as never);
+  await secrets('secrets set', { verb: 'set', app: 'shop', name: 'API_KEY' }, {} as never);
   expect(said()).toContain('No release of shop serves. The next deployment');
 });

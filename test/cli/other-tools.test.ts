@@ -37,6 +37,9 @@ describe('the spelling of another tool', () => {
     ['releases:diff', 'did you mean releases diff?'],
     ['apps rename a b', 'not supported'],
     ['undrian web1', 'did you mean hosts undrain?'],
+    ['silence disk-full', 'did you mean alerts silence?'],
+    ['upgrade root@web1', 'did you mean db upgrade or hosts upgrade?'],
+    ['certificate shop.test', 'did you mean certificates?'],
   ])('%s gets the answer: %s', async (line, text) => {
     expect(await answerTo(line)).toContain(text);
   });

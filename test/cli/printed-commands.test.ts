@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { beforeAll, expect, it } from 'vitest';
 import { programLine } from '../../src/cli/program/command-lines.ts';
-import { formerNames, isFormerName, programNames } from '../../src/cli/program/names.ts';
+import { programNames } from '../../src/cli/program/names.ts';
 import { hole, textsOfLua, textsOfTypeScript } from '../support/source-texts.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -24,9 +24,6 @@ const request = /(?:: +|\brun )["`]?$/i;
 
 /** The labels of keys and signatures, the internal commands of main.ts, and one sentence. */
 const noCommand = /^(?:stellwerk [a-z, ]+ \d\b|stellwerk (_|help\b)|verwalter stops$)/;
-
-/** These are run on hosts, which may have a version without the successor. */
-const runOnHosts = /^src\/cli\/install\/\S+: stellwerk (allow|invite|drain|undrain|silence)\b.*a former form/;
 
 /** What someone who only deploys apps gets to read. */
 const ofApps =
@@ -77,8 +74,6 @@ function faultOf(program: Command, words: string[], { isCertain, isDelimited, is
   let [command, count, isOpen] = [program, 0, false];
   for (let word = words.shift(); word !== undefined; word = words.shift()) {
     const subcommand = count === 0 ? subcommandOf(command, word.replaceAll(hole, '')) : undefined;
-    if (command === program && isFormerName(word) && program.name() === 'stellwerk')
-      return `a former form of ${formerNames[word]}`;
     if (subcommand !== undefined) command = subcommand;
     else if (['--help', '--', '…'].includes(word) || word.startsWith('[')) return null;
     else if (/^--?[a-z]/i.test(word)) {
@@ -161,7 +156,7 @@ it('the command line accepts each command in the texts of the source', () => {
     .map(({ file }) => file.split('.').at(-1));
   expect(new Set(withCommands)).toEqual(new Set(['ts', 'tsx', 'lua']));
   const faults = texts.flatMap(({ file, text }) => faultsIn(text).map((fault) => `${file}: ${fault}`));
-  expect(faults.filter((fault) => !runOnHosts.test(fault))).toEqual([]);
+  expect(faults).toEqual([]);
 });
 
 it.each([
@@ -170,7 +165,7 @@ it.each([
   ['see "vagga _cleen"', 'unknown command _cleen'],
   ['Free space with lithos clean --useless, then retry', 'unknown option --useless'],
   ['To remove it: stellwerk hosts remove', 'too few arguments'],
-  ['Run "stellwerk drain web2".', 'a former form of hosts drain'],
+  ['Run "stellwerk drain web2".', 'unknown command drain'],
   ['Run "stellwerk doctor web2".', 'too many arguments'],
   ['First run: stellwerk setup --domain', '--domain needs a value'],
 ])('finds the fault in: %s', (text, fault) => {

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { allOf, programLine } from '../../src/cli/program/command-lines.ts';
-import { isFormerName } from '../../src/cli/program/names.ts';
 
 /** Commands that take no cluster, with all their subcommands. Every other command must behave as a remote command. */
 const localCommands = [
@@ -12,7 +11,6 @@ const localCommands = [
     'vagga',
     'lithos',
     'sync check',
-    'sync flatten',
     'sync place',
     'cantal once',
     'cantal values',
@@ -118,18 +116,9 @@ function nameOf(command: Command): string {
   return command.parent?.parent ? `${nameOf(command.parent)} ${command.name()}` : command.name();
 }
 
-/** A command line for each former name of a remote command. */
-export const formerRemoteLines: readonly string[] = [
-  ...['allow', 'allow dora', 'allow dora --remove', 'certificate', 'delegate shop shop.test/blog blog'],
-  ...['drain web1', 'undrain web1', 'forget web1', 'forward shop/db', 'invite', 'link', 'move shop/web web1'],
-  ...['notify', 'pause shop', 'resume shop', 'promote staging', 'remove shop', 'secret shop', 'silence disk-full'],
-  ...['top', 'volume list'],
-];
-
 export const remoteCommands: readonly RemoteCommand[] = allOf(await programLine('stellwerk'))
   .filter((command) => command.commands.length === 0 || command.name() === 'ui')
   .map((command) => ({ command, name: nameOf(command) }))
-  .filter(({ name }) => !isFormerName(name.split(' ')[0] ?? ''))
   .filter(({ name }) => !localCommands.some((local) => `${name} `.startsWith(`${local} `)))
   .map(({ command, name }) => ({
     command,

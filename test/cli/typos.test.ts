@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { commandNames, formerNames, programNames } from '../../src/cli/program/names.ts';
+import { commandNames, programNames } from '../../src/cli/program/names.ts';
 import { packageRoot } from '../../src/native/load.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'typos-'));
@@ -21,6 +21,7 @@ describe('a mistyped command', () => {
   it.each([
     ['stellwerk depoly', 'deploy', 2],
     ['stellwerk help depoly', 'deploy', 2],
+    ['stellwerk drain web2', 'hosts drain', 2],
     ['stellwerk --verison', '--version', 2],
     ['stellwerk sync psuh a:/b/c', 'push', 2],
     ['stellwerk cantal agnet', 'agent', 1],
@@ -37,8 +38,8 @@ describe('a mistyped command', () => {
     expect([status, stdout]).toEqual([code, '']);
   });
 
-  it.each(['backup status', 'hosts backup verify'])('is assumed in "%s", whose file is a verb of backups', (line) => {
-    const { status, stderr } = run(`stellwerk ${line}`);
+  it('is assumed if the file of "hosts backup" is a verb of backups', () => {
+    const { status, stderr } = run('stellwerk hosts backup verify');
     expect([status, stderr]).toEqual([2, expect.stringContaining('did you mean "stellwerk backups ')]);
   });
 
@@ -55,7 +56,7 @@ describe('the help of stellwerk', () => {
 
   it('lists each command once with --all', () => {
     const { stdout } = run('stellwerk help --all');
-    expect(stdout.match(/(?<=^ {2})[a-z-]+(?= {2})/gm)).toEqual([...commandNames, ...Object.keys(formerNames)]);
+    expect(stdout.match(/(?<=^ {2})[a-z-]+(?= {2})/gm)).toEqual(commandNames);
   });
 
   it('is that of a command if one is named', () => {

@@ -6,7 +6,6 @@ import { manualPages } from '../../scripts/docs/pages.mjs';
 import { root } from '../../scripts/run.mjs';
 import { ManifestError } from '../../src/apps/project/failure.ts';
 import { readManifest } from '../../src/apps/project/manifest/read.ts';
-import { formerNames, isFormerName } from '../../src/cli/program/names.ts';
 import { codeOf } from './code.ts';
 import { commandFault } from './command-fault.ts';
 import { commandsIn } from './shown-commands.ts';
@@ -50,19 +49,6 @@ describe('the manual', () => {
     const faults: string[] = [];
     for (const { path, text } of pages) faults.push(...(await faultsOf(text)).map((fault) => `${path}:${fault}`));
     expect(faults).toEqual([]);
-  });
-
-  it('shows former commands only on the page about upgrades', () => {
-    const former = pages
-      .filter(({ path }) => path !== 'docs/reference/upgrades.md')
-      .flatMap(({ path, text }) =>
-        codeOf(text)
-          .flatMap(commandsIn)
-          .flatMap(({ line, words: [name = ''] }) =>
-            isFormerName(name) ? `${path}:${line}: ${name} is now ${formerNames[name]}` : [],
-          ),
-      );
-    expect(former).toEqual([]);
   });
 });
 

@@ -9,7 +9,7 @@ import { noun } from '../program/noun.ts';
 import { type RemoteOptions, type WaitOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
 import { exitStatus } from './commands.ts';
-import { acmeView, awaitOrders, orderText, withOrderDeadline } from './orders.ts';
+import { awaitOrders, orderText, withOrderDeadline } from './orders.ts';
 import { certificateText } from './status-text.ts';
 
 const path = '/v1/certificates';
@@ -30,12 +30,13 @@ export function certificatesCommand(): Command {
     .action((domain: string | undefined, options: RemoteOptions) =>
       onCluster('certificates list', options, (session) => listCertificates(session, domain)),
     );
-  const add = withFiles(
-    verb('add', 'Install or replace your own certificate on all hosts', unconfirmedExit),
-    '<>',
-  ).action((domain: string, certificate: string, key: string, options: RemoteOptions) =>
-    onCluster('certificates add', options, (session) => installCertificate(session, domain, certificate, key)),
-  );
+  const add = verb('add', 'Install or replace your own certificate on all hosts', unconfirmedExit)
+    .argument('<domain>', domainHelp)
+    .argument('<cert-file>', 'the certificate and its chain, in PEM')
+    .argument('<key-file>', 'its private key, in PEM and without a passphrase')
+    .action((domain: string, certificate: string, key: string, options: RemoteOptions) =>
+      onCluster('certificates add', options, (session) => installCertificate(session, domain, certificate, key)),
+    );
   const renew = withOrderDeadline(verb('renew', 'Order a new certificate now', 'the order has not ended in time'))
     .argument('<domain>', domainHelp)
     .action((domain: string, options: WaitOptions) =>
@@ -57,50 +58,7 @@ export function certificatesCommand(): Command {
   );
 }
 
-function withFiles(command: Command, [open, close]: '<>' | '[]'): Command {
-  return command
-    .argument(`${open}domain${close}`, domainHelp)
-    .argument(`${open}cert-file${close}`, 'the certificate and its chain, in PEM')
-    .argument(`${open}key-file${close}`, 'its private key, in PEM and without a passphrase');
-}
-
-/** The former form. */
-export function certificateCommand(): Command {
-  const command = withFiles(new Command(), '[]')
-    .description('Install your own certificate on all hosts; without files, list or renew the certificates')
-    .option('--remove', 'remove your own certificate of the domain', false)
-    .option('--renew', 'order a new certificate for the domain now, and wait for it', false);
-  withRemoteOptions(withOrderDeadline(command)).action(() => {
-    const [domain, certificate, key] = command.args;
-    const options = command.opts<WaitOptions & Readonly<Record<'remove' | 'renew', boolean>>>();
-    if (options.remove && options.renew) command.error('error: --remove and --renew exclude each other');
-    for (const name of ['remove', 'renew'] as const) {
-      if (options[name] && command.args.length !== 1) command.error(`error: --${name} takes a domain and no files`);
-    }
-    if (command.args.length === 2) command.error('error: the file with the private key is missing');
-    return onCluster('certificate', options, (session) => {
-      if (domain !== undefined && options.remove) return removeCertificate(session, domain);
-      if (domain !== undefined && options.renew) return renewCertificate(session, domain, options.deadline);
-      if (domain === undefined || certificate === undefined || key === undefined)
-        return listCertificates(session, domain);
-      return installCertificate(session, domain, certificate, key);
-    });
-  });
-  return withNotes(command, {
-    text: [transport],
-    exitStatus: [
-      ['0', 'done'],
-      ['1', 'not done; with --renew, the order has failed or is not allowed now'],
-      ['2', 'wrong arguments, or a mistake in stellwerk.yaml'],
-      ['3', 'no agent answered, or there is no leader'],
-      ['4', `${unconfirmedExit}; with --renew, the order has not ended in time`],
-    ],
-  });
-}
-
 async function renewCertificate({ cluster, print }: Session, asked: string, withinMs: number): Promise<number> {
-  // An older agent would only answer that it lacks the route.
-  await acmeView(cluster);
   const { domain, request } = accepted(
     await cluster.post(`${acmePath}/renew`, { domain: asked }, { timeoutMs }),
   ) as RenewAnswer;
@@ -109,9 +67,7 @@ async function renewCertificate({ cluster, print }: Session, asked: string, with
   // An order that was already running may have met a limit, which now holds the request back.
   const isHeld = order.heldUntil !== null && order.problem !== null;
   if (order.answered !== request && !isHeld)
-    throw new PartlyDone(
-      'the order has no result yet. A leader with version 0.3.0 continues it; see: stellwerk acme status',
-    );
+    throw new PartlyDone('the order has no result yet. The leader continues it; see: stellwerk acme status');
   if (order.problem !== null) throw new Error(`${domain} was not renewed: ${order.problem}`);
   print(order, orderText(order), 'The routers load it within about 10 s.');
   return exits.fine;

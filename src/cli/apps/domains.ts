@@ -50,7 +50,7 @@ function certificateFor(url: string, certificates: readonly CertificateView[]): 
   return certificates.find(({ domain }) => domain === host) ?? null;
 }
 
-export function delegateCommand(): Command {
+function delegateCommand(): Command {
   const command: Command = withRemoteOptions(
     new Command('delegate')
       .description('Let another app claim a path of a domain, or a name below a wildcard')

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
+import type { PeopleView } from '../../agent/access/people-api.ts';
 import { errorText } from '../../base/error-text.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { UsageError } from '../../client/exits.ts';
@@ -11,6 +12,7 @@ import { parseSigningKey, type SigningKey } from '../../ssh/signing-key.ts';
 import { loginKeys } from '../../sync/push/login-key.ts';
 import type { Host } from './login.ts';
 import { quoted } from './shell.ts';
+import { jsonIn } from './status.ts';
 
 export function readAdminKey(file: string): SigningKey {
   let parsed: ReturnType<typeof parseSigningKey>;
@@ -56,7 +58,7 @@ export interface Allowed {
   readonly steps?: readonly string[];
 }
 
-/** Each `allow` replaces the token and the key of a person, so it runs only for a new key. `named` is that of --admin. */
+/** It replaces the token and the keys of a person, so it does that only for a new key. `named` is that of --admin. */
 export async function allowAdmin({ shell }: Host, key: SigningKey | null, named?: string): Promise<Allowed> {
   if (key === null) {
     const text =
@@ -69,9 +71,9 @@ export async function allowAdmin({ shell }: Host, key: SigningKey | null, named?
   if (known !== undefined)
     return { mayDeploy: true, text: `${subject} is allowed already, as ${/ (\S+)" /.exec(known)?.[1]}.` };
   const name = named ?? ownName();
-  // Version 0.2.0 has no --json.
-  const people = (await shell.must('stellwerk allow')).split('\n').map((each) => /^(\S+) +since /.exec(each)?.[1]);
-  if (named === undefined && people.includes(name)) {
+  const { people } = jsonIn(await shell.must('stellwerk users list --json')) as Pick<PeopleView, 'people'>;
+  const exists = people.some((each) => each.name === name);
+  if (named === undefined && exists) {
     const text = `warning: your key is not allowed, because the cluster has a person ${name} without it.`;
     const steps = [
       `If you are ${name}, add the key of this computer. Run this on your other computer, or as root on a host:`,
@@ -82,8 +84,10 @@ export async function allowAdmin({ shell }: Host, key: SigningKey | null, named?
     return { mayDeploy: false, text, steps };
   }
   const file = await shell.upload('admin.pub', Buffer.from(`${line}\n`));
+  const words = `${quoted(name)} ${quoted(file)} --role admin`;
+  const command = exists ? `stellwerk users change ${words} --new-token` : `stellwerk users add ${words}`;
   // The token stays on the host. With the key, no command needs it.
-  await shell.must(`stellwerk allow ${quoted(name)} ${quoted(file)} --role admin > /dev/null`);
-  const replaced = people.includes(name) ? ` The former keys and the token of ${name} are no longer valid.` : '';
+  await shell.must(`${command} > /dev/null`);
+  const replaced = exists ? ` The former keys and the token of ${name} are no longer valid.` : '';
   return { mayDeploy: true, text: `${subject} may now deploy and administrate, as ${name}.${replaced}` };
 }

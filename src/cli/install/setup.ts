@@ -192,7 +192,7 @@ async function join(host: Host, first: Host, words: readonly string[], say: Say)
   const status = await mustSee(first);
   if (addrIn(status, host) !== undefined) return setUp(host, words, say);
   // A host that has the cluster key from an interrupted run needs no invitation.
-  const said = isMember(host) ? '' : await first.shell.must('stellwerk invite');
+  const said = isMember(host) ? '' : await first.shell.must('stellwerk hosts invite');
   const invitation = said.split('\n').find((line) => parseInvitation(line) !== null);
   return setUp(host, [...words, `--join=${addrIn(status, first)}`], say, invitation);
 }

@@ -1,19 +1,9 @@
 import type { Command, Option } from 'commander';
-import { asFormer } from './former.ts';
-import {
-  type CommandName,
-  type CurrentName,
-  commandNames,
-  type FormerName,
-  formerNames,
-  isFormerName,
-  type ProgramName,
-  summaries,
-} from './names.ts';
+import { type CommandName, commandNames, type ProgramName, summaries } from './names.ts';
 
 /** The definition of a command line, from which help, manual pages and completion are generated. */
 export async function commandLine(name: CommandName): Promise<Command> {
-  const command = isFormerName(name) ? asFormer(name, await formerDefinition(name)) : await definition(name);
+  const command = await definition(name);
   const { Help } = await import('commander');
   const standard = new Help();
   const optionDescription = (option: Option): string =>
@@ -38,7 +28,7 @@ export function allOf(command: Command): readonly Command[] {
   return [command, ...command.commands.flatMap(allOf)];
 }
 
-async function definition(name: CurrentName): Promise<Command> {
+async function definition(name: CommandName): Promise<Command> {
   switch (name) {
     case 'setup':
       return (await import('../host/setup/command.ts')).setupCommand();
@@ -145,57 +135,6 @@ async function definition(name: CurrentName): Promise<Command> {
   }
 }
 
-async function formerDefinition(name: FormerName): Promise<Command> {
-  switch (name) {
-    case 'allow':
-      return (await import('../cluster/access/users-command.ts')).allowCommand();
-    case 'backup':
-      return (await import('../host/backup/backup-command.ts')).backupCommand();
-    case 'certificate':
-      return (await import('../apps/certificate.ts')).certificateCommand();
-    case 'delegate':
-      return (await import('../apps/domains.ts')).delegateCommand();
-    case 'drain':
-      return (await import('../cluster/nodes/drain-command.ts')).drainCommand();
-    case 'forget':
-      return (await import('../cluster/nodes/forget.ts')).forgetCommand();
-    case 'forward':
-      return (await import('../apps/forward/command.ts')).forwardCommand();
-    case 'invite':
-      return (await import('../cluster/access/invite.ts')).inviteCommand();
-    case 'link':
-      return (await import('../cluster/datacenters/sites-command.ts')).linkCommand();
-    case 'move':
-      return (await import('../apps/commands.ts')).moveCommand();
-    case 'notify':
-      return (await import('../cluster/alerts/notify.ts')).receiversCommand();
-    case 'pause':
-      return (await import('../apps/commands.ts')).pauseCommand();
-    case 'promote':
-      return (await import('../apps/deploy/command.ts')).promoteCommand();
-    case 'remove':
-      return (await import('../apps/commands.ts')).removeCommand();
-    case 'restore':
-      return (await import('../host/backup/restore-command.ts')).restoreCommand();
-    case 'resume':
-      return (await import('../apps/commands.ts')).resumeCommand();
-    case 'secret':
-      return (await import('../apps/deploy/secrets-command.ts')).secretCommand();
-    case 'silence':
-      return (await import('../cluster/alerts/commands.ts')).silenceCommand();
-    case 'top':
-      return (await import('../apps/commands.ts')).topCommand();
-    case 'undrain':
-      return (await import('../cluster/nodes/drain-command.ts')).undrainCommand();
-    case 'upgrade':
-      return (await import('../install/upgrade-command.ts')).upgradeCommand();
-    case 'volume':
-      return (await import('../apps/volume/command.ts')).volumesCommand();
-    default:
-      return name satisfies never;
-  }
-}
-
 /** The remote commands of the parts are added here, because they read the project, which the parts do not know. */
 async function verwalterDefinition(): Promise<Command> {
   const { verwalterCommand } = await import('../../verwalter/commands/commands.ts');
@@ -234,7 +173,5 @@ async function stellwerkLine(): Promise<Command> {
   for (const name of commandNames) {
     stellwerk.addCommand((await commandLine(name)).name(name).summary(summaries[name]));
   }
-  for (const name of Object.keys(formerNames).filter(isFormerName))
-    stellwerk.addCommand((await commandLine(name)).name(name), { hidden: true });
   return stellwerk;
 }

@@ -1,4 +1,4 @@
-import { formerNames, isFormerName, otherGroups } from './names.ts';
+import { otherGroups } from './names.ts';
 
 const ofParts = ['vagga', 'lithos'];
 const subcommands = [
@@ -11,10 +11,7 @@ function nativeCommand(name: string, args: readonly string[]): string | undefine
   if (name === 'completion') return undefined;
   // vagga needs its addon even for its help.
   if (name !== 'vagga' && args.some((word) => word === '--help' || word === '-h')) return undefined;
-  const isWhole =
-    Object.hasOwn(otherGroups['This host'], name) ||
-    ofParts.includes(name) ||
-    (isFormerName(name) && subcommands.includes(formerNames[name]));
+  const isWhole = Object.hasOwn(otherGroups['This host'], name) || ofParts.includes(name);
   return isWhole ? name : subcommands.find((each) => each === `${name} ${args[0]}`);
 }
 

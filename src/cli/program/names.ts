@@ -82,44 +82,15 @@ export const otherGroups = {
 
 export const summaries = { ...start, ...daily, ...nouns, ...more, ...host, ...parts } as const;
 
-/** Commands of released versions, with their successors. They keep working, but only `help --all` names them. */
-export const formerNames = {
-  allow: 'users',
-  backup: 'hosts backup',
-  certificate: 'certificates',
-  delegate: 'domains delegate',
-  drain: 'hosts drain',
-  forget: 'hosts remove',
-  forward: 'apps forward',
-  invite: 'hosts invite',
-  link: 'sites',
-  move: 'volumes move',
-  notify: 'receivers',
-  pause: 'apps pause',
-  promote: 'releases promote',
-  remove: 'apps remove',
-  restore: 'hosts restore',
-  resume: 'apps resume',
-  secret: 'secrets',
-  silence: 'alerts silence',
-  top: 'apps top',
-  undrain: 'hosts undrain',
-  upgrade: 'hosts upgrade',
-  volume: 'volumes',
-} as const;
+export type CommandName = keyof typeof summaries;
 
-export type CurrentName = keyof typeof summaries;
-export type FormerName = keyof typeof formerNames;
-export type CommandName = CurrentName | FormerName;
+export const commandNames = Object.keys(summaries) as readonly CommandName[];
 
-export const commandNames = Object.keys(summaries) as readonly CurrentName[];
-
-export function isFormerName(word: string): word is FormerName {
-  return Object.hasOwn(formerNames, word);
-}
+/** The commands for apps and the cluster whose second word may be a verb. */
+export const nounNames = Object.keys({ ...nouns, ...more }) as readonly CommandName[];
 
 export function isCommandName(word: string): word is CommandName {
-  return Object.hasOwn(summaries, word) || isFormerName(word);
+  return Object.hasOwn(summaries, word);
 }
 
 /** The programs that packages install into the PATH. */

@@ -8,7 +8,7 @@ export function noun(name: string, description: string, verbs: readonly Command[
   return command;
 }
 
-/** The words after "stellwerk" by which the command was called, which differ for a former form. */
+/** The words after "stellwerk" that name the command. */
 export function nameOf(command: Command): string {
   const { parent } = command;
   return parent === null ? command.name().replace(/^stellwerk /, '') : `${nameOf(parent)} ${command.name()}`;

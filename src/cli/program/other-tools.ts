@@ -357,7 +357,7 @@ export const tasks: readonly Task[] = [
     title: 'Give a colleague access',
     heroku: 'access:add',
     dokku: 'ssh-keys:add',
-    also: ['access', 'keys add', 'users create', 'users invite'],
+    also: ['access', 'allow', 'keys add', 'users create', 'users invite'],
     command: 'stellwerk users add NAME KEY.pub --apps APP',
   },
   {

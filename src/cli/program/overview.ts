@@ -1,12 +1,10 @@
 import { version } from '../../base/version.ts';
 import { aligned } from '../../terminal/table.ts';
-import { formerNames, mainGroups, otherGroups } from './names.ts';
+import { mainGroups, otherGroups } from './names.ts';
 
 /** The text of `stellwerk --help`, or with `isWhole` that of `stellwerk help --all`. */
 export function overview(isWhole: boolean): string {
-  const groups = isWhole
-    ? { ...mainGroups, ...otherGroups, 'Former names, which keep working': formerNames }
-    : mainGroups;
+  const groups = isWhole ? { ...mainGroups, ...otherGroups } : mainGroups;
   const rows = Object.entries(groups).flatMap(([title, commands]) => [
     [`${title}:`],
     ...Object.entries(commands).map(([name, summary]) => [`  ${name}`, summary]),

@@ -2,11 +2,12 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { closest, suggestion } from '../../config/suggest.ts';
-import { commandNames, formerNames, isCommandName, isFormerName } from './names.ts';
+import { commandLine } from './command-lines.ts';
+import { commandNames, isCommandName, nounNames } from './names.ts';
 import { nameOf } from './noun.ts';
 import { taskOf, taskText } from './other-tools.ts';
 
-export function unknownCommandText(word: string, args: readonly string[]): string {
+export async function unknownCommandText(word: string, args: readonly string[]): Promise<string> {
   const start = `stellwerk: there is no command "${word}"`;
   const task = taskOf([word, ...args]);
   const [noun = '', ...verbs] = word.split(':');
@@ -14,9 +15,22 @@ export function unknownCommandText(word: string, args: readonly string[]): strin
   if (verbs.length > 0 && isCommandName(noun) && taskOf([word], 2) === undefined)
     return `${start}; did you mean ${[noun, ...verbs].join(' ')}?\n`;
   if (task !== undefined) return `${start}\n${taskText(task)}\n`;
-  const known = closest(word, [...commandNames, ...Object.keys(formerNames), 'help', '--help', '--version']);
-  const hint = known === null ? '' : `; did you mean ${isFormerName(known) ? formerNames[known] : known}?`;
+  const meant = await similarCommands(word);
+  const hint = meant.length === 0 ? '' : `; did you mean ${meant.join(' or ')}?`;
   return `${start}${hint}\nFor a list of the commands, run: stellwerk --help\n`;
+}
+
+/** The word may be a mistyped command, the singular of a noun, or a verb without its noun. */
+async function similarCommands(word: string): Promise<readonly string[]> {
+  const verbsByNoun = await Promise.all(
+    nounNames.map(async (noun) => subcommandsOf(await commandLine(noun)).map((verb) => ({ noun, verb }))),
+  );
+  const all = verbsByNoun.flat();
+  const known = closest(word, [...commandNames, 'help', '--help', '--version', ...all.map(({ verb }) => verb)]);
+  if (known === null) return [];
+  const withNouns = all.flatMap(({ noun, verb }) => (verb === known ? `${noun} ${verb}` : []));
+  if (isCommandName(known) || withNouns.length === 0) return [known];
+  return isCommandName(`${word}s`) ? [`${word}s`, ...withNouns] : withNouns;
 }
 
 /** What people type in place of our verbs. */

@@ -21,8 +21,8 @@ export interface Choice {
 
 /**
  * `listed` is `cluster` of the project, or the mistake in its manifest. The commands of apps always use the project's
- * cluster. The other commands used the agent of this host up to version 0.2.0, and scripts may rely on that. So they
- * say which cluster they use, and those that change something never leave a host that has an agent.
+ * cluster. Scripts on a host run the other commands without --to, in any folder. So these say which cluster they use,
+ * and those that change something never leave a host that has an agent.
  */
 export function chooseTargets(
   preference: Preference,

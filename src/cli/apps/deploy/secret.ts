@@ -16,7 +16,7 @@ import { oneSiteText, toEach } from '../../../apps/model/app-sites.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import { unappliedSecrets } from '../../../apps/model/secret-release.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
-import { type AppIdentity, appIn, appInUnlessBroken } from '../../../apps/project/candidates.ts';
+import { type AppIdentity, appInUnlessBroken } from '../../../apps/project/candidates.ts';
 import { variablePattern } from '../../../apps/project/manifest/values.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { timeText } from '../../../base/time-text.ts';
@@ -28,7 +28,7 @@ import { readAssignments, readValue } from './secret-input.ts';
 import { onRelease, type ReleaseOptions } from './session.ts';
 
 export interface SecretOptions extends ReleaseOptions, StageOptions {
-  readonly remove: boolean;
+  /** Only `import` has it. */
   readonly from?: string;
 }
 
@@ -57,7 +57,7 @@ export function secrets(command: string, wish: Wish, options: SecretOptions): Pr
     if (given === undefined) throw new UsageError(noApp);
     if (wish.verb === 'import' && options.from === '-' && process.stdin.isTTY)
       throw new UsageError('name a file with --from, or pass NAME=VALUE lines to standard input');
-    const values = wish.verb === 'import' ? await readAssignments(options.from, '') : null;
+    const values = wish.verb === 'import' ? await readAssignments(options.from ?? '-') : null;
     const task: Task = 'name' in wish ? wish : values === null ? { verb: 'list' } : { verb: 'import', values };
     if (isForSites(inStage(given, options.stage), task, project, options)) return inSites(connections, task, project);
     const session = await connect(inStage(given, options.stage));
@@ -65,43 +65,6 @@ export function secrets(command: string, wish: Wish, options: SecretOptions): Pr
     // Secrets can precede the first release, so a mistyped name is no error.
     if (wish.app !== undefined && task.verb !== 'remove' && !(await isKnown(session, known, project)))
       session.report.warn(`There is no app ${session.app} yet.`);
-    return inOneCluster(session, known, task, project);
-  });
-}
-
-/** The former form, which tells the app from the secret and the verb from its input. */
-export function secret(first: string | undefined, second: string | undefined, options: SecretOptions): Promise<void> {
-  return onRelease('secret', options, async (connect, connections) => {
-    const project = await appIn(process.cwd());
-    // In a project folder, `api_key` is a secret, although it could be the stage of an app.
-    const isVariable = options.remove || (stageOf(first ?? '') !== null && variablePattern.test(first ?? ''));
-    const namesApp = second !== undefined || (appNamePattern.test(first ?? '') && !(isVariable && project !== null));
-    const [given, name] = namesApp ? [first, second] : [project?.name, first];
-    if ((name !== undefined && !variablePattern.test(name)) || (namesApp && !appNamePattern.test(given ?? '')))
-      throw new UsageError(wrongWords);
-    if (given === undefined) throw new UsageError(noApp);
-    const app = inStage(given, options.stage);
-    if (options.remove && name === undefined) throw new UsageError('--remove needs the name of a secret');
-    if (options.from !== undefined && name !== undefined) throw new UsageError('--from takes the names from its file');
-    // A single word in lower case may be meant as the name of a secret.
-    const hint = namesApp
-      ? `"${given}" was taken as an app. For one secret, run: stellwerk secrets set ${inStage(project?.name ?? 'APP', options.stage)} ${given}`
-      : `For one secret, run: stellwerk secrets set ${options.stage === undefined ? '' : `--stage ${options.stage} `}NAME`;
-    const values = name === undefined ? await readAssignments(options.from, hint) : null;
-    const ofValues: Task = values === null ? { verb: 'list' } : { verb: 'import', values };
-    const task: Task = name === undefined ? ofValues : { verb: options.remove ? 'remove' : 'set', name };
-    if (isForSites(app, task, project, options)) return inSites(connections, task, project);
-    const session = await connect(app);
-    const known = await secretsOf(session);
-    if (
-      task.verb === 'import' &&
-      project !== null &&
-      options.from === undefined &&
-      !(await isKnown(session, known, project))
-    )
-      throw new UsageError(
-        `nothing was set: there is no app ${app}. ${hint}\nFor NAME=VALUE lines of a new app, add: --from -`,
-      );
     return inOneCluster(session, known, task, project);
   });
 }

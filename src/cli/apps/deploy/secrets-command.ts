@@ -12,7 +12,6 @@ const deployed =
 const unconfirmed =
   'Exit code 4 also means that the change is stored, but a majority has not confirmed it or the result of its release is unknown.';
 const encrypted = 'The value is encrypted on this machine. One final line break is removed.';
-const fromHelp = 'set all NAME=VALUE lines of this file; - waits for standard input';
 
 export function secretsCommand(): Command {
   const list = withRemoteOptions(forApp('list', 'List the names of the secrets; values cannot be read back')).action(
@@ -41,7 +40,9 @@ export function secretsCommand(): Command {
 }
 
 function forOne(verb: 'set' | 'remove', description: string): Command {
-  const command: Command = withAppAndName(new Command(verb))
+  const command: Command = withStage(new Command(verb))
+    .argument('[app]', 'name of the app; optional in its project folder')
+    .argument('[name]', 'name of the environment variable, such as API_KEY')
     .usage('[options] [app] <name>')
     .description(description)
     .action((first: string | undefined, second: string | undefined, options: SecretOptions) => {
@@ -49,12 +50,6 @@ function forOne(verb: 'set' | 'remove', description: string): Command {
       return run(command, { verb, app: second === undefined ? undefined : first, name: second ?? first }, options);
     });
   return command;
-}
-
-function withAppAndName(command: Command): Command {
-  return withStage(command)
-    .argument('[app]', 'name of the app; optional in its project folder')
-    .argument('[name]', 'name of the environment variable, such as API_KEY');
 }
 
 function changing(command: Command, { text = [], examples }: CommandNotes): Command {
@@ -68,21 +63,4 @@ function changing(command: Command, { text = [], examples }: CommandNotes): Comm
 
 async function run(command: Command, wish: Wish, options: SecretOptions): Promise<void> {
   return (await import('./secret.ts')).secrets(nameOf(command), wish, options);
-}
-
-/** The former form. */
-export function secretCommand(): Command {
-  const command = withAppAndName(new Command())
-    .description('Set secrets of an app from standard input, or list its secrets')
-    .option('--remove', 'remove the secret', false)
-    .option('--from <file>', fromHelp)
-    .action(async (app: string | undefined, name: string | undefined, options: SecretOptions) =>
-      (await import('./secret.ts')).secret(app, name, options),
-    );
-  return changing(command, {
-    text: [
-      encrypted,
-      'Without a name, standard input has NAME=VALUE lines as in a .env file, and all values go into one release. Without input, the secrets are listed.',
-    ],
-  });
 }

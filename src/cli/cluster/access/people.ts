@@ -42,8 +42,8 @@ import {
   wishedLogins,
 } from './wishes.ts';
 
-export interface AllowOptions extends RemoteOptions, RightsOptions, KeyOptions, LoginOptions {
-  /** Unset: a person is added or changed. */
+export interface PersonOptions extends RemoteOptions, RightsOptions, KeyOptions, LoginOptions {
+  /** Unset: the person may exist or not, as for a removal. */
   readonly expected?: 'new' | 'known';
   readonly newToken?: boolean;
   readonly remove?: boolean;
@@ -66,7 +66,7 @@ export async function list({ cluster, print }: Session): Promise<number> {
   const { people } = await peopleOf(cluster);
   const rows = aligned(people.map((each) => [each.name, `since ${dayOf(each.at)}`, rightsOf(each)]));
   // Scripts read the rights at the end of the first line.
-  const lines = people.flatMap(({ keys = [], emails = [], groups = [] }, at) => [
+  const lines = people.flatMap(({ keys, emails = [], groups = [] }, at) => [
     rows[at] ?? '',
     ...keys.map((key) => `  ${fingerprintOf(key)}`),
     ...emails.map((email) => `  email ${email}`),
@@ -87,7 +87,7 @@ export async function change(
   { cluster, knownAs, print }: Session,
   name: string,
   keyFile: string | undefined,
-  options: AllowOptions,
+  options: PersonOptions,
 ): Promise<number> {
   const view = await peopleOf(cluster);
   const former = view.people.find((each) => each.name === name);
@@ -98,17 +98,15 @@ export async function change(
         ? `${name} may already use the cluster. For a new token:  stellwerk users change ${name} --new-token`
         : `${name} may already use the cluster. For a further key:  stellwerk users change ${name} --add-key ${keyFile}`,
     );
-  if (former === undefined && (expected === 'known' || addKey !== undefined))
+  if (former === undefined && expected === 'known')
     throw new Error(
       `nobody has the name ${name}. To add the person:  stellwerk users add ${name} ${keyFile ?? addKey ?? 'KEY'}`,
     );
-  // An older agent would ignore the addresses and groups.
   const logins = changesLogins(options) ? (offered(await cluster.get(providerPath), 'login') as ProviderView) : null;
   const rights = wishedRights(former, options, Date.now());
   const keys = remove ? [] : wishedKeys(former ?? {}, keyFile, options);
   const dropped = (former?.keys ?? []).filter((key) => !keys.includes(key));
   const lost = dropped.map(fingerprintOf);
-  if (view.signs === undefined) refuseOlderAgent(rights, keys, options);
   if (removeKey !== undefined && lost.length === 0 && !stolen)
     throw new Error(`${name} has no such key. To list the keys:  stellwerk users list`);
   const sharers = othersWith(view.people, name, dropped);
@@ -132,7 +130,7 @@ export async function change(
       'this would end your own access before the distrust; ask another administrator, or run it as root on a host',
     );
   const loss = isSelf ? lossOf(former, remove ? null : { ...rights, keys }) : null;
-  const replacesKeys = lost.length > 0 && lost.length === former?.keys?.length;
+  const replacesKeys = lost.length > 0 && lost.length === former?.keys.length;
   if (isSelf) await confirmOwnChange(view.people, { name, loss, replacesKeys, yes: options.yes === true });
   // Asked first, because the change may end the access of the person who makes it.
   const found = stolen || lost.length > 0 ? await signedBy(cluster, name, question) : null;
@@ -152,9 +150,7 @@ export async function change(
   }
 
   const isGone = stolen && former === undefined && keyFile === undefined;
-  // An agent that does not report `signs` needs a token with each change.
-  const staysUnlessNamed = (expected === 'known' && view.signs !== undefined) || (addKey ?? removeKey) !== undefined;
-  const keepsToken = staysUnlessNamed && !stolen && !options.newToken;
+  const keepsToken = expected === 'known' && !stolen && !options.newToken;
   const fresh = remove || keepsToken || isGone ? null : newToken();
   const changesKeys = (keyFile ?? addKey ?? removeKey) !== undefined;
   const subject = {
@@ -174,7 +170,7 @@ export async function change(
   // Another key than the administrator's may have signed the present grants, so only these cases sign again.
   const signing = (keyFile ?? addKey ?? options.identity) !== undefined && keys.length > 0;
   const untold = isGone ? [] : await store(cluster, view, body, { keys, rights: signing ? rights : null }, options);
-  if (view.signs === false && !signing && keys.length > 0 && (changesKeys || changesRights(options)))
+  if (!view.signs && !signing && keys.length > 0 && (changesKeys || changesRights(options)))
     tell('For the shares that do not trust deploy.key, repeat this with a master key: -i FILE');
 
   if (remove) tell(`${name} may no longer use the cluster.`);
@@ -198,7 +194,7 @@ export async function change(
   const signed = distrusted?.view ?? found;
   if (distrusted === null) tell(...(signed === null || isSelf ? [] : remainingLines(name, signed)));
   else {
-    const kept = keys.filter((key) => former?.keys?.includes(key)).map(fingerprintOf);
+    const kept = keys.filter((key) => former?.keys.includes(key)).map(fingerprintOf);
     tell(...distrusted.notes, ...leftoverLines(name, distrusted.view));
     if (kept.length > 0) tell(`These keys of ${name} stay valid: ${kept.join(', ')}`);
     if (untold.length > 0)
@@ -227,11 +223,11 @@ export async function store(
   { signs }: PeopleView,
   body: PersonChange,
   { keys, rights }: { readonly keys: readonly string[]; readonly rights: Rights | null },
-  options: Pick<AllowOptions, 'identity' | 'to'>,
+  options: Pick<PersonOptions, 'identity' | 'to'>,
 ): Promise<readonly string[]> {
   const { name, remove } = body;
   const identity = identityFor(cluster, options);
-  const isNeeded = signs !== true && (remove ? identity !== undefined : rights !== null);
+  const isNeeded = !signs && (remove ? identity !== undefined : rights !== null);
   const own = isNeeded ? await signGrants(cluster, name, rights, keys, identity) : null;
   const [uploadGrant, ...uploadGrants] = own?.grants ?? [];
   const reply = await cluster.post(peoplePath, { ...body, uploadGrant, uploadGrants }, { timeoutMs: longestMs });
@@ -246,17 +242,8 @@ export async function store(
   return untold;
 }
 
-/** Such an agent would ignore these parts of the request. */
-function refuseOlderAgent({ role, logs, sees, expires }: Rights, keys: readonly string[], options: AllowOptions): void {
-  const isNew = [logs, sees, expires, options.addKey, options.removeKey].some((each) => each !== undefined);
-  if (isNew || options.stolen || keys.length > (role === 'view' ? 0 : 1))
-    throw new Error(
-      'the agent is too old for these options; upgrade it to 0.4.0 or newer, or ask another host with --to',
-    );
-}
-
 /** The key of this host signs only for its own agent. A project cannot ask for it by naming another local port. */
-function identityFor(cluster: Cluster, { identity, to }: Pick<AllowOptions, 'identity' | 'to'>): string | undefined {
+function identityFor(cluster: Cluster, { identity, to }: Pick<PersonOptions, 'identity' | 'to'>): string | undefined {
   const isThisHost =
     to === undefined ? cluster.targets()[0] === localAgent : /^(http:\/\/)?(127\.0\.0\.1|localhost)(:\d+)?$/.test(to);
   return identity ?? (isThisHost ? hostIdentity(process.env) : undefined);

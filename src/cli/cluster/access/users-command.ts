@@ -8,7 +8,7 @@ import { withRemoteOptions } from '../../remote/options.ts';
 import { sinceTime } from '../../remote/period-options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { timeForms } from '../../remote/time-range.ts';
-import { type AllowOptions, change, list } from './people.ts';
+import { type PersonOptions, change, list } from './people.ts';
 import { providerVerb } from './provider.ts';
 import { sessionVerbs } from './sessions.ts';
 import { changesLogins, changesRights } from './wishes.ts';
@@ -29,7 +29,7 @@ const exitStatus = [
 ] as const;
 
 export function usersCommand(): Command {
-  const verb = (name: string, description: string, notes: CommandNotes, implied: Partial<AllowOptions>): Command => {
+  const verb = (name: string, description: string, notes: CommandNotes, implied: Partial<PersonOptions>): Command => {
     const command = withRemoteOptions(new Command(name).description(description), { preference });
     if (name !== 'list') withIdentity(command.argument('<name>', nameHelp));
     return withNotes(withAction(command, implied), { ...notes, exitStatus });
@@ -86,32 +86,13 @@ export function usersCommand(): Command {
   ]);
 }
 
-/** The former form. */
-export function allowCommand(): Command {
-  const command = withRemoteOptions(
-    new Command()
-      .description('Let a person use the cluster and print a new token for them; without a name, list who may use it')
-      .argument('[name]', nameHelp)
-      .argument('[key]', `${keysHelp}; they replace the keys of the person`),
-    { preference },
-  ).option('--remove', 'the person may no longer use the cluster', false);
-  return withNotes(withAction(withIdentity(withTheft(withChanges(withRights(command)))), {}), {
-    text: [
-      'What no option names stays as it is. A new token for the same person replaces the former one.',
-      logins,
-      stillValid,
-    ],
-    exitStatus,
-  });
-}
-
-function withAction(command: Command, implied: Partial<AllowOptions>): Command {
+function withAction(command: Command, implied: Partial<PersonOptions>): Command {
   return command.action(() => {
     const [name, keyFile] = command.args;
     const given = command.opts<Given>();
     // With `implies`, commander would report the implied role as a conflict.
-    const options: AllowOptions = { ...given, ...(given.admin && { role: 'admin' }), ...implied };
-    const wrong = misuse(name, keyFile, options);
+    const options: PersonOptions = { ...given, ...(given.admin && { role: 'admin' }), ...implied };
+    const wrong = misuse(keyFile, options);
     if (wrong !== null) command.error(`error: ${wrong}`);
     return onCluster(
       nameOf(command),
@@ -168,7 +149,7 @@ function withIdentity(command: Command): Command {
   );
 }
 
-type Given = AllowOptions & { readonly admin?: true };
+type Given = PersonOptions & { readonly admin?: true };
 
 function names(text: string): readonly string[] {
   return text.split(',');
@@ -184,13 +165,9 @@ export function expiresOption(description: string): Option {
   });
 }
 
-function misuse(name: string | undefined, keyFile: string | undefined, options: AllowOptions): string | null {
-  const { role, apps, remove, stolen, since, addKey, removeKey } = options;
+function misuse(keyFile: string | undefined, options: PersonOptions): string | null {
+  const { role, apps, stolen, since, addKey, removeKey } = options;
   const changesKeys = (addKey ?? removeKey) !== undefined;
-  if (name === undefined && (changesRights(options) || changesKeys || remove || stolen))
-    return 'the name of the person is missing';
-  if (remove && keyFile !== undefined) return '--remove takes no key';
-  if (remove && (changesRights(options) || changesKeys)) return '--remove has no other options than --stolen';
   if (keyFile !== undefined && changesKeys)
     return 'a key file replaces all keys; omit it, or --add-key and --remove-key';
   const isChange =

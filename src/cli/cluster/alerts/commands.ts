@@ -47,7 +47,7 @@ function listCommand(): Command {
   return withNotes(withRemoteOptions(command, { preference, json }), { exitStatus });
 }
 
-export function silenceCommand(): Command {
+function silenceCommand(): Command {
   const preference = 'this-host';
   const command: Command = new Command('silence')
     .description('Suppress the notifications of an alert, a host or an app for a limited time')

@@ -71,26 +71,3 @@ export function sitesCommand(): Command {
     ],
   });
 }
-
-/** The former form. */
-export function linkCommand(): Command {
-  const command = new Command()
-    .description('Link this cluster to other data centres. The settings reach all hosts; without arguments, print them')
-    .argument('[name]', 'name of this data centre, such as fra', datacenterName)
-    .option('--join <host...>', `hosts of another data centre: HOST or HOST:PORT (default port: ${usualPort})`)
-    .option('--leave <host...>', 'stop connecting to these addresses')
-    .option('--forget <name...>', 'stop listing and replacing a data centre while it is silent')
-    .option('--ask-key', 'ask for a key and use it; the previous keys are still accepted')
-    .addOption(
-      new Option('--new-key', 'create a key and use it; the previous keys are still accepted').conflicts('askKey'),
-    )
-    .option('--drop-old-keys', 'accept only the newest key')
-    .option('--print-key', 'print only the newest key')
-    .addOption(
-      new Option('--off', 'close all links, and delete the name and the keys').conflicts(['join', 'askKey', 'newKey']),
-    );
-  withRemoteOptions(command, { preference }).action((name: string | undefined, options: LinkOptions & RemoteOptions) =>
-    onCluster('link', options, (session) => link(session, name, options), preference),
-  );
-  return withNotes(command, { text: [asksKey], exitStatus });
-}

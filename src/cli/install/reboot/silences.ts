@@ -47,7 +47,7 @@ const ownOf = (present: readonly Silence[]): readonly Scope[] =>
 
 function commandFor({ kind, host, app }: Scope): string {
   const words = [kind ?? [], host === null ? [] : ['--host', host], app === undefined ? [] : ['--app', app]].flat();
-  return `stellwerk silence ${words.map(quoted).join(' ')}`;
+  return `stellwerk alerts silence ${words.map(quoted).join(' ')}`;
 }
 
 async function silencesOn(shell: Shell): Promise<readonly Silence[]> {

@@ -106,7 +106,7 @@ async function drain(
     const text = drainProgress(line);
     if (text !== null) say(`  ${text}`);
   };
-  const { output } = await shell.run(`stellwerk drain ${words.map(quoted).join(' ')}`, { onLine });
+  const { output } = await shell.run(`stellwerk hosts drain ${words.map(quoted).join(' ')}`, { onLine });
   const { staying, obstacles } = drainResult(output, options.force);
   if (obstacles.length > 0) throw new Error(obstacles.join('\n'));
   return staying;
@@ -115,7 +115,7 @@ async function drain(
 /** Changes only the record, and does not wait for instances. Null ends the drain. */
 async function setDrain(host: Host, reason: string | null): Promise<void> {
   const words = reason === null ? ['undrain'] : ['drain', '--keep-volumes', '--keep-files', '--reason', reason];
-  const { output } = await host.shell.run(`stellwerk ${[...words, host.hostname].map(quoted).join(' ')} --deadline 1s`);
+  const { output } = await host.shell.run(`stellwerk hosts ${[...words, host.hostname].map(quoted).join(' ')} --deadline 1s`);
   if (((await statusOf(host)).drained?.[host.hostname] ?? null) !== reason) throw new Error(output.trim());
 }
 

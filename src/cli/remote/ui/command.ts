@@ -2,7 +2,6 @@ import { isIP } from 'node:net';
 import { Command, InvalidArgumentError } from 'commander';
 import { linkMs } from '../../../agent/access/sessions/api.ts';
 import { appPage, isPage } from '../../../agent/problems/pages.ts';
-import { appNames } from '../../../apps/deployment/cluster/requests.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import { isDomain } from '../../../apps/router/names.ts';
 import { networkOf } from '../../../apps/router/option-values.ts';
@@ -105,17 +104,9 @@ function linkCommand(): Command {
   });
 }
 
-/** In version 0.3.0, the verb alone opens the page of an app with that name. */
+/** Commander gives options such as --to to `ui` itself. */
 function runVerb(command: Command, run: (session: Session) => Promise<number>): Promise<void> {
-  const [verb, options] = [command.name(), command.optsWithGlobals<RemoteOptions & UiOptions>()];
-  const hasOptions = command.options.some((each) => command.getOptionValueSource(each.attributeName()) === 'cli');
-  return onCluster(`ui ${verb}`, options, async (session) => {
-    if (command.args.length > 0 || hasOptions || !(await appNames(session.cluster)).includes(verb)) return run(session);
-    process.stderr.write(
-      `note: ${verb} is the name of an app. For the command, add the ${command.registeredArguments[0]?.name()}.\n`,
-    );
-    return (await import('./serve.ts')).serveUi(session, options, appPage(verb));
-  });
+  return onCluster(`ui ${command.name()}`, command.optsWithGlobals<RemoteOptions>(), run);
 }
 
 function domainOf(text: string): string {
