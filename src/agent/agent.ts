@@ -132,7 +132,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     builder,
   ]);
   const note = warningAudit(audit, ends.warn);
-  const operations = startOperations(node, { ...served, appNames, audit: note }, ends);
+  const operations = startOperations(node, verwalter, { ...served, appNames, audit: note }, ends);
 
   await monitoring.listen({
     ...served,

@@ -2,6 +2,7 @@ import { statSync, truncateSync } from 'node:fs';
 import { type FileHandle, link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeDurably } from '../base/replace-file.ts';
+import { refuseNewerMagic } from '../formats/magic.ts';
 import { readStoredFile } from '../formats/stored-file.ts';
 import { freeBuffer, type Scanner } from '../native/scanner.ts';
 import { journalFiles, startJournal } from './journal.ts';
@@ -58,7 +59,7 @@ type Mishap = 'none' | 'write' | 'size';
 
 /**
  * Restores the history of the last run: the last snapshot and the scans after it. Must be called before the first scan.
- * Never throws; logs errors.
+ * Throws only `NewerFormat`, and logs other errors.
  */
 export function restoreHistory(options: StorageOptions, nowMs: () => number = Date.now): void {
   restoreSnapshot(options, nowMs);
@@ -82,6 +83,7 @@ function restoreJournal({ scanner, log }: StorageOptions, path: string, nowMs: (
 function restoreSnapshot({ scanner, folder, log }: StorageOptions, nowMs: () => number): void {
   const path = join(folder, current);
   const restore = (bytes: Buffer): number => {
+    refuseNewerMagic('history', bytes);
     // The scanner compares this time with the boot clock. An earlier reading would look like a clock that was set back.
     const { problem, movedMs } = scanner.restoreHistory(bytes, nowMs());
     freeBuffer(bytes);

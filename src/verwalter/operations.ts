@@ -81,9 +81,9 @@ export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'st
     },
     hurry: (kind = 'ready') => dispatch({ kind }),
     reported: (leaderId, error) => dispatch({ kind: 'reported', leaderId, error }),
-    standAside() {
+    standAside(reason) {
       if (state().sitsOutUntilMs !== null) return;
-      log('this host has only the included scheduler, so it lets a host with a scheduler file lead');
+      log(reason);
       dispatch({ kind: 'stand-aside' });
     },
   };
@@ -101,6 +101,7 @@ function statusOf({ shell, services, configuration, errors, storageDir }: NodePa
     failedRoles: rendered.failedRoles,
     roles: rendered.roles,
     errors: Object.fromEntries(errors.all()),
+    ...(errors.limits().size > 0 && { limits: Object.fromEntries(errors.limits()) }),
     warnings: shell.rounds.warnings(),
     schedulerHash: configuration.sources()?.hash ?? null,
     lastRound: shell.rounds.last()?.summary ?? null,

@@ -120,9 +120,9 @@ export function startShell(
     state = result.state;
     timer.plan(Math.ceil(tickDelayMs(state, nowMs)));
     counts = counted(counts, event, result.effects);
-    for (const kind of ['scheduler', 'guard'] as const) {
-      if (before.errors[kind] !== state.errors[kind]) errors.set(kind, state.errors[kind]);
-    }
+    if (before.errors.scheduler !== state.errors.scheduler)
+      errors.set('scheduler', state.errors.scheduler, event.kind === 'round-failed' ? event.limit : undefined);
+    if (before.errors.guard !== state.errors.guard) errors.set('guard', state.errors.guard);
     errors.set('fetch', state.errors.fetch ?? reportErrorOf(state));
     // The reason for the loss is in the log, and the disk may be sound.
     if (isStranded(state) && !isStranded(before)) errors.set('storage', null);

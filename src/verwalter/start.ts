@@ -41,8 +41,8 @@ export function startVerwalter(options: VerwalterOptions): Verwalter {
     library: policy.library,
     runner: services.runner,
     strictScheduler: options.strictScheduler ?? false,
-    setError(kind, text) {
-      errors.set(kind, text);
+    setError(kind, text, limit) {
+      errors.set(kind, text, limit);
       changed();
     },
     tryOut: (next) => timeTravel.tryOut(next),

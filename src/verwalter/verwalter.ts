@@ -1,4 +1,5 @@
 import type { Json, JsonObject } from '../base/json.ts';
+import type { ExceededLimit } from '../formats/recording.ts';
 import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
 import type { Held } from './decide/guard.ts';
 import type { QueuedAction, State } from './decide/state.ts';
@@ -84,6 +85,8 @@ export interface VerwalterStatus {
   readonly failedRoles: readonly string[];
   readonly roles: readonly RoleStatus[];
   readonly errors: Readonly<Partial<Record<ErrorKind, string>>>;
+  /** For those of `errors` that a limit of the scheduler has caused. */
+  readonly limits?: Readonly<Partial<Record<ErrorKind, ExceededLimit>>>;
   readonly warnings: readonly string[];
   readonly schedulerHash: string | null;
   readonly lastRound: RoundSummary | null;
@@ -139,8 +142,8 @@ export interface Verwalter {
   hurry(reason?: 'ready' | 'datacenters'): void;
   /** Takes the outcome of a request to a leader. A leader that most hosts cannot reach steps down. */
   reported(leaderId: string, error: string | null): void;
-  /** Steps down for a minute, in favour of a node with its own scheduler. */
-  standAside(): void;
+  /** Steps down for a minute, and logs the reason. */
+  standAside(reason: string): void;
   /** Called after each change of schedule, leadership, render or errors. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
   stop(): Promise<void>;

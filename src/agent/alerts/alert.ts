@@ -3,7 +3,7 @@ import { redactCredentials } from '../../base/credentials.ts';
 import { appGroupOf, groupByCause, symptomLines } from '../problems/causes.ts';
 import type { Problem } from '../problems/problem.ts';
 
-/** A problem as receivers get it. Version 0.2.0 omits the optional fields. */
+/** A problem as receivers get it. In a stored one, `app`, `page` and `output` may be unknown. */
 export interface Alert
   extends Pick<Problem, 'kind' | 'severity' | 'host' | 'message' | 'advice' | 'since' | 'lostHosts' | 'from'>,
     Partial<Pick<Problem, 'app' | 'page' | 'output'>> {
@@ -50,11 +50,6 @@ export function alertOf(key: string, problem: Problem, labels: Alert['labels'], 
       pairs.slice(0, max.labels).map((pair) => pair.map((text) => redactCredentials(text).slice(0, max.label))),
     ),
   };
-}
-
-/** For an alert from a file or from another node. Version 0.2.0 has left credentials in its messages. */
-export function redactedAlert(alert: Alert): Alert {
-  return { ...alert, message: redactCredentials(alert.message) };
 }
 
 /** The id under which receivers know it. For a failing app, it stays while its symptoms and hosts change. */

@@ -1,7 +1,8 @@
 import pLimit from 'p-limit';
 import { writeDurably } from '../../base/replace-file.ts';
+import { presentDelivery } from '../../formats/alert-deliveries.ts';
 import { readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
-import { type Alert, isAlert, redactedAlert } from './alert.ts';
+import { type Alert, isAlert } from './alert.ts';
 
 /** The last notification about one alert that one receiver has accepted. */
 export interface Delivery {
@@ -36,15 +37,16 @@ export function openLedger(file: string | null, nowMs: () => number, log: (line:
       const key = `${entry.receiver} ${entry.id}`;
       const old = entries.get(key);
       if (old === undefined ? isExpired(entry) : old.at >= entry.at) continue;
-      entries.set(key, { ...entry, alert: entry.alert && redactedAlert(entry.alert) });
+      entries.set(key, entry);
       changed = true;
     }
     for (const [key, entry] of entries) if (isExpired(entry)) entries.delete(key);
     return changed;
   };
 
-  if (file !== null)
-    take(readStoredFile(file, (bytes) => storedList('alert-deliveries', JSON.parse(`${bytes}`), 'deliveries'), log));
+  const parse = (bytes: Buffer): readonly unknown[] =>
+    storedList('alert-deliveries', JSON.parse(`${bytes}`), 'deliveries').map(presentDelivery);
+  if (file !== null) take(readStoredFile(file, parse, log));
 
   return {
     all,

@@ -12,7 +12,7 @@ import type { Stops } from '../daemon.ts';
 import type { CantalPart } from '../parts/cantal.ts';
 import { type ProblemWatch, type WatchOptions, watchProblems } from '../problems/watch.ts';
 import type { RecordStore } from '../records/store.ts';
-import { type Alert, isAlert, redactedAlert } from './alert.ts';
+import { type Alert, isAlert } from './alert.ts';
 import { storedKeyOf } from './api.ts';
 import { maskedAlert, secretsOfApp } from './app-secrets.ts';
 import { firingIn, type Notification } from './decide.ts';
@@ -196,5 +196,5 @@ function readPeerAlerts(value: unknown): PeerAlerts | 'unreadable' {
   const answer = (value ?? {}) as PeerAlerts;
   const { id, firing, active, away, receivers } = answer;
   if (typeof id !== 'string' || ![firing, active, away, receivers].every(Array.isArray)) return 'unreadable';
-  return { ...answer, firing: firing.filter(isAlert).map(redactedAlert) };
+  return { ...answer, firing: firing.filter(isAlert) };
 }

@@ -266,7 +266,8 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
 
   function giveWay(): void {
     const isLeading = verwalter.status().phase === 'leading';
-    if (isLeading && hasBetterLeader(peers.members(), exchange.all())) verwalter.standAside();
+    if (isLeading && hasBetterLeader(peers.members(), exchange.all()))
+      verwalter.standAside('this host has only the included scheduler, so it lets a host with a scheduler file lead');
   }
 
   const recordMachine = machineRecorder(options, warn);

@@ -1,8 +1,9 @@
 // The file in which a host keeps the position and the counts of one drain.
 import { mkdirSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
+import { entriesOf } from '../../base/folder-entries.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
+import { keptFilesIn, readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
 import type { Loss, Selection } from './api.ts';
 import type { LogPosition } from './reading/backlog.ts';
 
@@ -22,6 +23,13 @@ export interface Saved {
 export function readSaved(path: string, addedAt: number, report: (line: string) => void): Saved | null {
   const saved = readStoredFile(path, parse, report);
   return saved?.addedAt === addedAt ? saved : null;
+}
+
+/** Throws `NewerFormat`. The senders read their files only later, in a thread that cannot end the start of the agent. */
+export function refuseNewerPositions(folder: string, report: (line: string) => void): void {
+  const kept = new Set(keptFilesIn(folder).map(({ path }) => path));
+  for (const path of entriesOf(folder).map(({ name }) => join(folder, name)))
+    if (path.endsWith('.json') && !kept.has(path)) readStoredFile(path, parse, report);
 }
 
 function parse(bytes: Buffer): Saved {

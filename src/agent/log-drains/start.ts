@@ -16,6 +16,7 @@ import type { Stops } from '../daemon.ts';
 import type { AgentNode } from '../parts/node.ts';
 import { noProgress, type OwnDrain, type Progress } from './api.ts';
 import { drainRoutes } from './routes.ts';
+import { refuseNewerPositions } from './saved.ts';
 import { drainsKind, drainsRequestsOf, storedDrains } from './stored.ts';
 import { type DrainsJob, type DrainsThread, startThread } from './thread.ts';
 
@@ -36,6 +37,7 @@ export function startLogDrains(node: AgentNode, { settings, appNames }: DrainsOp
   const { records, hostname, options } = node;
   const program = threadProgram(new URL('./log-drain-worker.cjs', import.meta.url));
   const [positions, keyFile] = [join(options.storageDir, 'log-drains'), keyFileOf(options.configDir, 'secrets')];
+  refuseNewerPositions(positions, ends.warn);
   const inTurn = pLimit(1);
   const progress = new Map<string, Progress>();
   let running: { readonly job: DrainsJob; readonly thread: DrainsThread } | null = null;

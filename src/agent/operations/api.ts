@@ -65,9 +65,9 @@ export interface StartRequest {
   readonly by?: string;
 }
 
-/** With status 409. `unsupported`: a host is too old for operations, the cluster has no key, or its leader's disk is full. */
+/** With status 409. */
 export type StartRefusal =
-  | { readonly error: string; readonly code: 'unsupported' | 'too-many' | 'used-id' }
+  | { readonly error: string; readonly code: 'too-many' | 'used-id' }
   | { readonly error: string; readonly code: 'busy'; readonly running: OperationSummary };
 
 export function stateOf({ exit, cancelledBy, isCancelled }: OperationSummary): string {

@@ -6,6 +6,7 @@ import { missingRight } from '../../http/access/access.ts';
 import { type Audit, buttonOf } from '../../http/access/audit.ts';
 import { actionOf, errorOf } from '../../http/answers/answer.ts';
 import { demandOf } from '../../http/answers/streams.ts';
+import { withRefusalCode } from '../../http/refusal.ts';
 import { type HttpReply, problem, type Route, type Stream } from '../../http/route.ts';
 import { router } from '../../http/router.ts';
 import { type AppNames, guardedRoute } from '../access/reading/apply.ts';
@@ -92,7 +93,7 @@ function copyOf(value: unknown): unknown {
 }
 
 async function bodyOf(reply: HttpReply, path: string): Promise<unknown> {
-  if ('json' in reply) return copyOf(reply.json) ?? null;
+  if ('json' in reply) return copyOf(withRefusalCode(reply.status, reply.json)) ?? null;
   if ('text' in reply)
     return reply.contentType.startsWith('application/json') ? JSON.parse(`${reply.text}`) : `${reply.text}`;
   if ('file' in reply) await reply.file.close();

@@ -1,14 +1,13 @@
 // The routes of operations. Each host passes them on to the leader, with the rights of their sender.
 import { isDeepStrictEqual } from 'node:util';
 import { errorText } from '../../base/error-text.ts';
-import { lackOf } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import { type Grant, refusalFor } from '../../http/access/rights.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { failable, type HttpReply, json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import { followedLeader } from '../../verwalter/leader.ts';
-import type { Member, Peers } from '../../verwalter/ports.ts';
-import { isOn, noLeaderCode, type OperationsView, operationsPath, type StartRefusal, type Subject } from './api.ts';
+import type { Peers } from '../../verwalter/ports.ts';
+import { noLeaderCode, type OperationsView, operationsPath, type Subject } from './api.ts';
 import type { Runner, RunnerOptions } from './runner.ts';
 import { bytesOf, maxStateBytes, type Operation, type Starter, summaryOf } from './state.ts';
 
@@ -17,6 +16,8 @@ export interface RouteOptions extends Pick<RunnerOptions, 'kinds' | 'records' | 
   readonly peers: Pick<Peers, 'members' | 'leadership'>;
   readonly http: Pick<PeerClient, 'postJson'>;
   readonly hasKey: boolean;
+  /** Lets another host lead for a while. */
+  readonly standAside: () => void;
 }
 
 /** Each can be repeated. */
@@ -70,14 +71,11 @@ export function operationRoutes(options: RouteOptions): readonly Route[] {
 }
 
 async function passOn(options: RouteOptions, call: Call): Promise<HttpReply> {
-  const { peers, http, records, isLeader } = options;
+  const { peers, http, records, isLeader, hasKey } = options;
+  if (isLeader()) return perform(options, call);
   const leader = followedLeader(peers);
-  // An able leader decides, because the operation may be running already.
-  const lack =
-    call.verb === 'follow' ? null : lackAmong(options, isLeader() ? [] : leader ? [leader] : peers.members());
-  if (lack !== null && call.verb === 'start') return refused({ code: 'unsupported', error: lack });
-  // Under an older leader, a cancellation waits in the record.
-  if (lack !== null || isLeader()) return perform(options, call);
+  if (leader && !hasKey)
+    return problem(409, `agents without a cluster key pass on no operations: ask the leader ${leader.hostname} itself`);
   const addr = leader?.addr;
   const timeoutMs = call.verb === 'follow' ? followMs : changeMs;
   const reply = addr && (await http.postJson(addr, peerPath, call, timeoutMs, maxReplyBytes).catch(() => null));
@@ -86,15 +84,6 @@ async function passOn(options: RouteOptions, call: Call): Promise<HttpReply> {
   // A host of a minority says so at once.
   if (addr === undefined) await records.refresh();
   return json({ error: 'no leader answers at the moment. See:  stellwerk operations', code: noLeaderCode }, 503);
-}
-
-function lackAmong({ hasKey }: RouteOptions, hosts: readonly Member[]): string | null {
-  if (!hasKey) return 'operations need a cluster key';
-  for (const { hostname, version, liveness } of hosts) {
-    const lack = liveness === 'dead' ? null : lackOf(version, 'operations');
-    if (lack !== null) return `${hostname} ${lack}`;
-  }
-  return null;
 }
 
 async function perform(options: RouteOptions, call: Call): Promise<HttpReply> {
@@ -110,11 +99,11 @@ async function perform(options: RouteOptions, call: Call): Promise<HttpReply> {
     return json(summaryOf(await named(options, call.id)));
   } catch (error) {
     if (!(error instanceof RequestFailure)) throw error;
-    // A drain must still be possible when the disk of the leader is full.
-    const isFull = call.verb === 'start' && error.reply.status === 507;
-    return isFull
-      ? refused({ code: 'unsupported', error: `the leader cannot store it: ${error.message}` })
-      : error.reply;
+    const others = options.peers.members().filter(({ liveness }) => liveness === 'alive');
+    if (call.verb !== 'start' || error.reply.status !== 507 || others.length < 2) return error.reply;
+    // A drain must still be possible when the disk of the leader is full, and the others can store it without this host.
+    options.standAside();
+    return json({ error: `the leader cannot store the operation: ${error.message}`, code: noLeaderCode }, 503);
   }
 }
 
@@ -126,15 +115,15 @@ async function named({ runner, records }: RouteOptions, id: string): Promise<Ope
 }
 
 async function start(options: RouteOptions, call: Call): Promise<HttpReply> {
-  const { kinds, runner, clock, peers } = options;
+  const { kinds, runner, clock } = options;
   const { principal, grant, body } = call;
   const { id, kind: name, input: given } = isObject(body) ? body : {};
   if (typeof id !== 'string' || !/^[0-9a-f]{12}$/.test(id)) return problem(400, 'id: expected 12 hex digits');
-  if (typeof name !== 'string') return problem(400, `kind: expected one of ${Object.keys(kinds).join(', ')}`);
+  const kind = typeof name === 'string' && Object.hasOwn(kinds, name) ? await kinds[name]?.() : undefined;
+  if (typeof name !== 'string' || kind === undefined)
+    return problem(400, `kind: expected one of ${Object.keys(kinds).join(', ')}`);
   if (!isObject(given) || bytesOf(given) > maxStateBytes)
     return problem(400, `input: expected an object of at most ${maxStateBytes} bytes`);
-  const kind = Object.hasOwn(kinds, name) ? await kinds[name]?.() : undefined;
-  if (kind === undefined) return refused({ code: 'unsupported', error: `the leader knows no operation "${name}"` });
   let input: unknown;
   try {
     input = JSON.parse(JSON.stringify(kind.read(given)));
@@ -144,10 +133,6 @@ async function start(options: RouteOptions, call: Call): Promise<HttpReply> {
   const subject = kind.subject(input);
   const refusal = changeRefusal(grant, subject);
   if (refusal !== null) return problem(403, refusal);
-  // Any living host can become the leader that has to continue.
-  const lack = lackAmong(options, peers.members());
-  if (lack !== null && !runner.list().some((each) => each.id === id || (each.exit === null && isOn(each, subject))))
-    return refused({ code: 'unsupported', error: lack });
   const wanted: Operation = {
     ...{ id, kind: name, ...subject, title: kind.title(input), input },
     ...{ by: personOf(call), starter: { principal, grant }, startedMs: Math.round(clock.wallMs()) },
@@ -155,11 +140,7 @@ async function start(options: RouteOptions, call: Call): Promise<HttpReply> {
     ...{ cancelledBy: null, isCancelled: false, exit: null, error: null, endedMs: null },
   };
   const result = await runner.start(wanted, (running) => (kind.isSame ?? isDeepStrictEqual)(running, input));
-  return 'code' in result ? refused(result) : json(summaryOf(result));
-}
-
-function refused(refusal: StartRefusal): HttpReply {
-  return json(refusal, 409);
+  return 'code' in result ? json(result, 409) : json(summaryOf(result));
 }
 
 function changeRefusal(grant: Grant, { app }: Subject): string | null {

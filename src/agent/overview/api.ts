@@ -23,27 +23,26 @@ export interface NodeReport {
   readonly cpuShare: number | null;
   readonly memoryUsedBytes: number | null;
   readonly memoryTotalBytes: number | null;
-  /** The file system with the most data. Versions before 0.5.0 omit it. */
+  /** The file system with the most data. Absent: it is not known. */
   readonly disk?: { readonly mount: string; readonly usedBytes: number; readonly totalBytes: number };
   readonly scheduleHash: string | null;
   readonly renderedHash: string | null;
   readonly scheduleTimestamp: number | null;
   readonly failedRoles: readonly string[];
-  /** By role: the sandboxes whose containers it defines. Older agents omit it. */
-  readonly sandboxes?: Readonly<Record<string, readonly string[]>>;
+  /** By role: the sandboxes whose containers it defines. */
+  readonly sandboxes: Readonly<Record<string, readonly string[]>>;
   readonly errors: readonly string[];
   /** Null: not known. */
   readonly treeRunning: boolean | null;
-  /** The schedule that the guard holds back, if this node is the leader. Older agents omit it. */
-  readonly held?: {
+  /** The schedule that the guard holds back, if this node is the leader. */
+  readonly held: {
     readonly hash: string;
     readonly before: number;
     readonly after: number;
     readonly apps?: readonly string[];
   } | null;
   readonly containers: readonly ContainerReport[];
-  /** Older agents omit it. */
-  readonly problems?: readonly Problem[];
+  readonly problems: readonly Problem[];
 }
 
 export interface OverviewNode extends Omit<NodeReport, 'version' | 'problems'> {

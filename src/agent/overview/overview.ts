@@ -127,8 +127,10 @@ function unknownReport(id: string, hostname: string): Omit<OverviewNode, 'addr' 
     renderedHash: null,
     scheduleTimestamp: null,
     failedRoles: [],
+    sandboxes: {},
     errors: [],
     treeRunning: null,
+    held: null,
     containers: [],
   };
 }

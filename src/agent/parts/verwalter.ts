@@ -9,7 +9,6 @@ import { explainRoutes } from '../../verwalter/api/explain-routes.ts';
 import { verwalterRoutes } from '../../verwalter/api/routes.ts';
 import { statusViewer } from '../../verwalter/api/status-view.ts';
 import { graphqlOf } from '../../verwalter/graphql/routes.ts';
-import { followedLeader } from '../../verwalter/leader.ts';
 import { logRoutes } from '../../verwalter/log/log-routes.ts';
 import { recordingRoutes } from '../../verwalter/recording/recording-routes.ts';
 import { currentLogDirs } from '../../verwalter/render/sandbox.ts';
@@ -105,7 +104,6 @@ export function serveScheduling(
   const askLeader = leaderAsker({ peers: cluster, http });
   const forecasts = forecastRoute({
     askLeader,
-    leader: () => followedLeader(cluster),
     grounds() {
       const [last, schedule] = [verwalter.lastInput(), verwalter.schedule()];
       if (last === null || schedule === null || verwalter.status().scheduleStatus !== 'ok') return null;

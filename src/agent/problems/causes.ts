@@ -4,7 +4,7 @@ import { bySeverity } from '../../base/severity.ts';
 import { causesOf } from './kinds/all.ts';
 import type { Problem } from './problem.ts';
 
-/** The part that problems and alerts have in common. Alerts of version 0.2.0 have no app. */
+/** The part that problems and alerts have in common. */
 export type Member = Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'since' | 'lostHosts' | 'from'> &
   Partial<Pick<Problem, 'app'>>;
 

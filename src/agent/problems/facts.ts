@@ -32,7 +32,7 @@ export interface NodeFacts {
   readonly nowMs: number;
   readonly version: string;
   readonly tree: TreeFacts;
-  readonly verwalter: Pick<VerwalterStatus, 'errors' | 'roles' | 'held' | 'lost'>;
+  readonly verwalter: Pick<VerwalterStatus, 'errors' | 'limits' | 'roles' | 'held' | 'lost'>;
   readonly spaces: readonly Space[];
   readonly receivers: readonly SinkStatus[];
   /** Absent: the agent only monitors. */

@@ -1,4 +1,3 @@
-import { exceededLimit } from '../../base/older-hosts.ts';
 import { droppedText } from '../../verwalter/decide/guard.ts';
 import type { ErrorKind } from '../../verwalter/verwalter.ts';
 import type { NodeFacts } from './facts.ts';
@@ -66,11 +65,11 @@ const errorKinds: Readonly<Record<ErrorKind, Declared | null>> = {
   schedule_lost: null,
 };
 
-export function errorFindings({ verwalter: { errors } }: Pick<NodeFacts, 'verwalter'>): readonly Finding[] {
+export function errorFindings({ verwalter: { errors, limits } }: Pick<NodeFacts, 'verwalter'>): readonly Finding[] {
   return Object.entries(errors).flatMap(([part, message]) => {
     const about = errorKinds[part as ErrorKind] ?? null;
     if (about === null) return [];
-    const isLate = about.kind === 'scheduler-error' && exceededLimit(message) === 'time';
+    const isLate = limits?.[part as ErrorKind] === 'time';
     return [{ ...(isLate ? declared('scheduler-error', { step: 'time' }) : about), subject: part, message }];
   });
 }

@@ -21,13 +21,15 @@ export function syncFindings({ sync }: Pick<NodeFacts, 'sync'>): readonly Findin
 
 function imageFindings(image: ImageView): readonly Finding[] {
   const { path, damage } = image;
+  // The role of an app has its name. With `app`, a fault of this host would count as one of the app.
+  const place = { subject: path, role: /^\/(?:apps|releases)\/([^/]+)\//.exec(path)?.[1] ?? null };
   if (damage !== undefined && image.state !== 'removed') {
     const message = `The stored image ${path} is damaged: ${damage}. No further container starts from it. Its repair: ${stateText(image)}`;
-    return [{ ...declared('image-damaged', { path }), subject: path, message }];
+    return [{ ...declared('image-damaged', { path }), ...place, message }];
   }
   const about = kindOf(image);
   if (about === null) return [];
-  return [{ ...about, subject: image.path, message: `The image ${image.path} is not ready: ${stateText(image)}` }];
+  return [{ ...about, ...place, message: `The image ${path} is not ready: ${stateText(image)}` }];
 }
 
 function kindOf({ path, state, reason }: ImageView): Declared | null {

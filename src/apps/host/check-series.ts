@@ -3,6 +3,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { Cause } from '../../base/codes.ts';
 import { redactCredentials } from '../../base/credentials.ts';
+import { withQuotedOutput } from '../../base/quoted-output.ts';
 import type { Fit } from '../databases/fit.ts';
 import type { CheckCommand } from '../model/release.ts';
 import type { CommandEnd } from './run-command.ts';
@@ -156,8 +157,7 @@ export function commandOutcome(end: CommandEnd, { timeoutMs, ofImage }: CheckCom
     end.kind === 'timeout'
       ? `did not end within ${timeoutMs / 1000} s (limit: check.timeout)`
       : `ended ${end.code === null ? `by signal ${end.signal}` : `with code ${end.code}`}`;
-  const output = outputLine(end.output);
-  return { kind: 'failed', problem: `${subject} ${how}${output === '' ? '' : `: ${output}`}`, cause };
+  return { kind: 'failed', problem: withQuotedOutput(`${subject} ${how}`, outputLine(end.output)), cause };
 }
 
 /** `deploy` leaves out a HEALTHCHECK whose program is missing, but it does not see what a script needs. */

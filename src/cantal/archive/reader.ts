@@ -1,7 +1,9 @@
 // Reads the archive. Its files never change, so any thread can read them.
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
+import { magicBytes, refuseNewerMagic } from '../../formats/magic.ts';
 import { readStoredFile } from '../../formats/stored-file.ts';
+import { NewerFormat } from '../../formats/table.ts';
 import { filesIn, levels } from './files.ts';
 import { decodeValues, type OpenSegment, openBytes, openSegment, type Segment } from './segment.ts';
 import { nameOf, type SeriesName } from './series.ts';
@@ -45,6 +47,24 @@ export function archiveIn(folder: string, log: (line: string) => void): Archive 
       }
     },
   };
+}
+
+/** Throws `NewerFormat`. The recorder would merge and delete such a file like its own. */
+export function refuseNewerFiles(folder: string): void {
+  for (const path of filesIn(folder).map(({ name }) => join(folder, name))) {
+    let fd: number | null = null;
+    try {
+      fd = openSync(path, 'r');
+      const start = Buffer.alloc(magicBytes);
+      readSync(fd, start, 0, magicBytes, 0);
+      refuseNewerMagic('archive', start);
+    } catch (error) {
+      // Whoever needs the content reports a file that cannot be read.
+      if (error instanceof NewerFormat) throw Object.assign(error, { message: `${path}: ${error.message}` });
+    } finally {
+      if (fd !== null) closeSync(fd);
+    }
+  }
 }
 
 function acceptsKey(selection: Selection): (key: string) => boolean {

@@ -8,6 +8,7 @@ import { writeDurably } from '../../base/replace-file.ts';
 import { plainHistory, type SeriesSource } from '../query/source.ts';
 import { fileAfter, filesIn, keptDays, mergesOf, minuteMs, surplusOf } from './files.ts';
 import { merge } from './merge.ts';
+import { refuseNewerFiles } from './reader.ts';
 import { encodeSegment, type Segment } from './segment.ts';
 import { chooseSeries, keepsLowest, keyOf, peakOf } from './series.ts';
 
@@ -41,7 +42,9 @@ export interface Recorder {
 /** After a start or a failure, the history in memory supplies at most this much. */
 const catchUpMs = 60 * minuteMs;
 
+/** Throws `NewerFormat`. */
 export function startRecorder({ folder, maxBytes, moment, log }: RecorderOptions): Recorder {
+  refuseNewerFiles(folder);
   let status: ArchiveStatus = { bytes: 0, limit: maxBytes, since: null, series: 0, left_out: 0, problem: null };
   let triedMs: number | null = null;
   let running: Promise<void> | null = null;

@@ -10,6 +10,7 @@
  */
 import { promisify } from 'node:util';
 import { deflate, inflateSync } from 'node:zlib';
+import { magicOf, refuseNewerMagic } from '../../formats/magic.ts';
 import { nameOf } from './series.ts';
 
 /** Series over some steps. */
@@ -35,7 +36,7 @@ export interface OpenSegment extends Omit<Segment, 'columns'> {
   readonly chunks: readonly (ChunkEntry & { lines(): readonly (readonly [key: string, values: string])[] })[];
 }
 
-const magic = 'STWARCH1';
+const magic = magicOf('archive');
 const headAt = magic.length + 4;
 /** The window of zlib. Larger chunks would hardly compress better. */
 const chunkCharacters = 32 * 1024;
@@ -71,6 +72,7 @@ export async function encodeSegment({ stepMs, times, columns }: Segment): Promis
 /** Throws if the file is damaged, as does `lines()`. `read` may return fewer bytes at the end of the file. */
 export function openSegment(size: number, read: (at: number, length: number) => Buffer): OpenSegment {
   const start = read(0, headAt);
+  refuseNewerMagic('archive', start);
   if (start.length < headAt || start.toString('latin1', 0, magic.length) !== magic)
     throw new Error('it is no archive of this version');
   let end = headAt + start.readUInt32LE(magic.length);

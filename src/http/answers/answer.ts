@@ -7,6 +7,7 @@ import { setCookie } from '../access/session.ts';
 import { type Body, isCbor, parseBody } from '../body.ts';
 import { fileAnswer, heldBytes } from '../files/file-answer.ts';
 import { encodingsAccepted, pageHeaders, type StaticFiles } from '../files/static-files.ts';
+import { withRefusalCode } from '../refusal.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route, type WantedForm } from '../route.ts';
 import type { Router } from '../router.ts';
 import { maxWebhookBytes, type WebhookHeaders } from '../webhook.ts';
@@ -318,10 +319,11 @@ export function fromReply(
       ? Object.entries(reply.headers ?? {}).map(([name, value]) => [name, headerSafe(value)] as const)
       : [];
   if ('json' in reply) {
+    const body = withRefusalCode(reply.status, reply.json);
     return {
       status: reply.status,
       headers: [['content-type', contentTypeOf[format]], ...apiHeaders, ...own],
-      body: written(reply, format),
+      body: written(body === reply.json ? reply : json(body), format),
     };
   }
   if ('text' in reply) {

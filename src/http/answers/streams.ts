@@ -7,6 +7,7 @@ import type { Grant } from '../access/rights.ts';
 import type { HttpApp, ServerSocket } from '../backends/backend.ts';
 import type { Stream, StreamClient, StreamSocket } from '../route.ts';
 import { type NewestOnly, newestOnly } from './newest-only.ts';
+import { withRefusalCode } from '../refusal.ts';
 
 /** A client with this much unread data is disconnected. */
 const backlogLimitBytes = 1024 * 1024;
@@ -78,7 +79,7 @@ export function serveStreams(app: HttpApp, streams: readonly Stream[], settings:
           signed: { method: 'GET', target: stream.path, host, body: new Uint8Array() },
         };
         const refuse = (status: string, error: string): void => {
-          const body = Buffer.from(JSON.stringify({ error }));
+          const body = Buffer.from(JSON.stringify(withRefusalCode(Number.parseInt(status, 10), { error })));
           res.cork(() => res.writeStatus(status).writeHeader('content-type', 'application/json').end(body));
         };
         if (isPublished && path.startsWith('/v1/peer/')) return refuse('404 Not Found', notPublished);

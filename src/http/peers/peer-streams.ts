@@ -4,6 +4,7 @@ import { type MessageAuth, macBytes, messageAuth } from '../access/message-auth.
 import { clientHeader, senderOf } from '../access/published.ts';
 import type { StreamClients } from '../answers/streams.ts';
 import type { HttpApp, ServerSocket } from '../backends/backend.ts';
+import { withRefusalCode } from '../refusal.ts';
 
 /**
  * A WebSocket with binary messages between agents. A request signed with the cluster key opens it, and message-auth.ts
@@ -71,7 +72,7 @@ export function servePeerStreams(
         const host = req.getHeader('host');
         const asked = { host, origin: req.getHeader('origin') };
         const refuse = (status: string, error: string): void => {
-          const body = Buffer.from(JSON.stringify({ error }));
+          const body = Buffer.from(JSON.stringify(withRefusalCode(Number.parseInt(status, 10), { error })));
           res.cork(() => res.writeStatus(status).writeHeader('content-type', 'application/json').end(body));
         };
         const problem = access.originProblem(asked, true);

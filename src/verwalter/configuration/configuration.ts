@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
-import { exceededLimit } from '../../base/older-hosts.ts';
+import type { ExceededLimit } from '../../formats/recording.ts';
+import { failureOf, type RoundFailure } from '../round/run-input.ts';
 import type { Library } from '../scheduler/library.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import { readSources, type SchedulerSources } from '../scheduler/sources.ts';
@@ -24,9 +25,9 @@ export interface ConfigurationOptions {
   readonly library: Library;
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly strictScheduler: boolean;
-  readonly setError: (kind: 'scheduler_load' | 'runtime' | 'machine', text: string | null) => void;
+  readonly setError: (kind: 'scheduler_load' | 'runtime' | 'machine', text: string | null, limit?: ExceededLimit) => void;
   /** Returns why a new scheduler must not replace the live one, or null if it may. */
-  readonly tryOut?: (next: SchedulerSources) => Promise<string | null>;
+  readonly tryOut?: (next: SchedulerSources) => Promise<RoundFailure | null>;
   readonly onChange: (what: 'scheduler' | 'runtime') => void;
   /** Called after a change in the folder, including templates, once everything has been reloaded. */
   readonly onFiles: () => void;
@@ -57,16 +58,16 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
       triedSources = read.hash;
       const run = await runner.run({ sources: read.files, seed: 0, strict: options.strictScheduler });
       if (stopped) return;
-      const refusal = run.ok ? await refusalOf(read) : run.message;
+      const refusal = run.ok ? await refusalOf(read) : failureOf(run);
       if (stopped || triedSources !== read.hash) return;
       const earlier = timeouts.hash === read.hash ? timeouts.count : 0;
-      timeouts = { hash: read.hash, count: exceededLimit(refusal) === 'time' ? earlier + 1 : 0 };
+      timeouts = { hash: read.hash, count: refusal?.limit === 'time' ? earlier + 1 : 0 };
       if (timeouts.count > 0) {
         const pauseMs = backoffMs(retry, timeouts.count);
         retryAtMs = performance.now() + pauseMs;
         // Only a changed text is logged, so the pause also shows that the attempts go on.
-        setError('scheduler_load', `${refusal}; it is tried again after ${pauseMs / 1000} s`);
-      } else if (refusal !== null) setError('scheduler_load', refusal);
+        setError('scheduler_load', `${refusal?.error}; it is tried again after ${pauseMs / 1000} s`, 'time');
+      } else if (refusal !== null) setError('scheduler_load', refusal.error, refusal.limit);
       else {
         sources = read;
         setError('scheduler_load', null);
@@ -79,7 +80,7 @@ export function openConfiguration(options: ConfigurationOptions): Configuration 
   };
 
   /** The first scheduler only has to load, because there is no previous one to keep. */
-  const refusalOf = async (next: SchedulerSources): Promise<string | null> =>
+  const refusalOf = async (next: SchedulerSources): Promise<RoundFailure | null> =>
     sources === null || sources.hash === next.hash ? null : ((await options.tryOut?.(next)) ?? null);
 
   const loadMetadata = (): void => {

@@ -1,4 +1,5 @@
 import type { Json, JsonObject } from '../../base/json.ts';
+import type { ExceededLimit } from '../../formats/recording.ts';
 import type { Leadership, Member, ScheduleStamp } from '../ports.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import type { Held } from './guard.ts';
@@ -207,7 +208,12 @@ export type Event =
       /** Apps that the schedule lacks although nobody removed them; default: none. */
       readonly dropped?: readonly string[];
     }
-  | { readonly kind: 'round-failed'; readonly round: number; readonly error: string };
+  | {
+      readonly kind: 'round-failed';
+      readonly round: number;
+      readonly error: string;
+      readonly limit?: ExceededLimit | undefined;
+    };
 
 export type Effect =
   | { readonly kind: 'fetch'; readonly request: number; readonly addr: string; readonly hash: string }

@@ -1,6 +1,8 @@
 import { crc32 } from 'node:zlib';
 import { Builder } from 'flatbuffers';
 import { BoundedBuffer } from '../../base/bounded-buffer.ts';
+import { magicOf } from '../../formats/magic.ts';
+import { presentLimit } from '../../formats/recording.ts';
 import { Body as WireBody } from './generated/body.ts';
 import { Head as WireHead } from './generated/head.ts';
 import { Part as WirePart } from './generated/part.ts';
@@ -8,7 +10,7 @@ import type { RoundHead } from './recorded-round.ts';
 
 // The layout of rounds in a segment file (schema/recording.fbs). This module does no I/O.
 
-export const magic = Buffer.from('SWROUND1');
+export const magic = Buffer.from(magicOf('recording'));
 export const frameHeaderBytes = 16;
 /** Error texts are truncated to fit. */
 const maxHeadBytes = 64 * 1024;
@@ -52,6 +54,7 @@ export function encodeFrame(head: RoundHead, rawBytes: number, body: Uint8Array)
   const hash = builder.createString(head.hash ?? '');
   const error = builder.createString((head.error ?? '').slice(0, maxErrorLength));
   const schedulerHash = builder.createString(head.schedulerHash);
+  const limit = builder.createString(head.limit ?? '');
   WireHead.startHead(builder);
   WireHead.addId(builder, head.id);
   WireHead.addTimestamp(builder, head.timestamp);
@@ -66,6 +69,7 @@ export function encodeFrame(head: RoundHead, rawBytes: number, body: Uint8Array)
   WireHead.addStrictScheduler(builder, head.strictScheduler);
   WireHead.addStrictSchedule(builder, head.strictSchedule);
   WireHead.addBodyLength(builder, rawBytes);
+  WireHead.addLimit(builder, limit);
   builder.finish(WireHead.endHead(builder));
   const bytes = builder.asUint8Array();
   const header = Buffer.alloc(frameHeaderBytes);
@@ -97,6 +101,7 @@ export function decodeFrameHead(bytes: Uint8Array): FrameHead | { readonly probl
     const rawBytes = head.bodyLength();
     if (rawBytes > maxBodyBytes) return broken('a round of an impossible length');
     const textOr = (text: string | null): string | null => (text === null || text === '' ? null : text);
+    const limit = presentLimit(head.limit(), head.error());
     return {
       head: {
         id: finite(head.id()),
@@ -107,6 +112,7 @@ export function decodeFrameHead(bytes: Uint8Array): FrameHead | { readonly probl
         changed: head.changed(),
         hash: textOr(head.hash()),
         error: textOr(head.error()),
+        ...(limit && { limit }),
         durationMs: finite(head.duration()),
         schedulerHash: head.schedulerHash() ?? '',
         strictScheduler: head.strictScheduler(),

@@ -1,4 +1,5 @@
 import type { JsonObject } from '../../base/json.ts';
+import type { ExceededLimit } from '../../formats/recording.ts';
 
 /** The summary of a round, as shown in lists. */
 export interface RoundHead {
@@ -14,6 +15,8 @@ export interface RoundHead {
   /** Hash of the schedule; null if the round failed. */
   readonly hash: string | null;
   readonly error: string | null;
+  /** The limit that has caused the error. */
+  readonly limit?: ExceededLimit | undefined;
   readonly durationMs: number;
   /** Hash of the scheduler's source tree, including the bundled modules. */
   readonly schedulerHash: string;

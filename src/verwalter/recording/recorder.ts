@@ -215,9 +215,13 @@ export function openRecorder({ dir, keep, nowMs, setError, log }: RecorderOption
 
 const brokenSuffix = '.broken';
 
-/** Truncates a torn tail, or moves aside a file that is not a recording. Logs both cases. */
+/** Truncates a torn tail, or moves aside a file that is not a recording. Logs both cases, and leaves a newer format alone. */
 function mended(file: string, log: (line: string) => void): SegmentIndex | null {
   const segment = scanSegment(file);
+  if ('problem' in segment && segment.isNewer) {
+    log(`recordings: ${segment.problem}`);
+    return null;
+  }
   if ('problem' in segment) {
     renameSync(file, `${file}${brokenSuffix}`);
     log(`recordings: ${segment.problem}; it is put aside as ${file}${brokenSuffix}`);

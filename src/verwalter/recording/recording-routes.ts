@@ -187,6 +187,7 @@ function headJson(head: RoundHead) {
     duration_ms: head.durationMs,
     scheduler_hash: head.schedulerHash,
     ...(head.error === null ? {} : { error: head.error }),
+    ...(head.limit && { limit: head.limit }),
   };
 }
 

@@ -2,6 +2,8 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { emptyRecord, isObject, type Json } from '../../base/json.ts';
+import { refuseNewerMagic } from '../../formats/magic.ts';
+import { NewerFormat } from '../../formats/table.ts';
 import { type Body, decodeBody, decodeFrameHead, type FrameHead, magic } from './frame.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { segmentDecompressor } from './segment.ts';
@@ -25,7 +27,7 @@ const headPieceBytes = 2048;
 const longestHeadBytes = 65 * 1024;
 
 /** Reads the heads of a segment and checks its last body. Returns a problem if the file is not a segment. */
-export function scanSegment(file: string): SegmentIndex | { readonly problem: string } {
+export function scanSegment(file: string): SegmentIndex | { readonly problem: string; readonly isNewer?: true } {
   let fd: number;
   try {
     fd = openSync(file, 'r');
@@ -35,8 +37,9 @@ export function scanSegment(file: string): SegmentIndex | { readonly problem: st
   try {
     const size = fstatSync(fd).size;
     const start = Buffer.alloc(magic.length);
-    if (readSync(fd, start, 0, start.length, 0) < start.length || !start.equals(magic))
-      return { problem: `${file}: not a file of recorded rounds` };
+    readSync(fd, start, 0, start.length, 0);
+    refuseNewerMagic('recording', start);
+    if (!start.equals(magic)) return { problem: `${file}: not a file of recorded rounds` };
     const frames: FrameAt[] = [];
     let at = magic.length;
     let problem: string | null = null;
@@ -67,7 +70,7 @@ export function scanSegment(file: string): SegmentIndex | { readonly problem: st
     }
     return { file, bytes: at, frames, tail: problem === null ? null : { problem, bytes: size - at } };
   } catch (error) {
-    return { problem: `${file}: ${(error as Error).message}` };
+    return { problem: `${file}: ${(error as Error).message}`, ...(error instanceof NewerFormat && { isNewer: true }) };
   } finally {
     closeSync(fd);
   }

@@ -1,5 +1,4 @@
 import type { JsonObject } from '../../base/json.ts';
-import { exceededLimit } from '../../base/older-hosts.ts';
 import type { RecordedRound } from '../recording/recorded-round.ts';
 import { type InputResult, runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
@@ -71,17 +70,14 @@ export function movesKey(moves: readonly Move[]): string {
 function difference(round: RecordedRound, { outcome, log }: InputResult): ReplayedRound['differs'] {
   // A bare input has no output to compare with.
   if (round.ok && round.output === null) return null;
-  if (!outcome.ok) return !round.ok && (outcome.error === round.error || isLimit(round.error)) ? null : 'error';
-  if (!round.ok) return isLimit(round.error) ? null : 'error';
+  // A scheduler's progress before it hits a limit does not depend only on its input.
+  const isLimited = round.limit !== undefined;
+  if (!outcome.ok) return !round.ok && (outcome.error === round.error || isLimited) ? null : 'error';
+  if (!round.ok) return isLimited ? null : 'error';
   if (outcome.hash !== round.hash) return 'schedule';
   if (!sameJson(outcome.answers, round.answers)) return 'answers';
   if (!sameJson(outcome.warnings, round.warnings)) return 'warnings';
   return log === round.log ? null : 'log';
-}
-
-/** A scheduler's progress before it hits a limit does not depend only on its input. */
-function isLimit(error: string | null): boolean {
-  return exceededLimit(error) !== undefined;
 }
 
 function sameJson(a: unknown, b: unknown): boolean {

@@ -104,7 +104,7 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
       // Logs each error once, because a failed round is repeated every second.
       const lines = state().errors.scheduler === outcome.error ? [] : debugLog.split('\n').slice(-loggedLines);
       for (const line of lines) if (line !== '') log(`scheduler log: ${line}`);
-      dispatch({ kind: 'round-failed', round, error: outcome.error });
+      dispatch({ kind: 'round-failed', round, error: outcome.error, limit: outcome.limit });
       return;
     }
     warnings = outcome.warnings;

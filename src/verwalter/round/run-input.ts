@@ -1,5 +1,7 @@
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { type Output, readOutput } from '../../datacenters/report.ts';
+import type { ExceededLimit } from '../../formats/recording.ts';
+import type { SchedulerRun } from '../scheduler/engine.ts';
 import { checkOutput } from '../scheduler/output.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
@@ -18,7 +20,12 @@ export interface InputResult {
         readonly datacenters: Output;
         readonly warnings: readonly string[];
       }
-    | { readonly ok: false; readonly error: string };
+    | ({ readonly ok: false } & RoundFailure);
+}
+
+export interface RoundFailure {
+  readonly error: string;
+  readonly limit?: ExceededLimit | undefined;
 }
 
 export interface InputRun {
@@ -43,7 +50,7 @@ export async function runInput(parts: InputRun): Promise<InputResult> {
   const done = { input, durationMs: run.durationMs };
   if (!run.ok) {
     const log = `${run.log}\n${run.message}\n${run.traceback}`;
-    return { ...done, log, outcome: { ok: false, error: run.message } };
+    return { ...done, log, outcome: { ok: false, ...failureOf(run) } };
   }
   const { output: datacenters, problems } = readOutput(run.datacenters);
   const output = checkOutput(run.text ?? '', hosts, {
@@ -51,6 +58,10 @@ export async function runInput(parts: InputRun): Promise<InputResult> {
     strict: parts.strictSchedule,
   });
   return { ...done, log: run.log, outcome: output.ok ? { ...output, answers: run.answers, datacenters } : output };
+}
+
+export function failureOf({ kind, message }: Extract<SchedulerRun, { ok: false }>): RoundFailure {
+  return { error: message, ...((kind === 'time' || kind === 'memory') && { limit: kind }) };
 }
 
 /** Short names of the leader and its peers in the input. */

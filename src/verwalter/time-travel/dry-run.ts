@@ -1,7 +1,7 @@
 import type { JsonObject } from '../../base/json.ts';
 import type { RecordedRound, RoundHead } from '../recording/recorded-round.ts';
 import type { RoundResult } from '../round/round.ts';
-import { runInput } from '../round/run-input.ts';
+import { type RoundFailure, runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
@@ -11,7 +11,7 @@ import type { SchedulerSources } from '../scheduler/sources.ts';
 export interface DryRunResult {
   /** Number of rounds run. It is lower than requested if time ran out. */
   readonly rounds: number;
-  readonly failed: readonly { readonly id: number; readonly timestamp: number; readonly error: string }[];
+  readonly failed: readonly (RoundFailure & { readonly id: number; readonly timestamp: number })[];
   /** Number of rounds whose schedule differs from the recorded one. */
   readonly changedRounds: number;
   /** The moves of the newest round, which would happen if this scheduler went live now. */
@@ -45,7 +45,8 @@ export async function dryRun(options: DryRunOptions): Promise<DryRunResult> {
     rounds++;
     const outcome = await runRecorded(options, round);
     if (!outcome.ok) {
-      failed.push({ id: round.id, timestamp: round.timestamp, error: outcome.error });
+      const { ok: _, ...failure } = outcome;
+      failed.push({ id: round.id, timestamp: round.timestamp, ...failure });
       if (options.untilFailed === true) break;
       continue;
     }
@@ -74,9 +75,10 @@ export function trialIds(heads: readonly RoundHead[], sinceMs: number): readonly
   return [...ids].map(({ id }) => id);
 }
 
-export function refusalText({ failed: [first] }: DryRunResult): string | null {
-  return first === undefined
-    ? null
-    : `${first.error} (in a dry run over the recorded round ${first.id} of ${new Date(first.timestamp).toISOString()}; ` +
-        'the previous scheduler stays; `stellwerk verwalter replay` shows it)';
+export function refusalOf({ failed: [first] }: DryRunResult): RoundFailure | null {
+  if (first === undefined) return null;
+  const error =
+    `${first.error} (in a dry run over the recorded round ${first.id} of ${new Date(first.timestamp).toISOString()}; ` +
+    'the previous scheduler stays; `stellwerk verwalter replay` shows it)';
+  return { error, limit: first.limit };
 }

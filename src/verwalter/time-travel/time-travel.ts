@@ -6,12 +6,12 @@ import type { RecordedRound } from '../recording/recorded-round.ts';
 import { openRecorder, type Recorder } from '../recording/recorder.ts';
 import { recordedOutcome } from '../round/recorded-outcome.ts';
 import type { RoundResult } from '../round/round.ts';
-import { runInput } from '../round/run-input.ts';
+import { type RoundFailure, runInput } from '../round/run-input.ts';
 import type { SchedulerLimits } from '../scheduler/engine.ts';
 import type { Library } from '../scheduler/library.ts';
 import { startRunner } from '../scheduler/runner.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
-import { type DryRunResult, dryRun, refusalText, trialIds } from './dry-run.ts';
+import { type DryRunResult, dryRun, refusalOf, trialIds } from './dry-run.ts';
 import { openShadow, type ShadowStatus } from './shadow.ts';
 
 // Features built on the leader's round history: recordings, trials of new schedulers, and the shadow scheduler.
@@ -36,7 +36,7 @@ export interface TimeTravel {
   /** Records the round, and lets the shadow run after it. Returns at once. */
   roundEnded(effect: Extract<Effect, { kind: 'start-round' }>, sources: SchedulerSources, result: RoundResult): void;
   /** Returns why a new scheduler must not go live, or null if it may. */
-  tryOut(sources: SchedulerSources): Promise<string | null>;
+  tryOut(sources: SchedulerSources): Promise<RoundFailure | null>;
   /** Runs recorded rounds, by default the latest. If `files` is null, uses the live scheduler. */
   dryRun(files: SchedulerSources['files'] | null, fromMs: number, toMs: number): Promise<DryRunResult>;
   /** Reruns one round with a different input or scheduler. Returns null if the round does not exist. */
@@ -127,7 +127,7 @@ export function openTimeTravel(options: TimeTravelOptions): TimeTravel {
           nowMs: () => performance.now(),
           untilFailed: true,
         });
-        return refusalText(result);
+        return refusalOf(result);
       } catch (error) {
         // An unreadable recording is no reason to reject the scheduler.
         options.log(`no dry run: ${(error as Error).message}`);

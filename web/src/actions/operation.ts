@@ -12,19 +12,18 @@ import {
 import type { Progress } from './action.ts';
 import { get, post, randomToken, watch } from './requests.ts';
 
-/** It offers to replace a running one of the same kind that has another input. `lack`: why this cluster runs no operations. */
+/** It offers to replace a running one of the same kind that has another input. */
 export async function runOperation(
   progress: Progress,
   kind: string,
   input: object,
-): Promise<OperationView | { readonly lack: string }> {
+): Promise<OperationView> {
   const request: StartRequest = { id: randomToken().slice(0, 12), kind, input };
   for (;;) {
     try {
       return await follow(progress, await post<OperationSummary>(operationsPath, request));
     } catch (error) {
       const refusal = (error as Error).cause as StartRefusal | undefined;
-      if (refusal?.code === 'unsupported') return { lack: refusal.error };
       if (refusal?.code !== 'busy' || refusal.running.kind !== kind) throw error;
       const { id, title, by } = refusal.running;
       const effects = [`${by} has started "${title}" with other options. Replacing it makes that command fail.`];

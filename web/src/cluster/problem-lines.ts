@@ -1,7 +1,6 @@
 // The agent has put effects below their cause. This joins the causes that read alike, such as one for each image.
 
 import { groupBy } from '../../../src/base/group-by.ts';
-import { appOfImageProblem } from '../../../src/base/older-hosts.ts';
 import { bySeverity } from '../../../src/base/severity.ts';
 import { labelOf, type Reported } from './problem-text.ts';
 
@@ -32,8 +31,8 @@ export function problemLines<T extends Reported>(all: readonly T[]): readonly Pr
   });
 }
 
-function subjectOf({ app, instance, role, host, message }: Reported): string {
-  return app ?? appOfImageProblem(message) ?? instance?.replace(/\.\d+$/, '') ?? role ?? host ?? 'Cluster';
+function subjectOf({ app, instance, role, host }: Reported): string {
+  return app ?? instance?.replace(/\.\d+$/, '') ?? role ?? host ?? 'Cluster';
 }
 
 /** "blog, shop, wiki and 7 more" */

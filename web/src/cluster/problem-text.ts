@@ -1,4 +1,3 @@
-import { isKeyRefused } from '../../../src/base/older-hosts.ts';
 import { bySeverity } from '../../../src/base/severity.ts';
 import type { Problem } from '../client/api.ts';
 import { asText, member } from '../client/json.ts';
@@ -11,9 +10,7 @@ export type Reported = Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 
 const maxLabelLength = 60;
 
 export function labelOf({ kind, message }: Reported): string {
-  // Each host refuses each image of a removed key, and only the message has the reason.
-  const isOfKey = kind === 'image-refused' && isKeyRefused({ error: message });
-  return asText(member(problemLabels, isOfKey ? 'image-key-revoked' : kind)) ?? message.split('\n')[0] ?? '';
+  return asText(member(problemLabels, kind)) ?? message.split('\n')[0] ?? '';
 }
 
 /** The worst of the problems, for a row of a list. With `app`, a cause outside of that app names its host. */

@@ -23,14 +23,7 @@ export async function drain(
 ): Promise<Result> {
   const why = reason === '' ? {} : { reason };
   const input: DrainInput = { host, ...why, keepVolumes, stopRest, ...(discardFiles && { discardFiles }), deadlineMs };
-  const ended = await runOperation(progress, drainKind, input);
-  if ('lack' in ended)
-    return {
-      outcome: 'open',
-      text: `${host} is drained, and instances without volumes leave. Run the command to complete the drain.`,
-      notes: [`The cluster cannot do that by itself: ${ended.lack}.`, ...(await change({ node: host, ...why }))],
-    };
-  const { lines, error, exit } = ended;
+  const { lines, error, exit } = await runOperation(progress, drainKind, input);
   const told = lines.flatMap(({ facts, text }): DrainLine[] => (facts ? [{ ...facts, text }] : []));
   const failures = told.flatMap(({ failure, text = '' }) => (failure ? text : []));
   const notes = [...failures, ...lines.flatMap(({ facts, text }) => (facts ? [] : text))];

@@ -2,7 +2,8 @@
 // and problems also occur within recordings, overviews and the input of the scheduler.
 
 import { appOfSandbox } from '../../../apps/model/names.ts';
-import { withoutCheckOutput } from '../../../base/older-hosts.ts';
+import { withoutQuotedOutput } from '../../../base/quoted-output.ts';
+import { presentCheckText } from '../../../formats/check-output.ts';
 import { type Grant, mayAct, mayReadOutput, maySeeArguments } from '../../../http/access/rights.ts';
 
 export const hiddenValue = '(hidden)';
@@ -23,7 +24,8 @@ export interface Reader {
 
 /** `app` is the one to which the whole value belongs, if there is one. */
 export function hideValues(value: unknown, reader: Reader, app: string | null = null): unknown {
-  if (typeof value === 'string') return mayReadOutput(reader.grant, app) ? value : withoutCheckOutput(value);
+  if (typeof value === 'string')
+    return mayReadOutput(reader.grant, app) ? value : withoutQuotedOutput(presentCheckText(value));
   if (Array.isArray(value)) return value.map((each) => hideValues(each, reader, app));
   if (typeof value !== 'object' || value === null) return value;
   const { grant } = reader;

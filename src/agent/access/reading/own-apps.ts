@@ -99,7 +99,7 @@ export function overview(whole: Overview, sees: Sees): Overview {
     ...node,
     containers: own(node.containers),
     ...(lastContainers && { lastContainers: own(lastContainers) }),
-    sandboxes: byName(node.sandboxes ?? {}, sees),
+    sandboxes: byName(node.sandboxes, sees),
     failedRoles: node.failedRoles.filter(sees),
     errors: [],
     held: null,

@@ -119,8 +119,18 @@ bodyLength():number {
   return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
 }
 
+/**
+ * The limit that has caused the error, `time` or `memory`; otherwise empty.
+ */
+limit():string|null
+limit(optionalEncoding:flatbuffers.Encoding):string|Uint8Array|null
+limit(optionalEncoding?:any):string|Uint8Array|null {
+  const offset = this.bb!.__offset(this.bb_pos, 30);
+  return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
+}
+
 static startHead(builder:flatbuffers.Builder) {
-  builder.startObject(13);
+  builder.startObject(14);
 }
 
 static addId(builder:flatbuffers.Builder, id:number) {
@@ -175,12 +185,16 @@ static addBodyLength(builder:flatbuffers.Builder, bodyLength:number) {
   builder.addFieldInt32(12, bodyLength, 0);
 }
 
+static addLimit(builder:flatbuffers.Builder, limitOffset:flatbuffers.Offset) {
+  builder.addFieldOffset(13, limitOffset, 0);
+}
+
 static endHead(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   return offset;
 }
 
-static createHead(builder:flatbuffers.Builder, id:number, timestamp:number, epoch:number, reasonOffset:flatbuffers.Offset, ok:boolean, changed:boolean, hashOffset:flatbuffers.Offset, errorOffset:flatbuffers.Offset, duration:number, schedulerHashOffset:flatbuffers.Offset, strictScheduler:boolean, strictSchedule:boolean, bodyLength:number):flatbuffers.Offset {
+static createHead(builder:flatbuffers.Builder, id:number, timestamp:number, epoch:number, reasonOffset:flatbuffers.Offset, ok:boolean, changed:boolean, hashOffset:flatbuffers.Offset, errorOffset:flatbuffers.Offset, duration:number, schedulerHashOffset:flatbuffers.Offset, strictScheduler:boolean, strictSchedule:boolean, bodyLength:number, limitOffset:flatbuffers.Offset):flatbuffers.Offset {
   Head.startHead(builder);
   Head.addId(builder, id);
   Head.addTimestamp(builder, timestamp);
@@ -195,6 +209,7 @@ static createHead(builder:flatbuffers.Builder, id:number, timestamp:number, epoc
   Head.addStrictScheduler(builder, strictScheduler);
   Head.addStrictSchedule(builder, strictSchedule);
   Head.addBodyLength(builder, bodyLength);
+  Head.addLimit(builder, limitOffset);
   return Head.endHead(builder);
 }
 }

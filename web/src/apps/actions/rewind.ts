@@ -33,10 +33,7 @@ export function rewind(input: Restore, volumeName: string): Action {
       return restoreQuestion(view, volumes, point, Date.now());
     },
     async run(progress) {
-      const ended = await runOperation(progress, restoreKind, input);
-      if ('lack' in ended)
-        return { outcome: 'failed', text: `Nothing was changed, because ${ended.lack}. Use the command instead.` };
-      const { lines, error, exit } = ended;
+      const { lines, error, exit } = await runOperation(progress, restoreKind, input);
       const warnings = lines.flatMap(({ facts, text }) => (facts ? [] : text));
       const done = lines.map(({ facts }) => facts as Partial<Restored> | undefined).find((each) => each?.done);
       if (done === undefined) return { outcome: exit === 1 ? 'failed' : 'open', text: error ?? '', notes: warnings };

@@ -30,7 +30,7 @@ export function situationOf(overview: Overview, status: unknown): Situation {
     scheduleStatus: asText(member(status, 'schedule_status')),
     fetchState: asText(member(status, 'fetch_state')),
     forcedLeader: asRecord(status).debug_force_leader === true,
-    held: leader?.reachable === true ? (leader.held ?? null) : null,
+    held: leader?.reachable === true ? leader.held : null,
     errorBadge: errors.length > 1 ? `${errors.length} errors` : (firstWords(errors[0]) ?? null),
     errors,
     failing: overview.nodes.flatMap((node) => {

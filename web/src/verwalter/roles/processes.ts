@@ -116,7 +116,7 @@ interface Instances {
  */
 export function containersByRole(nodes: readonly NodeOverview[]): ReadonlyMap<string, Instances> {
   const sums = new Map<string, { running: number; wanted: number }>();
-  for (const { containers, sandboxes = {} } of nodes) {
+  for (const { containers, sandboxes } of nodes) {
     const roles = new Map(Object.entries(sandboxes).flatMap(([role, all]) => all.map((each) => [each, role] as const)));
     for (const { sandbox, phase } of containers) {
       const role = roles.get(sandbox) ?? sandbox;
@@ -144,7 +144,7 @@ export function isKnown(
 ): boolean {
   if (running !== null) return true;
   // A role may have files only.
-  return wanted === null && nodes.every((node) => node.treeRunning === true || !node.sandboxes?.[role]?.length);
+  return wanted === null && nodes.every((node) => node.treeRunning === true || !node.sandboxes[role]?.length);
 }
 
 /** The role list shows these separately. */
