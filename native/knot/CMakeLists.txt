@@ -1,6 +1,6 @@
 # knot is linked statically, so that it needs no libraries of the host and keeps none in memory for each container.
 add_library(knot_core STATIC confine.cc entrance.cc frames.cc instance_log.cc lease.cc log.cc memory_copy.cc memory_events.cc output.cc
-            plan.cc rotation.cc secrets.cc session.cc status.cc supervise.cc terminal.cc)
+            plan.cc present_cgroups.cc rotation.cc secrets.cc session.cc status.cc supervise.cc terminal.cc)
 target_compile_options(knot_core PRIVATE -fno-rtti)
 target_link_libraries(knot_core PUBLIC container_core)
 

@@ -1,5 +1,7 @@
 #include "knot/entrance.hpp"
 
+#include "knot/present_cgroups.hpp"
+#include "knot/read_file.hpp"
 #include "knot/status.hpp"
 
 #include <algorithm>
@@ -69,6 +71,11 @@ Result<Entrance> openEntrance(const KnotIdentity& knot, const Spec& container) {
   if (!entrance.root) {
     return Failure::of(kEnterStep, "open", "root");
   }
+  // With cgroup v1, systemd moves the processes and removes their cgroup when another unit begins or ends to use a controller.
+  std::string mountinfo;
+  std::string memberships;
+  const bool isKnown = readFile("/proc/self/mountinfo", mountinfo) && readFile(procPath(init, "cgroup").c_str(), memberships);
+  entrance.cgroupFolders = isKnown ? presentCgroups(container.cgroups, mountinfo, memberships) : container.cgroups;
   // The opened descriptors belong to this container only if the knot and its child are unchanged.
   if (startTimeOf(knot.pid) != knot.startTime || initOf(knot.pid) != init || inspectable(init) != inside ||
       (container.firstProcess && initOf(init) != first)) {
@@ -91,7 +98,7 @@ Spec insideOf(const Spec& container, const Entrance& entrance) {
   spec.noNewPrivileges = container.noNewPrivileges;
   spec.seccomp = container.seccomp;
   spec.allowedCalls = container.allowedCalls;
-  spec.cgroups = container.cgroups;
+  spec.cgroups = entrance.cgroupFolders;
   spec.dieWithStarter = true;
   spec.ownSession = true;
   // The sockets that these variables describe belong to the container's program.

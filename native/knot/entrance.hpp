@@ -24,11 +24,12 @@ struct Entrance {
   Fd pid;
   Fd mount;
   Fd root;
+  std::vector<std::string> cgroupFolders;
 
   Joined join() const noexcept;
 };
 
-// Opens the namespaces that `namespaces` lists, and the root.
+// Opens the namespaces that `namespaces` lists and the root, and finds the cgroups in which the container is now.
 Result<Entrance> openEntrance(const KnotIdentity& knot, const Spec& container);
 
 // The specification of a program with the identity, limits and restrictions of the container that `container` describes.

@@ -5,6 +5,7 @@
 #include "container/isolation/apparmor.hpp"
 #include "knot/memory_copy.hpp"
 #include "knot/plan.hpp"
+#include "knot/read_file.hpp"
 #include "knot/session.hpp"
 #include "knot/supervise.hpp"
 
@@ -30,22 +31,6 @@ void fillStandardStreams() {
   }
 }
 
-bool readAll(const stellwerk::Fd& file, std::string& text) {
-  if (!file) {
-    return false;
-  }
-  char block[4096];
-  ssize_t got = 0;
-  while ((got = read(file.get(), block, sizeof block)) > 0) {
-    text.append(block, static_cast<std::size_t>(got));
-  }
-  return got == 0;
-}
-
-bool readFile(const char* path, std::string& text) {
-  return readAll(stellwerk::Fd(open(path, O_RDONLY | O_CLOEXEC)), text);
-}
-
 // Sends an error response if the session cannot start. The tree leaves the response to this process.
 int refuse(const stellwerk::Fd& client, const std::string& reason) {
   const std::string answer = "HTTP/1.1 500 Internal Server Error\r\nconnection: close\r\n\r\n" + reason + "\n";
@@ -65,7 +50,7 @@ int execute(char** words) {
     setgroups(0, nullptr); // whatever happens later, no program in the container gets the groups of the tree
   }
   std::string text;
-  if (!readFile(words[2], text)) {
+  if (!knot::readFile(words[2], text)) {
     return refuse(client, std::string("read plan: ") + strerror(errno));
   }
   auto plan = knot::decodePlan(text);
@@ -74,7 +59,7 @@ int execute(char** words) {
   }
   auto& decoded = std::get<knot::Plan>(plan);
   std::string entries;
-  if (!readAll(secrets, entries)) {
+  if (!knot::readAll(secrets, entries)) {
     return refuse(client, std::string("read secrets: ") + strerror(errno));
   }
   const knot::KnotIdentity knot = {.pid = static_cast<pid_t>(strtol(words[3], nullptr, 10)),
@@ -98,7 +83,7 @@ int main(int count, char** words) {
     return execute(words);
   }
   std::string text;
-  if (!readFile(words[2], text)) {
+  if (!stellwerk::knot::readFile(words[2], text)) {
     fprintf(stderr, "knot: read plan: open: %s: %s\n", words[2], strerror(errno));
     return stellwerk::knot::kSetUpFailed;
   }

@@ -1,9 +1,12 @@
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parseMeta, readValues } from '../../../src/cantal/values-file.ts';
+import { processesOf } from '../../../src/lithos/instance/cgroup-processes.ts';
+import { frameReader, startFrame } from '../../../src/lithos/instance/exec-frames.ts';
 import { type LithosHost, lithosHost } from '../../support/lithos-host.ts';
 import { skipped } from '../../support/skipped.ts';
 
@@ -97,6 +100,37 @@ describe.skipIf(skipped(isRoot && (isUnified || hasV1), 'limits', 'needs root an
         }
         expect((await host.status()).containers).toMatchObject([{ oomKills: 0 }]);
         expect(host.log().match(/out of memory: .*/g)).toEqual([expect.stringContaining('the container runs on')]);
+      },
+    );
+
+    it.skipIf(skipped(!isUnified, 'cgroup v1', 'this host has cgroup v2'))(
+      'apply to a further program, also after systemd has removed the cgroup in one hierarchy',
+      async () => {
+        const pid = await runs(allLimits);
+        host.sandbox('allow-exec: true\n');
+        // systemd moves the processes to the cgroup of their unit, and then removes the empty ones.
+        const former = dirname(cgroupFile('pids.max'));
+        const unit = join(dirname(former), 'unit.scope');
+        const move = (from: string, to: string): void => {
+          mkdirSync(to);
+          for (const each of processesOf(from)) writeFileSync(join(to, 'cgroup.procs'), each);
+          rmdirSync(from);
+        };
+        move(former, unit);
+        const before = processesOf(unit);
+        const socket = await host.client().exec('box/app.0', 'test');
+        try {
+          socket.write(startFrame(['/usr/bin/sh', '-c', 'echo entered; exec /usr/bin/cat']));
+          const [first] = frameReader()((await once(socket, 'data'))[0]);
+          expect(first?.payload.toString()).toBe('entered\n');
+          const added = processesOf(unit).filter((each) => !before.includes(each));
+          const cgroupsOf = (each: string | number): string => readFileSync(`/proc/${each}/cgroup`, 'utf8');
+          expect(added.map(cgroupsOf)).toEqual([cgroupsOf(pid)]);
+        } finally {
+          socket.destroy();
+          await host.until('the end of the session', () => processesOf(unit).length === before.length);
+          move(unit, former);
+        }
       },
     );
 
