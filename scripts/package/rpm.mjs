@@ -73,10 +73,8 @@ cp -a "%{stage}/." "%{buildroot}"
 
 %post -p /bin/bash
 ${scriptlet('postinst', 'if [ "$1" = 1 ]; then set -- configure; else set -- configure earlier; fi')}
-%triggerprein -p /bin/bash -- stellwerk < 0.5
-${scriptlet('prerm', whenDowngraded)}
 %preun -p /bin/bash
-${scriptlet('prerm', whenErasedOrReplaced)}
+${scriptlet('prerm', whenErased)}
 %postun -p /bin/bash
 ${scriptlet('postrm', whenErased)}
 %files
@@ -87,12 +85,6 @@ ${ownedPaths(stage).join('\n')}
 
 /** The argument of a scriptlet is the number of versions that are installed afterwards. */
 const whenErased = '[ "$1" = 0 ] || exit 0\nset -- remove';
-/** rpm does not name the other version, but has installed it already. Unlike at `upgrade`, its %post has run too. */
-const whenErasedOrReplaced = `if [ "$1" = 0 ]; then set -- remove
-else set -- replaced "$(/usr/bin/stellwerk --version 2> /dev/null | cut -d ' ' -f 2)"; fi`;
-/** Only a trigger runs while the programs of this version are still installed. It also runs at an upgrade from the other. */
-const whenDowngraded = `case $(/usr/bin/stellwerk --version 2> /dev/null | cut -d ' ' -f 2) in 0.[0-4].*) exit 0 ;; esac
-set -- downgrade`;
 
 /**
  * @param {string} name a maintainer script of the Debian package

@@ -26,7 +26,7 @@ export function baseOf(root: string): string | null {
   return isLayer ? join(dirname(root), layerNames.base) : null;
 }
 
-/** The tree creates this file to tell the placer that it can mount layers. It may be older than the placer. */
+/** The tree creates this file to tell the placer that it can mount layers. */
 export function layersSignOf({ runtimeDir }: { readonly runtimeDir: string }): string {
   return join(runtimeDir, 'mounts-layers');
 }

@@ -239,13 +239,10 @@ commands:
     expect(output).toMatch(/web1 .*modprobe tun/);
   });
 
-  step('keeps its disk at an upgrade, and loses it at a downgrade to a version without a builder', async () => {
+  step('keeps its disk at an upgrade', async () => {
     const input = readFileSync(join(repository, 'packaging/debian/prerm'), 'utf8');
-    await fixture.host.must('sh -s upgrade 0.5.1-1', { input });
+    await fixture.host.must('sh -s upgrade 90.0.0-1', { input });
     await on(`mountpoint ${diskFolder}`);
-    await fixture.host.must('sh -s upgrade 0.4.0-1', { input });
-    await on(`test ! -e ${stateFolder}; systemctl start stellwerk-builder.socket`);
-    await failure('hog', 'true');
   });
 
   step('ends before the disk of the host is full, and its caches give way to other files', async () => {

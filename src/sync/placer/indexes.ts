@@ -58,7 +58,7 @@ export class Indexes {
     return true;
   }
 
-  /** Only the index of a layer stays a difference. Any other may become a base, and version 0.4.0 must be able to read it. */
+  /** Only the index of a layer stays a difference. Any other may become a base. */
   expand(id: string): void {
     const text = this.#unwritten.has(id) || this.#stored(id)?.base === undefined ? null : this.text(id);
     if (text !== null) this.#writeWhole(id, text);

@@ -145,7 +145,7 @@ export class Store {
     }
   }
 
-  /** Flattening leaves one beside the whole image, and so does a ledger that was lost or written by version 0.4.0. */
+  /** A ledger that was lost leaves one beside the whole image. */
   #dropLayerFolder(path: string, deleteAtMs?: number): void {
     if (existsSync(changesOf(this.nameOf(path)))) this.old.take(layerFolderOf(this.nameOf(path)), deleteAtMs);
   }

@@ -20,12 +20,9 @@ import { digestsOfBytes, type Item, Tree } from '../../../src/apps/project/image
 import { imageStream } from '../../../src/apps/storage/backup/image.ts';
 import { baseOf, entriesIn, layersSignOf, placesOfRoot, rootOfImage } from '../../../src/config/layers.ts';
 import { resolveInView } from '../../../src/config/view.ts';
-import { packageRoot } from '../../../src/native/load.ts';
 import * as native from '../../../src/native/sync.ts';
 import { editsBetween, writeDifference } from '../../../src/sync/image/difference.ts';
 import { IndexTable } from '../../../src/sync/image/index-table.ts';
-import { loadShares } from '../../../src/sync/placer/config.ts';
-import { flattenShare } from '../../../src/sync/placer/flatten.ts';
 import { Ledger } from '../../../src/sync/placer/ledger.ts';
 import { minSpareFiles } from '../../../src/sync/placer/spares.ts';
 import { runAsAgent } from '../../support/as-agent.ts';
@@ -112,16 +109,6 @@ async function whole(changes: Changes) {
   await push('b', changes);
   expect(stored()).toEqual(['a', 'b']);
   return node;
-}
-
-/** Returns the failure of each image, or null. */
-async function flatten(node: LocalPlacer) {
-  await node.restart();
-  const results: Record<string, string | null> = {};
-  await flattenShare(loadShares(node.settings)[0]!.share!, (path, failure) => {
-    results[path] = failure?.message ?? null;
-  });
-  return results;
 }
 
 function editLedger(node: LocalPlacer, edit: (paths: Ledger['paths']) => void): void {
@@ -341,52 +328,6 @@ describe.skipIf(skipped(process.getuid?.() === 0, 'layers', 'it needs root'))('a
     cpSync(node.at('a/app'), node.at('.a.layer/changes/app'), { recursive: true });
     await node.admit(node.ticket('/apps/a', { mode: 'remove' }));
     expect(stored()).toEqual([]);
-  });
-
-  it('stays a layer while its users cannot be restarted', async () => {
-    const { node, push, stored } = await host();
-    await push('b', { '/app/main': file('two') });
-    await node.restart();
-    const failures: unknown[] = [];
-    const admit = () => Promise.reject(new Error('a job runs'));
-    await flattenShare(loadShares(node.settings)[0]!.share!, (_, error) => void failures.push(error?.message), admit);
-    expect([failures, stored()]).toEqual([['a job runs'], ['.b.layer', 'a']]);
-  });
-
-  it('stays in the ledger if flattening is interrupted', async () => {
-    const { node, push, stored } = await host();
-    const { image } = await push('b', { '/app/main': file('two') });
-    const before = mounted(node, 'b');
-    await node.restart();
-    const placing = { id: image.id, inode: '1', spare: node.at('.sync/old/0-0'), shape: {} };
-    editLedger(node, (paths) => Object.assign(paths.get('/apps/b')!, { placing }));
-    expect(await flatten(node)).toEqual({ '/apps/b': null });
-    expect(stored()).toEqual(['a', 'b']);
-    expect(mounted(node, 'b')).toEqual(before);
-  });
-
-  it('is flattened before a repaired layer that is its base', async () => {
-    const { node, push, stored } = await host();
-    await push('b', { '/app/main': file('two') });
-    rmSync(node.at('a'), { recursive: true });
-    await node.survey();
-    await push('b', { '/app/main': file('two') });
-    await push('c', { '/app/main': file('three') });
-    writeFileSync(node.at('.c.layer/changes/app/main'), 'wrong');
-    expect(await flatten(node)).toEqual({ '/apps/c': 'it is damaged', '/apps/b': 'it is the base of /apps/c' });
-    writeFileSync(node.at('.c.layer/changes/app/main'), 'three');
-    expect(await flatten(node)).toEqual({ '/apps/c': null, '/apps/b': null });
-    expect(stored()).toEqual(['b', 'c']);
-  });
-
-  it('is prevented by the package before a downgrade, also on a host that has none yet', () => {
-    // The script does nothing without systemd. The functions take the place of the programs.
-    const prelude =
-      'mount -t tmpfs tmpfs /run; mkdir -p /run/systemd/system; systemctl() { :; }; stellwerk() { echo "$@"; }';
-    const input = `set -e; ${prelude}\n${readFileSync(join(packageRoot(), 'packaging/debian/prerm'), 'utf8')}`;
-    expect(execFileSync('unshare', ['--mount', 'sh', '-s', 'downgrade'], { input, encoding: 'utf8' })).toContain(
-      'sync flatten',
-    );
   });
 
   it('does not lie on a damaged base', async () => {

@@ -3,7 +3,6 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { minSpareFiles } from '../../../src/sync/placer/spares.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
-import { stellwerk } from '../../support/cluster/host.ts';
 import { succeed } from '../../support/running.ts';
 import { sampleServer } from '../../support/sample.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -76,33 +75,5 @@ describe.skipIf(skipped(obstacle === null, 'layers', obstacle ?? ''))('a small c
     write({ 'stellwerk.yaml': `${manifest.replace('instances: 2', 'instances: 1')}volumes: {/data: data}\n` });
     await output('deploy');
     expect(await inside('exec', 'cd /data; echo *; busybox cat *')).toBe('kept new\nkept\nmore\nnew\n');
-  });
-
-  const flatten = (host = cluster.entry) =>
-    host.exec([...stellwerk, 'sync', 'flatten', '--config-dir', host.path('config')]);
-
-  step('is not flattened while an agent may change it', async () => {
-    await expect(succeed(flatten())).rejects.toThrow('stop the agent first');
-    expect(stored().filter((name) => name.endsWith('.layer'))).not.toEqual([]);
-  });
-
-  step('becomes an ordinary folder before a downgrade, from which the running tree restarts it', async () => {
-    await Promise.all(cluster.hosts.map((host) => host.kill('agent', 'SIGTERM')));
-    let restarts = 0;
-    for (const host of cluster.hosts) {
-      const before = [...(await host.running())].filter(([name]) => name.includes('shop/web'));
-      expect((await succeed(flatten(host))).stdout).toContain('/apps/shop/');
-      expect(stored(host).filter((name) => name.startsWith('.'))).toEqual([]);
-      restarts += before.length;
-      for (const [name, process] of before)
-        await cluster.until(`a new ${name}`, async () => ((await host.running()).get(name) ?? process) !== process, {
-          limitMs: 30_000,
-        });
-    }
-    expect(restarts).toBeGreaterThan(0);
-    await Promise.all(cluster.hosts.map((host) => host.start('agent')));
-    await cluster.until('the app', async () => (await page()) === 'v2');
-    const script = 'cd /library; busybox ls | busybox wc -l';
-    expect(await cluster.untilPasses('exec', () => inside('exec', script))).toBe(`${minSpareFiles}\n`);
   });
 });

@@ -127,7 +127,7 @@ describe.skipIf(skipped(obstacle === null, 'logs outside the pool', obstacle ?? 
       await expectRows();
     });
 
-    step('returns to the pool for a downgrade', async () => {
+    step('returns to the pool before the package is removed', async () => {
       const host = await holder();
       await insert();
       await succeed(

@@ -11,8 +11,6 @@ import type { LocalKeeper } from './keeper.ts';
 
 /** That of stellwerk-keeper.socket. */
 const unitSocket = '/run/lithos/keeper.sock';
-/** The package creates it before another version replaces it. */
-const stayName = 'keeper.stay';
 /** Exists while the socket unit is active. */
 const listeningName = 'keeper.listening';
 const lookEveryMs = 2_000;
@@ -40,7 +38,7 @@ export function endWhenIdle(keeper: LocalKeeper, server: Server, host: KeeperHos
     if (keeper.isAtWork()) return;
     writeIdleNote(runtimeDir, { root, pool: list.pool });
     const isWanted = connections > 0 || performance.now() - usedAtMs < lingerMs;
-    if (!isWanted && !existsSync(join(runtimeDir, stayName)) && vacantPool(root) !== null) end();
+    if (!isWanted && vacantPool(root) !== null) end();
   }
 
   repeater(async () => {

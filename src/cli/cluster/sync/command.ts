@@ -63,11 +63,6 @@ export function syncCommand(): Command {
   withHost(command.command('check').description('check the share configs and keys of this host')).action(
     (options: HostOptions) => attempt('sync check', async () => (await import('./host.ts')).check(options)),
   );
-  withHost(
-    command.command('flatten').description('store the layers of this host as whole images, before a downgrade'),
-  ).action((options: HostOptions) =>
-    attempt('sync flatten', async () => (await import('./flatten.ts')).flatten(options)),
-  );
   // The unit passes all options of the agent, whose -h is the host.
   withHost(command.command('place').description('verify and write images; started by systemd or by the agent'))
     .option('--cluster-name <name>', 'tickets must name this cluster (default: as the agent)')

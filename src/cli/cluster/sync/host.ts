@@ -20,7 +20,7 @@ export async function hostSettings(options: HostOptions): Promise<PlacerSettings
   return { syncDir: resolve(syncDir), lithosMaster: resolve(lithosMaster), clusterName };
 }
 
-export async function agentSettings(configDir: string): Promise<AgentOptions> {
+async function agentSettings(configDir: string): Promise<AgentOptions> {
   const agent = (await import('../../../agent/commands.ts')).agentCommand();
   const problems = (await import('../../../agent/options/file.ts')).applyOptionsFile(
     agent,
