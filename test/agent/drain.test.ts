@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { drainedNodes, drainRoutes } from '../../src/agent/peers/drain.ts';
+import { drainedNodes, drainRoutes, rebootMarks } from '../../src/agent/peers/drain.ts';
 import type { Json } from '../../src/base/json.ts';
 import { runScheduler } from '../../src/verwalter/scheduler/engine.ts';
 
@@ -32,7 +32,7 @@ test('a drained host gets no work until it is taken back', async () => {
   const { records, post, peers } = cluster();
   expect(await post({ node: 'web2', reason: 'kernel' })).toMatchObject({ status: 200, json: { node: 'web2' } });
   expect(drainedNodes(records, peers)).toEqual({ web2: 'kernel' });
-  expect(records.all('drained').get('2')).toEqual({ hostname: 'web2', reason: 'kernel', at: 5, by: 'anna' });
+  expect(records.all('drained').get('2')).toEqual({ hostname: 'web2', reason: 'kernel', reboot: null, at: 5, by: 'anna' });
 
   const main = `local nodes = require 'stellwerk/nodes'
     return { scheduler = function(input) return { schedule = { hosts = nodes.hosts(nodes.alive(input)) } } end }`;
@@ -67,6 +67,22 @@ test('a drain lasts while its host is off, but does not pass to a new machine wi
   expect(drainedNodes(records, peers)).toEqual({ web2: 'disk' });
   members.push({ ...members[0]!, id: '3', liveness: 'alive' });
   expect(drainedNodes(records, peers)).toEqual({});
+});
+
+test('the mark of a reboot lasts until somebody gives the drain another reason', async () => {
+  const { records, post, peers } = cluster();
+  await post({ node: 'web2', reason: 'hosts reboot', reboot: { boot: '5f3a' } });
+  await post({ node: 'web2' });
+  expect(rebootMarks(records, peers)).toEqual({ web2: { boot: '5f3a' } });
+  await post({ node: 'web2', reason: 'hosts reboot' });
+  expect([rebootMarks(records, peers), drainedNodes(records, peers)]).toEqual([{}, { web2: 'hosts reboot' }]);
+  expect(await post({ node: 'web2', reboot: true })).toMatchObject({ status: 400 });
+});
+
+test('a stored drain without the field is migrated', async () => {
+  const { records, peers } = cluster();
+  await records.set({ 'drained/2': { hostname: 'web2', reason: 'hosts reboot', at: 1, by: 'root' } });
+  expect(rebootMarks(records, peers)).toEqual({ web2: { boot: null } });
 });
 
 test('an unknown node is refused with the names of the others', async () => {

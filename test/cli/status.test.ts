@@ -100,9 +100,4 @@ describe('stellwerk status', () => {
     const { out } = await ask(overview, '--json');
     expect(JSON.parse(out)).toMatchObject({ leader: 'node2', problems: overview.problems });
   });
-
-  it('does not report success if an agent of version 0.1.0 answers', async () => {
-    const { problems: _, ...old } = overview;
-    expect(await ask(old)).toMatchObject({ code: 1, err: expect.stringContaining('ask another host') });
-  });
 });

@@ -11,7 +11,7 @@ import { firingIn } from './decide.ts';
 import type { Notifier, PeerAlerts } from './notifier.ts';
 import { originOf } from './receivers/address.ts';
 import type { StoredEntry } from './receivers/stored.ts';
-import { activeSilences, silencedUntil, silenceKey } from './silence.ts';
+import { activeSilences, rebootPhases, silencedUntil, silenceKey } from './silence.ts';
 
 export interface AlertRoutesOptions {
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
@@ -43,7 +43,7 @@ export function alertRoutes(options: AlertRoutesOptions): readonly Route[] {
       access: 'act',
       byRole: true,
       summary:
-        '{"kind"?, "host"?, "app"?, "for": "2h", "reason"?} → suppresses notifications; {"kind"?, "host"?, "app"?, "undo": true} → ends that',
+        '{"kind"?, "host"?, "app"?, "for": "2h", "reason"?, "reboot"?} → suppresses notifications; {"kind"?, "host"?, "app"?, "undo": true} → ends that',
       handle: failable((request) => changeSilence(options, request)),
     },
   ];
@@ -85,7 +85,8 @@ async function changeSilence(
   { records, hostnames, nowMs }: AlertRoutesOptions,
   { body, principal, grant }: HttpRequest,
 ): Promise<HttpReply> {
-  const { kind = null, host = null, app: named = null, for: length, reason = '', undo } = isObject(body) ? body : {};
+  const wish = isObject(body) ? body : {};
+  const { kind = null, host = null, app: named = null, for: length, reason = '', reboot: mark, undo } = wish;
   if (kind !== null && (typeof kind !== 'string' || !alertNamePattern.test(kind))) {
     return problem(400, 'kind: expected the name of a rule or a kind of problem, such as disk-full');
   }
@@ -110,6 +111,8 @@ async function changeSilence(
   if (typeof reason !== 'string' || reason.length > longestReason) {
     return problem(400, `reason: expected a text of at most ${longestReason} characters`);
   }
+  const reboot = rebootPhases.find((phase) => phase === mark);
+  if (reboot !== mark) return problem(400, `reboot: expected ${rebootPhases.join(' or ')}`);
   const duration = parseHumanDuration(typeof length === 'string' ? length : '');
   if ('problem' in duration) return problem(400, `for: ${duration.problem}`);
   if (duration.ms < 1_000 || duration.ms > longestSilenceDays * 86_400_000) {
@@ -122,6 +125,8 @@ async function changeSilence(
     until: nowMs() + duration.ms,
     reason,
     by: principal,
+    ...(reboot && { reboot }),
   };
-  return json({ silence, untold: await records.set({ [key]: silence }) });
+  // The stored record always has the field, which tells it from those that need the migration.
+  return json({ silence, untold: await records.set({ [key]: { ...silence, reboot: reboot ?? null } }) });
 }

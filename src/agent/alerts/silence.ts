@@ -1,6 +1,11 @@
 import { isObject } from '../../base/json.ts';
+import { presentSilence } from '../../formats/reboot-marks.ts';
 import type { RecordStore } from '../records/store.ts';
 import { type Alert, shortId } from './alert.ts';
+
+/** Marks a silence of `hosts reboot`: for the turn of a host, or for the minutes after it. */
+export const rebootPhases = ['during', 'after'] as const;
+export type RebootPhase = (typeof rebootPhases)[number];
 
 /** Suppresses notifications for a limited time. All nodes hold it as a shared record. */
 export interface Silence {
@@ -14,12 +19,10 @@ export interface Silence {
   readonly until: number;
   readonly reason: string;
   readonly by: string;
+  readonly reboot?: RebootPhase;
 }
 
-/**
- * A silence for the same alerts replaces the former one, which limits the number of records. That of an app is a record
- * of another kind, because version 0.2.0 would apply it to all apps.
- */
+/** A silence for the same alerts replaces the former one, which limits the number of records. */
 export function silenceKey(kind: string | null, host: string | null, app?: string): string {
   return app === undefined ? `silence/${shortId(kind, host)}` : `app-silence/${shortId(kind, host, app)}`;
 }
@@ -27,10 +30,11 @@ export function silenceKey(kind: string | null, host: string | null, app?: strin
 export function activeSilences(records: Pick<RecordStore, 'all'>, nowMs: number): readonly Silence[] {
   const textOf = (value: unknown): string | null => (typeof value === 'string' ? value : null);
   return [...records.all('silence').values(), ...records.all('app-silence').values()].flatMap((value) => {
-    const { kind, host, app, until, reason, by } = isObject(value) ? value : {};
+    const { kind, host, app, until, reason, by, reboot: mark } = presentSilence(isObject(value) ? value : {});
     if (typeof until !== 'number' || until <= nowMs) return [];
     const scope = { kind: textOf(kind), host: textOf(host), ...(typeof app === 'string' && { app }) };
-    return [{ ...scope, until, reason: textOf(reason) ?? '', by: textOf(by) ?? '' }];
+    const reboot = rebootPhases.find((phase) => phase === mark);
+    return [{ ...scope, until, reason: textOf(reason) ?? '', by: textOf(by) ?? '', ...(reboot && { reboot }) }];
   });
 }
 

@@ -15,7 +15,7 @@ import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import { overviewOf } from '../overview/client.ts';
 import { type Checkpoint, type Drain, drainOf, setDrained } from './context.ts';
 import { movable, refuseDiscards, withoutFiles } from './files.ts';
-import { type DrainInput, drainKind } from './model/api.ts';
+import { type DrainInput, drainKind, isRebootMark } from './model/api.ts';
 import { majorityWarnings } from './model/majority.ts';
 import {
   gainedHosts,
@@ -49,14 +49,16 @@ const maxStoppedNames = 100;
 
 export const drainOperation: OperationKind<DrainInput, Checkpoint> = {
   name: drainKind,
-  read({ host, reason, stopRest = false, keepVolumes = false, discardFiles, deadlineMs }) {
+  read({ host, reason, reboot, stopRest = false, keepVolumes = false, discardFiles, deadlineMs }) {
     if (typeof host !== 'string' || !/^.{1,253}$/.test(host)) throw new Error('host: expected the name of a host');
     if (reason !== undefined && typeof reason !== 'string') throw new Error('reason: expected a text');
+    if (reboot !== undefined && !isRebootMark(reboot)) throw new Error('reboot: expected {"boot": a text or null}');
     if (typeof stopRest !== 'boolean' || typeof keepVolumes !== 'boolean')
       throw new Error('stopRest and keepVolumes: expected true or false');
     if (typeof deadlineMs !== 'number' || deadlineMs < 0) throw new Error('deadlineMs: expected milliseconds');
     if (discardFiles !== undefined && discardFiles !== true) throw new Error('discardFiles: expected true');
-    return { host, reason, stopRest, keepVolumes, ...(discardFiles && { discardFiles }), deadlineMs };
+    const optional = { ...(reboot && { reboot }), ...(discardFiles && { discardFiles }) };
+    return { host, reason, stopRest, keepVolumes, ...optional, deadlineMs };
   },
   subject: ({ host }) => ({ host }),
   title: ({ host }) => `hosts drain ${host}`,
@@ -77,8 +79,8 @@ export const drainOperation: OperationKind<DrainInput, Checkpoint> = {
       signal.throwIfAborted();
       if (input.stopRest && !input.discardFiles) refuseDiscards(input.host, apps);
     }
-    const host =
-      saved === null ? await setDrained(cluster, { node: input.host, reason: input.reason }, warn) : input.host;
+    const { host: node, reason, reboot } = input;
+    const host = saved === null ? await setDrained(cluster, { node, reason, reboot }, warn) : node;
     const drain = drainOf(context, { ...input, host });
     return observerOf(cluster).inSteps(interruptedText(host), () => empty(drain, apps));
   },

@@ -1,10 +1,12 @@
 import { isObject } from '../../base/json.ts';
+import { presentDrain } from '../../formats/reboot-marks.ts';
 import { failable, json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { isRebootMark, type RebootMark } from '../drain/model/api.ts';
 import type { RecordStore } from '../records/store.ts';
 import { removedKind } from '../removal/follow.ts';
 
-/** Kind of the shared records for drained nodes: `drained/MACHINE-ID` = `{hostname, reason, at, by}`. */
+/** Kind of the shared records for drained nodes: `drained/MACHINE-ID` = `{hostname, reason, reboot, at, by}`. */
 export const drainedKind = 'drained';
 
 export interface DrainOptions {
@@ -15,27 +17,47 @@ export interface DrainOptions {
   readonly nowMs: () => number;
 }
 
-/**
- * Hostname and reason of the nodes that schedulers must give no work. A drain belongs to a machine: it follows a rename, ends
- * with the removal, and does not pass to another machine that has taken the name.
- */
+interface HostDrain {
+  readonly name: string;
+  readonly reason: string;
+  readonly reboot: RebootMark | null;
+}
+
+/** Hostname and reason of the nodes that schedulers must give no work. */
 export function drainedNodes(
   records: DrainOptions['records'],
   peers: DrainOptions['peers'],
 ): Readonly<Record<string, string>> {
+  return Object.fromEntries(drainsOf(records, peers).map(({ name, reason }) => [name, reason]));
+}
+
+/** The marks of the nodes that `hosts reboot` has drained, by hostname. */
+export function rebootMarks(
+  records: DrainOptions['records'],
+  peers: DrainOptions['peers'],
+): Readonly<Record<string, RebootMark>> {
+  const marked = drainsOf(records, peers).flatMap(({ name, reboot }) => (reboot ? [[name, reboot] as const] : []));
+  return Object.fromEntries(marked);
+}
+
+/**
+ * A drain belongs to a machine: it follows a rename, ends with the removal, and does not pass to another machine that has
+ * taken the name.
+ */
+function drainsOf(records: DrainOptions['records'], peers: DrainOptions['peers']): readonly HostDrain[] {
   const drains = records.all(drainedKind);
-  if (drains.size === 0) return {};
+  if (drains.size === 0) return [];
   const [removed, members] = [records.all(removedKind), peers.members()];
   const living = [peers.self, ...members.filter(({ liveness }) => liveness !== 'dead')];
-  const found = [...drains].flatMap(([id, value]) => {
-    const { hostname, reason } = isObject(value) ? value : {};
+  const found = [...drains].flatMap(([id, value]): readonly HostDrain[] => {
+    const { hostname, reason, reboot } = presentDrain(isObject(value) ? value : {});
     const name = [peers.self, ...members].find((each) => each.id === id)?.hostname ?? hostname;
     const named = living.filter((each) => each.hostname === name);
     const isTaken = named.length > 0 && !named.some((each) => each.id === id);
     if (typeof name !== 'string' || removed.has(id) || isTaken) return [];
-    return [[name, typeof reason === 'string' ? reason : ''] as const];
+    return [{ name, reason: typeof reason === 'string' ? reason : '', reboot: isRebootMark(reboot) ? reboot : null }];
   });
-  return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
+  return found.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** Takes nodes out of service and returns them to it. The next scheduler round moves their work. */
@@ -45,19 +67,20 @@ export function drainRoutes({ records, peers, scheduled = () => [], nowMs }: Dra
       method: 'GET',
       path: '/v1/drained',
       access: 'read',
-      summary: 'The hosts that get no work: {HOSTNAME: reason}',
-      handle: () => json(drainedNodes(records, peers)),
+      summary: 'The hosts that get no work: {HOSTNAME: reason}; with ?reboots, those of "hosts reboot": {HOSTNAME: {"boot"}}',
+      handle: ({ query }) => json((query.has('reboots') ? rebootMarks : drainedNodes)(records, peers)),
     },
     {
       method: 'POST',
       path: '/v1/drain',
       access: 'admin',
       summary:
-        '{"node": HOSTNAME or id, "reason"?} → gives it no more work; {"node", "undo": true} → gives it work again',
+        '{"node": HOSTNAME or id, "reason"?, "reboot"?} → gives it no more work; {"node", "undo": true} → gives it work again',
       handle: failable(async ({ body, principal }) => {
-        const { node, reason, undo } = isObject(body) ? body : {};
+        const { node, reason, reboot = null, undo } = isObject(body) ? body : {};
         if (typeof node !== 'string') return problem(400, 'node: the hostname or the machine id is missing');
         if (reason !== undefined && typeof reason !== 'string') return problem(400, 'reason: not a text');
+        if (reboot !== null && !isRebootMark(reboot)) return problem(400, 'reboot: expected {"boot": a text or null}');
         const heard = [peers.self, ...peers.members()];
         const all = [
           ...heard,
@@ -68,9 +91,10 @@ export function drainRoutes({ records, peers, scheduled = () => [], nowMs }: Dra
           return problem(404, `no host is called ${node}; there are ${all.map(({ hostname }) => hostname).join(', ')}`);
         }
         const { id, hostname } = found;
-        // Draining a drained node again keeps its reason.
-        const why = reason ?? drainedNodes(records, peers)[hostname] ?? '';
-        const value = undo === true ? null : { hostname, reason: why, at: nowMs(), by: principal };
+        // Draining a drained node again keeps its reason and its mark.
+        const kept = reason === undefined ? drainsOf(records, peers).find(({ name }) => name === hostname) : undefined;
+        const why = { reason: reason ?? kept?.reason ?? '', reboot: reboot ?? kept?.reboot ?? null };
+        const value = undo === true ? null : { hostname, ...why, at: nowMs(), by: principal };
         const untold = await records.set({ [`${drainedKind}/${id}`]: value });
         return json({ node: hostname, drained: value !== null, untold });
       }),

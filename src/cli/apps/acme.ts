@@ -5,7 +5,6 @@ import { joinAddr, splitAddr } from '../../base/address.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { accepted } from '../../client/agent.ts';
-import { requireCapability } from '../../client/capabilities.ts';
 import { exits, UsageError } from '../../client/exits.ts';
 import { askLine, canAsk } from '../../terminal/ask.ts';
 import { duration } from '../remote/duration-option.ts';
@@ -127,7 +126,6 @@ async function setProvider(
   const { zone: zones = [], resolver = [], propagation = null, credentials, fromIngress, lego } = options;
   const isHook = code === 'hook';
   if (isHook && lego) throw new UsageError('--lego does not apply to hook');
-  if (fromIngress || isHook) requireCapability(await cluster.get(acmePath), 'dns-challenges', true);
   const listed = given.length + zones.length > 0 ? given.map((name) => name.toLowerCase()) : undefined;
   const names = listed ?? (fromIngress ? undefined : [await appsWildcard(session)]);
   const read = async () => (isHook && credentials === undefined ? '{}' : readVariables(credentials));

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { allApps, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { type ConnectionsView, connectionsPath, targetAppOf } from '../../apps/model/connections.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { offered } from '../../client/capabilities.ts';
+import { accepted } from '../../client/agent.ts';
 import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { aligned } from '../../terminal/table.ts';
@@ -52,7 +52,7 @@ function deciding(name: 'allow' | 'revoke', description: string): Command {
 }
 
 async function connectionsOf({ cluster }: Session): Promise<ConnectionsView['connections']> {
-  return (offered(await cluster.get(connectionsPath), 'connections') as ConnectionsView).connections;
+  return (accepted(await cluster.get(connectionsPath)) as ConnectionsView).connections;
 }
 
 async function list(session: Session, only: string | undefined): Promise<number> {

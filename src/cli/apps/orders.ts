@@ -3,8 +3,7 @@
 import type { Command } from 'commander';
 import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
 import { timeText } from '../../base/time-text.ts';
-import type { AgentClient } from '../../client/agent.ts';
-import { offered } from '../../client/capabilities.ts';
+import { type AgentClient, accepted } from '../../client/agent.ts';
 import { clockOf } from '../../client/clock.ts';
 import { poll } from '../../client/poll.ts';
 import { progressLine } from '../../terminal/progress-line.ts';
@@ -24,8 +23,7 @@ export function withOrderDeadline(command: Command): Command {
 }
 
 export async function acmeView(cluster: AgentClient): Promise<AcmeView> {
-  const reply = await cluster.get(acmePath);
-  return offered(reply, 'acme') as AcmeView;
+  return accepted(await cluster.get(acmePath)) as AcmeView;
 }
 
 /** Returns the chosen orders when each has a result, or cannot have one within the time. */

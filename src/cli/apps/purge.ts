@@ -2,7 +2,6 @@ import type { Command } from 'commander';
 import { overviewOf } from '../../agent/overview/client.ts';
 import { lateLines, spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { lackOf } from '../../base/host-capabilities.ts';
 import { exits } from '../../client/exits.ts';
 import { type RemoteOptions, withRemoteOptions } from '../remote/options.ts';
 import { onCluster, type Session } from '../remote/session.ts';
@@ -24,14 +23,6 @@ export function purgeCommand(): Command {
 
 async function purge({ cluster, print }: Session, app: string): Promise<number> {
   const { nodes } = await overviewOf(cluster);
-  // The routers of older hosts follow the schedule, so only the leader needs the action.
-  const leader = nodes.find((node) => node.leader);
-  const lack = leader ? lackOf(leader.version ?? undefined, 'purges') : null;
-  if (lack !== null)
-    throw new Error(
-      `the leader ${leader?.hostname} ${lack}.\n` +
-        'Until then, the files stay for an hour after the deployment, or until you deploy a further change.',
-    );
   const { late, answer } = await spreadAction(cluster, app, { action: 'purge' });
   const silent = nodes.flatMap(({ hostname, liveness }) => (liveness === 'dead' ? hostname : []));
   const isDone = late.length + silent.length === 0;

@@ -12,7 +12,6 @@ import { sleepLines } from '../../apps/model/sleep-view.ts';
 import { isKeptStopped, isNotable, standbyText } from '../../apps/model/standby-view.ts';
 import { roughDuration } from '../../base/durations.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { isAcmeOff } from '../../base/older-hosts.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { timeText } from '../../base/time-text.ts';
 import { aligned } from '../../terminal/table.ts';
@@ -98,7 +97,7 @@ export function notesOf(app: AppView, now: number): readonly string[] {
       `r${update.release} is being deployed${step ? `: ${step.name}, ${step.text}` : ''}`,
     update?.failure && `${failedVerdict(update)}: ${update.failure.text}`,
     ...app.certificates
-      .filter(({ notAfter, problem, code }) => (notAfter === null ? !isAcmeOff({ problem, code }) : problem !== null))
+      .filter(({ notAfter, problem, code }) => (notAfter === null ? code !== 'acme-off' : problem !== null))
       .map(certificateText),
     ...app.warnings.flatMap((warning) => warning.split('\n').map((line, index) => (index === 0 ? line : `  ${line}`))),
     ...processes.flatMap(checkAnswerLines),
@@ -171,7 +170,7 @@ export function certificateText(certificate: CertificateView): string {
 export function certificateState({ source, notAfter, problem, code }: CertificateView): string {
   const state =
     notAfter === null
-      ? `no certificate${isAcmeOff({ problem, code }) ? '' : ' yet'}`
+      ? `no certificate${code === 'acme-off' ? '' : ' yet'}`
       : `${source === 'own' ? 'own ' : ''}certificate until ${dateText(notAfter)}`;
   return `${state}${problem === null ? '' : `; ${problem}`}`;
 }

@@ -5,7 +5,6 @@ import { withNotes } from '../../base/command-notes.ts';
 import { errorText } from '../../base/error-text.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { accepted } from '../../client/agent.ts';
-import { offered } from '../../client/capabilities.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { exits, UsageError, unconfirmedExit } from '../../client/exits.ts';
 import { askLine, canAsk } from '../../terminal/ask.ts';
@@ -71,7 +70,6 @@ export function logDrainsCommand(): Command {
     .argument('<name>', 'as "stellwerk log-drains list" prints it')
     .action((name: string, options: RemoteOptions) =>
       onCluster(nameOf(remove), options, async ({ cluster, print }) => {
-        await askDrains(cluster);
         print(await change(cluster, { name, remove: true }), `The drain ${name} is removed.`);
         return exits.fine;
       }),
@@ -80,7 +78,7 @@ export function logDrainsCommand(): Command {
 }
 
 async function askDrains(cluster: Cluster): Promise<DrainsAnswer> {
-  return offered(await cluster.get(drainsPath), 'log-drains') as DrainsAnswer;
+  return accepted(await cluster.get(drainsPath)) as DrainsAnswer;
 }
 
 async function change<T extends object>(cluster: Cluster, body: object): Promise<T> {

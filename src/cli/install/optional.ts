@@ -7,7 +7,7 @@ import type { Host } from './login.ts';
 export async function optionalLines(hosts: readonly Host[]): Promise<readonly string[]> {
   const ask = async (host: Host): Promise<readonly [string, readonly Finding[]]> => [
     host.hostname,
-    // Version 0.3.0 lacks the option, and the upgrade is complete without the answer.
+    // The upgrade is complete without the answer.
     await host.shell
       .must('exec 2> /dev/null; stellwerk doctor --optional --json')
       .then((text) => [...JSON.parse(text), ...dnsFindings(host)])

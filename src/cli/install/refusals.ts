@@ -1,5 +1,7 @@
 // The reasons for which setup and upgrade refuse a set of hosts before they change any.
 import { groupBy } from '../../base/group-by.ts';
+import { version } from '../../base/version.ts';
+import { versionMismatch } from '../../base/versions.ts';
 import type { Place } from './addresses.ts';
 import type { Facts } from './facts.ts';
 import { isSupported } from './packages.ts';
@@ -33,6 +35,14 @@ export function hostProblems(hosts: readonly NamedHost[]): readonly string[] {
     ...duplicates(hosts),
     ...severalClusters(hosts.filter(isMember)),
   ];
+}
+
+/** Only `hosts upgrade` works with members of another minor version. */
+export function versionProblems(hosts: readonly NamedHost[], own = version): readonly string[] {
+  return hosts.filter(isMember).flatMap(({ target, installed }) => {
+    const mismatch = versionMismatch(own, installed?.version);
+    return mismatch === null ? [] : `${target}: ${mismatch}`;
+  });
 }
 
 function systemProblems({ system, architecture, format, hasSystemd, installed, machineId }: Facts): readonly string[] {

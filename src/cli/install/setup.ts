@@ -3,10 +3,9 @@
 import { isIP } from 'node:net';
 import { parseInvitation } from '../../agent/invitations/text.ts';
 import { errorText } from '../../base/error-text.ts';
-import { isLocalAdvice } from '../../base/older-hosts.ts';
 import { exits, PartlyDone, UsageError } from '../../client/exits.ts';
 import { isValidName } from '../../http/access/token.ts';
-import { remoteNextSteps } from '../host/setup/next-steps.ts';
+import { remoteNextSteps, remoteVariable } from '../host/setup/next-steps.ts';
 import { checkPoolChoices } from '../host/setup/pool.ts';
 import type { SetupOptions } from '../host/setup/run.ts';
 import { addressUses, tieOf } from './address-ties.ts';
@@ -16,7 +15,7 @@ import { exclusively, installAll, sendPackage } from './installer.ts';
 import { type Host, statusOn, withHosts } from './login.ts';
 import { type PackageOption, packageFlags } from './package-option.ts';
 import { noPaths, testPaths } from './paths.ts';
-import { hostProblems, isMember, refuseIfAny } from './refusals.ts';
+import { hostProblems, isMember, refuseIfAny, versionProblems } from './refusals.ts';
 import { deployUrl, rememberCluster } from './remember.ts';
 import { print, type Say, sayer } from './report.ts';
 import {
@@ -56,7 +55,7 @@ export async function runRemoteSetup(
   const source = await chooseSource(options);
   const namedKey = options.adminKey === undefined ? null : readAdminKey(options.adminKey);
   return withHosts(targets, async (hosts) => {
-    refuseIfAny(hostProblems(hosts));
+    refuseIfAny([...hostProblems(hosts), ...versionProblems(hosts)]);
     const packages = source.list(presentVersion(hosts));
     const sourceWords = given.flatMap(({ flag, value = '' }) => (packageFlags.includes(flag) ? [flag, value] : []));
     const { installations, notes } = planInstallations(hosts, packages, options.router, sourceWords);
@@ -198,8 +197,8 @@ async function join(host: Host, first: Host, words: readonly string[], say: Say)
 }
 
 async function setUp({ shell }: Host, words: readonly string[], say: Say, input = ''): Promise<void> {
-  const onLine = (line: string): void => void (isLocalAdvice(line) || say(line));
-  const { code } = await shell.run(exclusively(`stellwerk setup ${words.map(quoted).join(' ')}`), { input, onLine });
+  const command = exclusively(`stellwerk setup ${words.map(quoted).join(' ')}`);
+  const { code } = await shell.run(`${remoteVariable}=1 ${command}`, { input, onLine: say });
   if (code !== 0) throw new Error('its messages are above.');
 }
 

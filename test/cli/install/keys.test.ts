@@ -91,18 +91,15 @@ describe('the conversion of records', () => {
 });
 
 describe('keys replace', () => {
-  it('needs all hosts, with version 0.4.0', () => {
+  it('needs all hosts', () => {
     const status = clusterAt(['10.0.0.1', '10.0.0.2']);
     const lost = { ...status, nodes: status.nodes.map((node) => ({ ...node, liveness: 'dead' as const })) };
-    expect(memberProblems([member(1, '0.4.0'), member(2, '0.4.0')], status)).toEqual([]);
-    expect(memberProblems([member(1, '0.4.0')], status)).toEqual([expect.stringMatching(/^web2 .*Name all hosts/)]);
-    expect(memberProblems([member(1, '0.4.0')], lost)).toEqual([
+    expect(memberProblems([member(1), member(2)], status)).toEqual([]);
+    expect(memberProblems([member(1)], status)).toEqual([expect.stringMatching(/^web2 .*Name all hosts/)]);
+    expect(memberProblems([member(1)], lost)).toEqual([
       expect.stringContaining('stellwerk hosts remove web2'),
     ]);
-    expect(memberProblems([member(1), fresh(2)], status)).toEqual([
-      expect.stringContaining('upgrade it to 0.4.0'),
-      'root@web2 is in no cluster',
-    ]);
+    expect(memberProblems([member(1), fresh(2)], status)).toEqual(['root@web2 is in no cluster']);
   });
 
   it('takes the keys that the cluster has, and refuses to be asked for others', () => {

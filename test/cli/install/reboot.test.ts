@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Silence } from '../../../src/agent/alerts/silence.ts';
+import type { RebootMark } from '../../../src/agent/drain/model/api.ts';
 import type { Work } from '../../../src/agent/drain/model/work.ts';
 import type { CopyView } from '../../../src/apps/model/api.ts';
-import { rebootingReason, rebootReason } from '../../../src/base/older-hosts.ts';
 import { newFaults } from '../../../src/cli/install/health.ts';
 import { drainProgress, drainResult } from '../../../src/cli/install/reboot/drain-result.ts';
 import { usualTimes } from '../../../src/cli/install/reboot/options.ts';
@@ -23,8 +23,8 @@ import { clusterAt, fresh, member } from './hosts.ts';
 const cluster = (changes: Partial<ClusterStatus> = {}, count = 3): ClusterStatus =>
   clusterAt(['10.0.0.1', '10.0.0.2', '10.0.0.3'].slice(0, count), { drained: {}, ...changes });
 
-function plan(drained: Readonly<Record<string, string>>, numbers = [1, 2, 3], local = 0) {
-  const status = cluster({ drained });
+function plan(reboots: Readonly<Record<string, RebootMark>>, numbers = [1, 2, 3], local = 0) {
+  const status = { ...cluster({ drained: { web1: 'hosts reboot', web3: 'new disk' } }), reboots };
   return planReboot(
     numbers.map((number) => ({ host: member(number), status, boot: 'now', isLocal: number === local })),
   );
@@ -51,30 +51,28 @@ const work = (name: string, stays: string | null, ofApp = true): Work => ({
 describe('the plan of a reboot', () => {
   it('takes an unfinished host first, then the others, the leader, and the host that runs the command', () => {
     expect(orderOf(plan({}))).toEqual(['web2', 'web3', 'web1']);
-    expect(orderOf(plan({ web1: rebootReason }))).toEqual(['web1', 'web2', 'web3']);
+    expect(orderOf(plan({ web1: { boot: null } }))).toEqual(['web1', 'web2', 'web3']);
     expect(orderOf(plan({}, [1, 2, 3], 2))).toEqual(['web3', 'web1', 'web2']);
-    expect(orderOf(plan({ web2: rebootingReason('old') }, [1, 2, 3], 2))).toEqual(['web2', 'web3', 'web1']);
+    expect(orderOf(plan({ web2: { boot: 'old' } }, [1, 2, 3], 2))).toEqual(['web2', 'web3', 'web1']);
   });
 
   it.each([
-    ['new disk', false, false],
-    ['', false, false],
-    [rebootReason, true, false],
-    [rebootingReason('now'), true, false],
-    [rebootingReason('old'), true, true],
-  ])('tells from the reason "%s" of a drain how far an earlier command got', (reason, isUnfinished, hasRebooted) => {
-    expect(plan({ web1: reason }, [1])).toMatchObject([{ isUnfinished, hasRebooted }]);
+    [null, false, false],
+    [{ boot: null }, true, false],
+    [{ boot: 'now' }, true, false],
+    [{ boot: 'old' }, true, true],
+  ])('tells from the mark %j of a drain how far an earlier command got', (mark, isUnfinished, hasRebooted) => {
+    expect(plan(mark === null ? {} : { web1: mark }, [1])).toMatchObject([{ isUnfinished, hasRebooted }]);
   });
 
   it('refuses to take down a second host beside an unfinished one', () => {
-    expect(() => plan({ web3: rebootReason }, [1])).toThrow('Name it too, or run: stellwerk hosts undrain web3');
-    expect(plan({ web3: 'new disk' }, [1])).toHaveLength(1);
+    expect(() => plan({ web3: { boot: null } }, [1])).toThrow('Name it too, or run: stellwerk hosts undrain web3');
+    expect(plan({}, [1])).toHaveLength(1);
   });
 
   it.each([
     [fresh(1), 'no agent', 'it is in no cluster'],
     [member(1), 'no agent', 'root@web1: no agent'],
-    [member(1), clusterAt(['10.0.0.1']), 'its version 0.3.0 is too old'],
   ])('refuses a host that it cannot drain (%#)', (host, status, text) => {
     expect(() => planReboot([{ host, status, boot: 'now', isLocal: false }])).toThrow(text);
   });
@@ -196,7 +194,7 @@ describe('the silences of a reboot', () => {
   });
 
   it('leave only the failed requests of a stopped app silent afterwards', () => {
-    const own = { host: null, until: 1, by: 'root', reason: rebootReason };
+    const own = { host: null, until: 1, by: 'root', reason: '', reboot: 'during' } as const;
     const present = [
       { ...own, ...ofHost },
       { ...own, kind: null, app: 'here' },
@@ -206,9 +204,9 @@ describe('the silences of a reboot', () => {
   });
 
   it('do not replace that of a person', () => {
-    const present = (reason: string): Silence => ({ ...ofHost, until: 1, by: 'root', reason });
-    expect(dueScopes([ofHost], [present('new disk')])).toEqual([]);
-    expect(dueScopes([ofHost], [present(rebootReason)])).toEqual([ofHost]);
+    const present: Silence = { ...ofHost, until: 1, by: 'root', reason: 'hosts reboot' };
+    expect(dueScopes([ofHost], [present])).toEqual([]);
+    expect(dueScopes([ofHost], [{ ...present, reboot: 'during' }])).toEqual([ofHost]);
   });
 });
 

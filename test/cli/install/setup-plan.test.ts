@@ -5,7 +5,7 @@ import { withoutSharedIps } from '../../../src/cli/install/addresses.ts';
 import { missingDependencies } from '../../../src/cli/install/dependencies.ts';
 import { readFacts } from '../../../src/cli/install/facts.ts';
 import { optionWords, recordOptions } from '../../../src/cli/install/given-options.ts';
-import { hostProblems } from '../../../src/cli/install/refusals.ts';
+import { hostProblems, versionProblems } from '../../../src/cli/install/refusals.ts';
 import { deployUrl } from '../../../src/cli/install/remember.ts';
 import {
   chooseFirst,
@@ -51,6 +51,14 @@ describe('a set of hosts', () => {
     [[fresh(1, { format: null })], /neither apt-get nor dnf/],
   ])('is refused with one reason: %#', (hosts, reason) => {
     expect(hostProblems(hosts)).toEqual([expect.stringMatching(reason)]);
+  });
+
+  it('is refused if a member has another minor version than the command', () => {
+    expect(versionProblems([member(1, '0.6.2'), fresh(2)], '0.6.0')).toEqual([]);
+    expect(versionProblems([member(1, '0.5.0'), member(2, '0.7.0')], '0.6.0')).toEqual([
+      expect.stringMatching(/^root@web1: .*Upgrade the hosts/),
+      expect.stringMatching(/^root@web2: .*Upgrade this command/),
+    ]);
   });
 
   it('is one cluster while its key is being changed', () => {

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { isLocalAdvice } from '../../../src/base/older-hosts.ts';
 import { candidates } from '../../../src/cli/host/setup/addresses.ts';
 import { type AgentConfig, readAgentConfig, serviceWords } from '../../../src/cli/host/setup/agent-config.ts';
 import { nextSteps } from '../../../src/cli/host/setup/next-steps.ts';
@@ -154,12 +153,11 @@ describe('the list of next steps', () => {
     );
   });
 
-  it.each([1, 2, 3])('keeps the words by which a setup through ssh omits the advice for %i hosts', (count) => {
-    const lines = nextSteps({ ...alone, hosts: ['web1', 'web2', 'web3'].slice(0, count) }, place, fine).split('\n');
-    expect(lines.filter((line) => !isLocalAdvice(line))).toEqual([
-      'web1 runs apps, and answers on ports 80 and 443.',
-      '',
-    ]);
+  it.each([1, 2, 3])('omits the advice for %i hosts in a setup through ssh', (count) => {
+    const state = { ...alone, hosts: ['web1', 'web2', 'web3'].slice(0, count) };
+    expect(nextSteps(state, place, { ...fine, isRemote: true })).toBe(
+      'web1 runs apps, and answers on ports 80 and 443.\n',
+    );
   });
 
   it('says why a host runs no apps', () => {

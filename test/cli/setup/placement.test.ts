@@ -27,7 +27,7 @@ describe('the place of the agent', () => {
       { host: vpn, advertise: null },
     ],
     ['it advertises nothing without NAT', { path: seenAs(inside) }, plain],
-    ['it advertises nothing if an older host does not tell', { path: seenAs(null) }, plain],
+    ['it advertises nothing if the other host does not see its address', { path: seenAs(null) }, plain],
     ['it takes a given outside address if it joins from inside', { given: outside, path: seenAs(inside) }, behindNat],
   ])('%s', (_, facts, expected) => {
     expect(choosePlacement({ ...fresh, ...facts })).toEqual(expected);

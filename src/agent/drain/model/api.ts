@@ -1,13 +1,25 @@
 import type { Way } from '../../../apps/ingress/leaving.ts';
 import type { MoveRuns } from '../../../apps/model/move-view.ts';
+import { isObject } from '../../../base/json.ts';
 import type { Work } from './work.ts';
 
 export const drainKind = 'drain';
 
+/** Marks the drain of `hosts reboot`. The cluster keeps it, so that a later command finds an unfinished host. */
+export type RebootMark = {
+  /** The id of the boot that ends. Null until only the reboot itself is left. */
+  readonly boot: string | null;
+};
+
+export function isRebootMark(value: unknown): value is RebootMark {
+  return isObject(value) && (value.boot === null || typeof value.boot === 'string');
+}
+
 export interface DrainInput {
   readonly host: string;
-  /** Absent: a drained host keeps its reason. */
+  /** Absent: a drained host keeps its reason and its mark. */
   readonly reason?: string | undefined;
+  readonly reboot?: RebootMark;
   readonly stopRest: boolean;
   readonly keepVolumes: boolean;
   /** Instances with data outside their volumes leave too, and lose it. Otherwise they stay. */

@@ -4,7 +4,7 @@ import { parseBytes } from '../../../apps/project/manifest/values.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { formatDuration } from '../../../base/durations.ts';
 import { counted, formatBytes } from '../../../base/quantities.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { parseHumanDuration } from '../../../config/duration.ts';
 import { contains, parseNetwork } from '../../../lithos/doors/networks.ts';
@@ -102,11 +102,11 @@ function duration(text: string): number {
 }
 
 async function viewOf({ cluster }: Session): Promise<BuilderView> {
-  return offered(await cluster.get(builderPath), 'builder') as BuilderView;
+  return accepted(await cluster.get(builderPath)) as BuilderView;
 }
 
 async function change({ cluster }: Session, changes: Partial<BuilderSettings>): Promise<BuilderView> {
-  return offered(await cluster.post(builderPath, changes, { timeoutMs: 30_000 }), 'builder') as BuilderView;
+  return accepted(await cluster.post(builderPath, changes, { timeoutMs: 30_000 })) as BuilderView;
 }
 
 async function enable(session: Session, { hosts, exclude, reach, memory, disk, time }: EnableOptions): Promise<number> {

@@ -4,7 +4,7 @@ import { cancelBuild, followBuild } from '../../../apps/builder/client.ts';
 import { sourceText, timeTakenText } from '../../../apps/builder/text.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { noun } from '../../program/noun.ts';
@@ -58,7 +58,7 @@ export function buildsCommand(): Command {
 
 async function buildsOf({ cluster }: Session, app: string | null): Promise<BuildsView> {
   const query = app === null ? '' : `?app=${encodeURIComponent(app)}`;
-  return offered(await cluster.get(buildsPath + query), 'builder') as BuildsView;
+  return accepted(await cluster.get(buildsPath + query)) as BuildsView;
 }
 
 function silentLines({ silent }: BuildsView): readonly string[] {

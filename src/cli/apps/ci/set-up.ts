@@ -36,7 +36,6 @@ export async function setUpCi(
 ): Promise<number> {
   requireProduction(app);
   const view = await peopleOf(cluster);
-  if (view.signs === undefined) throw new Error('this needs version 0.4.0 on all hosts; upgrade them first');
   const [target = ''] = cluster.targets();
   if (!isSshTarget(target)) throw new UsageError('a runner deploys through ssh; add --to ssh://deploy@HOST');
   const checkout = checkoutOf(process.cwd());

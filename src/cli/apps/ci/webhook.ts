@@ -8,7 +8,6 @@ import { type PublishedUi, type UiView, uiObstacle } from '../../../apps/model/p
 import { joinAddr } from '../../../base/address.ts';
 import { redactCredentials } from '../../../base/credentials.ts';
 import { accepted } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { webhooksPath } from '../../../http/webhook.ts';
@@ -57,7 +56,7 @@ export async function setUpWebhook({ cluster, print }: Session, app: string, opt
     ...(folder !== '' && { folder }),
     ...(options.renew && { renews: true }),
   };
-  const hook = offered(await cluster.post(hookPath(app), wish, { timeoutMs }), 'builder') as HookView;
+  const hook = accepted(await cluster.post(hookPath(app), wish, { timeoutMs })) as HookView;
   const address = deliveryUrl(published, app);
   print({ ...hook, address }, purposeText(hook), ...warningsAbout(published), ...forgeSteps(hook, address));
   return exits.fine;

@@ -5,7 +5,6 @@ import { type Bridge, bridge, type ForwardMessage, forwardPath, reset } from '..
 import { appView } from '../../../apps/deployment/cluster/requests.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { errorOf } from '../../../client/agent.ts';
-import { lackIn } from '../../../client/capabilities.ts';
 import { type Cluster, liveLink } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { tell } from '../../../terminal/tell.ts';
@@ -91,8 +90,7 @@ function onLoss(remote: WebSocket, reject: (error: Error) => void, onUnreachable
   remote.on('unexpected-response', (_request, reply) => {
     isAnswered = true;
     const { statusCode: status = 0, headers } = reply;
-    const refuse = (value: unknown): void =>
-      reject(new Error(lackIn({ status, headers, value }, 'forward') ?? errorOf({ status, headers, value })));
+    const refuse = (value: unknown): void => reject(new Error(errorOf({ status, headers, value })));
     json(reply).then(refuse, () => refuse(null));
   });
   remote.on('error', (error) => {

@@ -1,7 +1,7 @@
 import { type BuilderView, builderPath } from '../../../apps/builder/api.ts';
 import { productionBranches } from '../../../apps/builder/git/branches.ts';
 import { fetchedOrNull } from '../../../apps/deployment/cluster/requests.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { isSshTarget } from '../../../client/target.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
@@ -22,8 +22,7 @@ export function pushUrl(target: string, isPerson: boolean, path: string): string
 
 export async function addRemote({ cluster, print }: Session, app: string, options: GitRemoteOptions): Promise<number> {
   requireProduction(app);
-  // An older cluster takes no push.
-  const builder = offered(await cluster.get(builderPath), 'builder') as BuilderView;
+  const builder = accepted(await cluster.get(builderPath)) as BuilderView;
   const [target = ''] = cluster.targets();
   if (!isSshTarget(target)) throw new UsageError('git pushes through ssh; add --to ssh://deploy@HOST');
   const { name } = options;

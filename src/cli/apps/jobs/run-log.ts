@@ -22,7 +22,7 @@ export function runLog(cluster: Cluster, app: string, run: LoggedRun, json: bool
   return {
     isEmpty: () => printed.since() === null,
     async printNew() {
-      // A leader of version 0.3.0 does not record the number of a run, so only its time selects the lines.
+      // If the history lacks the number of a run, only its time selects the lines.
       const since = printed.since() ?? (run.run === undefined ? run.start : undefined);
       const limit = printed.since() === null ? lines : maxLines;
       const query = new URLSearchParams({

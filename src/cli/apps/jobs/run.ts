@@ -6,7 +6,6 @@ import { requireOfHosts, spreadAction } from '../../../apps/deployment/cluster/s
 import type { AppsView, AppView, JobAction, JobRunView } from '../../../apps/model/api.ts';
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { endText, isQueued, runName } from '../../../apps/model/job-view.ts';
-import { causeIn } from '../../../base/older-hosts.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
@@ -60,7 +59,7 @@ export async function runDetached(
   { argv, release, complain }: DetachedProgram,
 ): Promise<number> {
   const run = await started(session, all, app, { action: 'run-detached', argv, ...(release && { release }) });
-  if (causeIn(run)?.code !== 'not-started') return printStart(session, app, run);
+  if (run.cause?.code !== 'not-started') return printStart(session, app, run);
   complain(`${app}/${runName(run)} ${run.text}`);
   return (await import('../../cluster/containers/exec.ts')).notStarted;
 }

@@ -67,8 +67,6 @@ export function wholeJobIn(selection: Selection): JobView {
 /** Newest first. A job that a deployment has removed may still have a run. */
 export function runsIn(selection: Selection): readonly JobRunView[] {
   const { app, job, run } = selection;
-  if (app.jobRuns === undefined)
-    throw new Error('the host that was asked keeps no history of jobs; upgrade all hosts to 0.4.0 first');
   const runs = app.jobRuns.filter((each) => each.job === (job ?? each.job));
   if (runs.length === 0 && job !== undefined && job !== detachedJob) jobIn(selection);
   return runs.filter((each) => run === undefined || each.run === run);

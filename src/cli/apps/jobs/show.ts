@@ -3,7 +3,6 @@
 import { allApps, appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
 import { isFailure } from '../../../apps/model/job-state.ts';
 import { attachedRuns, endText, hasFailed, runName } from '../../../apps/model/job-view.ts';
-import { causeIn } from '../../../base/older-hosts.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { exits } from '../../../client/exits.ts';
 import { tell } from '../../../terminal/tell.ts';
@@ -80,6 +79,6 @@ export async function logs({ cluster }: Session, selection: Selection, options: 
   if (log.isEmpty() && run.end !== null)
     tell(`${run.host ?? 'Its host'} has no log of it, or has deleted it to make room.`);
   const state = run.end === null ? `${app}/${runName(run)} ${run.text}.` : endText(app, run);
-  tell(`${state} It ${causeIn(run)?.code === 'start-unknown' ? 'was to start' : 'started'} at ${timeText(run.start)}.`);
+  tell(`${state} It ${run.cause?.code === 'start-unknown' ? 'was to start' : 'started'} at ${timeText(run.start)}.`);
   return exits.fine;
 }

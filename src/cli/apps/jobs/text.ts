@@ -6,7 +6,6 @@ import { detachedJob, isFailure } from '../../../apps/model/job-state.ts';
 import { attachedRuns, runName } from '../../../apps/model/job-view.ts';
 import { stoppedText } from '../../../apps/model/standby-view.ts';
 import { formatDuration } from '../../../base/durations.ts';
-import { isHindered } from '../../../base/older-hosts.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { aligned } from '../../../terminal/table.ts';
 
@@ -32,7 +31,7 @@ function activeText(run: JobRunView, now: number): string {
   // The start is the only time that is known, and a run may have been out of reach for less than that.
   const started = momentText(start, now);
   const state =
-    outcome === 'running' && !isHindered(run)
+    outcome === 'running' && !run.isHindered
       ? `${text} since ${started} on ${host}`
       : `${text} on ${host}, started at ${started}`;
   return `${state}${attempt === undefined ? '' : `, attempt ${attempt}`}`;

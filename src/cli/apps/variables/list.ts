@@ -1,7 +1,7 @@
 import { keptRelease, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
 import { ownRights, patiently } from '../../../apps/deployment/cluster/requests.ts';
 import type { VariablesView } from '../../../apps/model/api.ts';
-import { offered, requireCapability } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
@@ -31,8 +31,7 @@ export async function listVariables(
     ),
     keptRelease(cluster, app.name, number),
   ]);
-  const view = offered(reply, 'release-contents') as VariablesView;
-  if (view.release !== number) requireCapability(reply, 'release-variables', false);
+  const view = accepted(reply) as VariablesView;
 
   const only = part?.replace(/\.\d+$/, '');
   if (only !== undefined && !view.programs.includes(only))

@@ -18,7 +18,6 @@ import { hostIdentity } from '../../../apps/setup/keys.ts';
 import { isLoopback } from '../../../base/address.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { agentUrl, isSshTarget, localAgent } from '../../../client/target.ts';
@@ -102,7 +101,7 @@ export async function change(
     throw new Error(
       `nobody has the name ${name}. To add the person:  stellwerk users add ${name} ${keyFile ?? addKey ?? 'KEY'}`,
     );
-  const logins = changesLogins(options) ? (offered(await cluster.get(providerPath), 'login') as ProviderView) : null;
+  const logins = changesLogins(options) ? (accepted(await cluster.get(providerPath)) as ProviderView) : null;
   const rights = wishedRights(former, options, Date.now());
   const keys = remove ? [] : wishedKeys(former ?? {}, keyFile, options);
   const dropped = (former?.keys ?? []).filter((key) => !keys.includes(key));

@@ -4,7 +4,7 @@ import { type ProviderChange, type ProviderView, providerPath } from '../../../a
 import { sealCredentials } from '../../../apps/model/credentials.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { warn } from '../../../terminal/tell.ts';
@@ -65,14 +65,14 @@ async function sealedSecret({ publicKey }: ProviderView): Promise<string> {
 
 async function run({ cluster, print }: Session, issuer: string | undefined, options: ProviderOptions): Promise<number> {
   const { clientId = '', groupsClaim = 'groups', off } = options;
-  const before = offered(await cluster.get(providerPath), 'login') as ProviderView;
+  const before = accepted(await cluster.get(providerPath)) as ProviderView;
   const change: ProviderChange | { readonly off: true } | null =
     issuer === undefined
       ? off
         ? { off }
         : null
       : { issuer, clientId, groupsClaim, sealed: await sealedSecret(before) };
-  const after = change === null ? before : offered(await cluster.post(providerPath, change, { timeoutMs }), 'login');
+  const after = change === null ? before : accepted(await cluster.post(providerPath, change, { timeoutMs }));
   const { provider, redirectUri, untold = [] } = after as ProviderView & { readonly untold?: readonly string[] };
   print(
     { provider, redirectUri, untold },

@@ -10,7 +10,7 @@ import {
 import { withNotes } from '../../../base/command-notes.ts';
 import { counted } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { exitStatus } from '../../apps/commands.ts';
@@ -46,7 +46,7 @@ export function sessionVerbs(preference: Preference): readonly Command[] {
 
 async function list({ cluster, print }: Session, name: string | undefined): Promise<number> {
   const query = name === undefined ? 'all' : new URLSearchParams({ name });
-  const view = offered(await cluster.get(`${sessionsPath}?${query}`), 'sessions') as SessionsView;
+  const view = accepted(await cluster.get(`${sessionsPath}?${query}`)) as SessionsView;
   const rows = view.sessions.map((each) => [
     each.name,
     each.id,
@@ -65,7 +65,7 @@ async function list({ cluster, print }: Session, name: string | undefined): Prom
 }
 
 async function end({ cluster, print }: Session, name: string | undefined, id: string | undefined): Promise<number> {
-  const view = offered(await cluster.post(endSessionsPath, { name, id }), 'sessions') as EndedView;
+  const view = accepted(await cluster.post(endSessionsPath, { name, id })) as EndedView;
   const doubts = endingDoubts(view);
   print(
     view,

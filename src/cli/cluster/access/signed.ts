@@ -3,7 +3,7 @@
 import { peoplePath, type SignedQuestion, type SignedView } from '../../../agent/access/people-api.ts';
 import { sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 
@@ -11,7 +11,7 @@ const longestMs = 120_000;
 
 export async function signedBy(cluster: Cluster, name: string, question: SignedQuestion): Promise<SignedView> {
   const path = `${peoplePath}/${encodeURIComponent(name)}/signed`;
-  return offered(await cluster.post(path, question, { timeoutMs: longestMs }), 'distrust') as SignedView;
+  return accepted(await cluster.post(path, question, { timeoutMs: longestMs })) as SignedView;
 }
 
 function releaseLines({ releases }: SignedView): readonly string[] {

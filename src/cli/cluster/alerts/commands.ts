@@ -1,10 +1,9 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { type AlertsAnswer, storedNameOf } from '../../../agent/alerts/api.ts';
-import { isCovered, type Silence } from '../../../agent/alerts/silence.ts';
+import { isCovered, type RebootPhase, rebootPhases, type Silence } from '../../../agent/alerts/silence.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { accepted } from '../../../client/agent.ts';
-import { offered, requireCapability } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, unconfirmedExit } from '../../../client/exits.ts';
 import { plain } from '../../../terminal/plain.ts';
@@ -18,6 +17,7 @@ interface SilenceOptions extends RemoteOptions {
   readonly app?: string;
   readonly for: number;
   readonly reason?: string;
+  readonly reboot?: RebootPhase;
   readonly undo: boolean;
 }
 
@@ -56,6 +56,7 @@ function silenceCommand(): Command {
     .option('--app <app>', 'only the alerts of this app')
     .option('--for <duration>', 'how long, at most 30 days (default: "1 hour")', duration, 3_600_000)
     .option('--reason <text>', 'why; shown to others')
+    .addOption(new Option('--reboot <phase>', 'mark it as one of "hosts reboot"').choices(rebootPhases).hideHelp())
     .option('--undo', 'end the silence now', false)
     .action((kind: string | undefined, options: SilenceOptions) => {
       if ((kind ?? options.host ?? options.app) === undefined)
@@ -80,8 +81,7 @@ async function list({ cluster }: Session, { json }: RemoteOptions): Promise<numb
 }
 
 async function askAlerts(cluster: Cluster): Promise<AlertsAnswer> {
-  const reply = await cluster.get('/v1/alerts');
-  return offered(reply, 'alerts') as AlertsAnswer;
+  return accepted(await cluster.get('/v1/alerts')) as AlertsAnswer;
 }
 
 async function silence(
@@ -89,11 +89,9 @@ async function silence(
   kind: string | undefined,
   options: SilenceOptions,
 ): Promise<number> {
-  const { host, app, reason, undo } = options;
-  const listed = await cluster.get('/v1/alerts');
-  const { alerts, silencesApps } = offered(listed, 'alerts') as AlertsAnswer;
-  if (app !== undefined) requireCapability(listed, 'app-silences', silencesApps === true);
-  const reply = await cluster.post('/v1/silence', { kind, host, app, reason, undo, for: `${options.for}ms` });
+  const { host, app, reason, reboot, undo } = options;
+  const { alerts } = await askAlerts(cluster);
+  const reply = await cluster.post('/v1/silence', { kind, host, app, reason, reboot, undo, for: `${options.for}ms` });
   const { silence: made, untold } = accepted(reply) as {
     readonly silence: Silence | null;
     readonly untold: readonly string[];

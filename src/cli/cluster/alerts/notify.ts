@@ -7,7 +7,6 @@ import { withNotes } from '../../../base/command-notes.ts';
 import { type Severity, severities } from '../../../base/severity.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { accepted } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError, unconfirmedExit } from '../../../client/exits.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
@@ -96,7 +95,6 @@ export function receiversCommand(): Command {
     .argument('<name>', 'as "stellwerk receivers list" prints it')
     .action((name: string, options: RemoteOptions) =>
       onCluster(nameOf(remove), options, async ({ cluster, print }) => {
-        await askReceivers(cluster);
         print(await change(cluster, '', { name, remove: true }), `The receiver ${name} is removed.`);
         return exits.fine;
       }),
@@ -121,8 +119,7 @@ export function receiversCommand(): Command {
 }
 
 async function askReceivers(cluster: Cluster): Promise<NotifyAnswer> {
-  const reply = await cluster.get(notifyPath);
-  return offered(reply, 'notify') as NotifyAnswer;
+  return accepted(await cluster.get(notifyPath)) as NotifyAnswer;
 }
 
 async function change<T extends object>(cluster: Cluster, path: string, body: object): Promise<T> {
@@ -212,7 +209,6 @@ function contentText({ kind, minSeverity, deployments, output }: StoredReceiver)
 }
 
 async function testReceivers({ cluster, print }: Session, name: string | undefined): Promise<number> {
-  await askReceivers(cluster);
   const { results } = await change<{ readonly results: readonly TestResult[] }>(cluster, '/test', { name });
   print(
     { results },
@@ -223,8 +219,10 @@ async function testReceivers({ cluster, print }: Session, name: string | undefin
 
 /** Undefined: only prints it. */
 async function setLink({ cluster, print }: Session, url: string | null | undefined): Promise<number> {
-  const before = await askReceivers(cluster);
-  const { link } = url === undefined ? before : await change<Pick<NotifyAnswer, 'link'>>(cluster, '/link', { url });
+  const { link } =
+    url === undefined
+      ? await askReceivers(cluster)
+      : await change<Pick<NotifyAnswer, 'link'>>(cluster, '/link', { url });
   print({ link }, linkText(link));
   return exits.fine;
 }

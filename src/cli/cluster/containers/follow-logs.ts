@@ -4,7 +4,6 @@ import type { WebSocket } from 'ws';
 import type { LogAnswer, LogLine } from '../../../apps/model/logs.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { withStatus } from '../../../client/agent.ts';
-import { lackIn } from '../../../client/capabilities.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 import { policyViolation } from '../../../http/route.ts';
@@ -38,7 +37,7 @@ export async function followLogs({ cluster, queryOf, print, warn }: FollowOption
     if (link === null) continue;
     let isOpen = false;
     const reason = await receive(await link.socket(`/v1/logs?${queryOf(since)}`), (answer) => {
-      // Lines from containers started by version 0.1.0 may lack a timestamp, so duplicates cannot be detected.
+      // Duplicates of lines without a timestamp cannot be detected.
       const isRepeated = wasOpen && !isOpen;
       isOpen = true;
       const lines = answer.lines.filter((line) => (line.time === null ? !isRepeated : printed.isNew(line)));
@@ -86,9 +85,7 @@ function receive(socket: WebSocket, take: (answer: LogAnswer) => void): Promise<
   });
 }
 
-function refusalOf(text: string, { statusCode: status = 0, headers }: IncomingMessage): string {
-  const lack = lackIn({ status, headers, value: null }, 'logs');
-  if (lack !== null) return lack;
+function refusalOf(text: string, { statusCode: status = 0 }: IncomingMessage): string {
   try {
     return withStatus((JSON.parse(text) as { readonly error: string }).error, status);
   } catch {

@@ -143,20 +143,7 @@ async function lastLines(cluster: Cluster, name: string, options: LogsOptions): 
     'ignore-case': ignoreCase,
   }))
     if (value !== undefined && value !== false) query.set(key, `${value}`);
-  const answer = accepted(await cluster.get(`${path}?${query}`, searchTimeoutMs)) as LogAnswer;
-  if (answer.more !== undefined || !isSelective) return answer;
-
-  // Version 0.2.0 ignores the search.
-  const all = accepted(await cluster.get(`${path}?${queryOf({ ...options, lines: maxLines }, null)}`)) as LogAnswer;
-  const text = `it runs an older version, so only the last ${all.lines.length} lines were searched; choose another host with --to`;
-  const found = matching(all, options).lines.filter(
-    ({ time }) => until === undefined || (time !== null && time <= until),
-  );
-  return {
-    lines: found.slice(Math.max(0, found.length - options.lines)),
-    notes: [...all.notes, { host: cluster.targets()[0] ?? '', text }],
-    more: found.length > options.lines,
-  };
+  return accepted(await cluster.get(`${path}?${query}`, searchTimeoutMs)) as LogAnswer;
 }
 
 function matching(answer: LogAnswer, options: LogsOptions): LogAnswer {

@@ -9,7 +9,6 @@ import {
   standbyText,
 } from '../../../apps/model/standby-view.ts';
 import { accepted } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
@@ -62,7 +61,7 @@ export async function accept({ cluster, print }: Session, site: string, options:
       mbit: mbit === 'none' ? null : mbit,
     },
   };
-  const answer = offered(await cluster.post(standbyPath, body), 'standby') as PartnerAnswer;
+  const answer = accepted(await cluster.post(standbyPath, body)) as PartnerAnswer;
   const headline = `This site accepts ${site}: ${limitsText(answer)}.`;
   if (answer.key !== undefined) {
     const steps = [

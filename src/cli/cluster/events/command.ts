@@ -2,7 +2,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { type EventsAnswer, eventKinds, eventsPath, maxEvents, usualEvents } from '../../../agent/events/api.ts';
 import { appNames } from '../../../apps/deployment/cluster/requests.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { plain, plainText } from '../../../terminal/plain.ts';
@@ -78,7 +78,7 @@ async function list(
   const app = own ?? (options.stage === undefined ? given : await appOr(given));
   checkPeriod(options);
   const reply = await cluster.get(eventsPath({ app, host, since, until, kinds: kind, limit }));
-  const answer = offered(reply, 'events') as EventsAnswer;
+  const answer = accepted(reply) as EventsAnswer;
   if (options.json) {
     process.stdout.write(`${JSON.stringify(answer)}\n`);
     return exits.fine;

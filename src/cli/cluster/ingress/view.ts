@@ -11,19 +11,18 @@ import {
 import { noKeeperText } from '../../../apps/ingress/leaving.ts';
 import { formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import type { AgentClient } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { type AgentClient, accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { changeMs } from '../../apps/orders.ts';
 import type { Session } from '../../remote/session.ts';
 
 export async function ingressView(cluster: Pick<AgentClient, 'get'>): Promise<IngressView> {
-  return offered(await cluster.get(ingressPath), 'ingress') as IngressView;
+  return accepted(await cluster.get(ingressPath)) as IngressView;
 }
 
 export async function changeIngress({ cluster }: Session, name: string, body: object): Promise<unknown> {
-  return offered(await cluster.post(`${ingressPath}/${name}`, body, { timeoutMs: changeMs }), 'ingress');
+  return accepted(await cluster.post(`${ingressPath}/${name}`, body, { timeoutMs: changeMs }));
 }
 
 export function troubleLines(view: IngressView): readonly string[] {

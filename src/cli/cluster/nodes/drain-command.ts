@@ -12,6 +12,8 @@ export function drainCommand(): Command {
       .description('Give a host no more work, and wait until its containers run elsewhere')
       .argument('<host>', 'host name')
       .option('--reason <text>', 'why; shown to others')
+      .addOption(new Option('--for-reboot', 'mark the drain as that of "hosts reboot"').hideHelp())
+      .addOption(new Option('--leaving-boot <id>', 'with --for-reboot: only the end of this boot is left').hideHelp())
       .option(
         '--stop-rest',
         'stop the instances of apps that cannot leave, or have not by the deadline, until "stellwerk hosts undrain"',

@@ -24,6 +24,8 @@ import type { Session } from '../../remote/session.ts';
 
 export interface DrainOptions extends WaitOptions {
   readonly reason?: string;
+  readonly forReboot?: true;
+  readonly leavingBoot?: string;
   readonly stopRest: boolean;
   readonly keepVolumes: boolean;
   readonly keepFiles: boolean;
@@ -39,9 +41,10 @@ export async function drain(session: Session, node: string, options: DrainOption
   const { reason, stopRest, keepVolumes, deadline: deadlineMs } = options;
   const host = (await overviewOf(session.cluster)).nodes.find(({ id }) => id === node)?.hostname ?? node;
   const discardFiles = await confirmDiscards(session, host, options);
-  const input = { host, reason, stopRest, keepVolumes, ...(discardFiles && { discardFiles }), deadlineMs };
+  const why = { reason, ...(options.forReboot && { reboot: { boot: options.leavingBoot ?? null } }) };
+  const input = { host, ...why, stopRest, keepVolumes, ...(discardFiles && { discardFiles }), deadlineMs };
   // The operation waits for a majority with room on its disks, but the mark takes effect without that.
-  const onUnconfirmed = () => setDrained(session.cluster, { node, reason }, () => {});
+  const onUnconfirmed = () => setDrained(session.cluster, { node, ...why }, () => {});
   return runOperation(session, drainOperation, input, { replaces: true, onUnconfirmed });
 }
 

@@ -142,7 +142,7 @@ function doneText(node: string, answer: Answer, listsVolumes: boolean): readonly
   const later =
     untold.length === 0
       ? []
-      : [`Not told yet: ${untold.join(', ')}. They learn it when they can be reached and run 0.2.0 or newer.`];
+      : [`Not told yet: ${untold.join(', ')}. They learn it when they can be reached.`];
   if (returned !== undefined) {
     return [
       `${returned.hostname} belongs to the cluster again and joins within seconds if its agent is running and has the present keys.`,

@@ -41,7 +41,7 @@ function listCommand(): Command {
 
 async function list({ cluster, print }: Session): Promise<number> {
   const [overview, drains] = await Promise.all([cluster.get('/v1/overview?brief'), cluster.get('/v1/drained')]);
-  const hosts = hostsOf(accepted(overview) as Overview, drains.status === 200 ? (drains.value as Drained) : {});
+  const hosts = hostsOf(accepted(overview) as Overview, accepted(drains) as Drained);
   print({ hosts }, ...hostLines(hosts));
   return exits.fine;
 }

@@ -89,7 +89,7 @@ async function pull(
 
 async function inputOf(client: AgentClient, askLeader: (addr: string) => Promise<ClientReply>): Promise<JsonObject> {
   let reply = await client.get(inputPath, timeoutMs);
-  // Every version has this route. It answers 404 on a host that does not lead.
+  // The route answers 404 on a host that does not lead.
   if (reply.status === 404) {
     const status = await client.get('/v1/status');
     const { leader } = isObject(status.value) ? status.value : {};

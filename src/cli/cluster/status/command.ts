@@ -64,26 +64,23 @@ async function statusOf(
   const measured = measuredApps(cluster, app, 60, !json);
   // The failure of the overview explains more.
   measured.catch(() => {});
-  const [reply, datacenters, drains, written] = await Promise.all([
+  const [reply, datacenters, drains, marks, written] = await Promise.all([
     cluster.get('/v1/overview?brief'),
     app === null ? datacentersOf(cluster) : null,
     json || app === null ? cluster.get('/v1/drained') : null,
+    json ? cluster.get('/v1/drained?reboots') : null,
     app === null ? undefined : writtenOf(cluster, app, '?discarded'),
   ]);
   const overview = accepted(reply) as Overview;
-  // Version 0.1.0 does not list problems.
-  if (!Array.isArray(overview.problems))
-    throw new Error(
-      `the agent at ${cluster.targets()[0]} has version ${overview.version}, which lists no problems; ask another host with --to`,
-    );
   const { view, apps } = await measured;
   const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
-  const drained = drains?.status === 200 ? (drains.value as Drained) : undefined;
+  const drained = drains === null ? undefined : (accepted(drains) as Drained);
+  const reboots = marks && accepted(marks);
   const troubledSites = datacenters?.sites.filter(needsAttention).map(({ name }) => name) ?? [];
   const sorted = sortedFor(app ?? '', overview.problems, view.names ?? []);
   return {
     text: json
-      ? `${JSON.stringify({ ...summaryOf(overview), drained, apps, idleVolumes, written, ...(datacenters === null ? {} : { datacenters }) })}\n`
+      ? `${JSON.stringify({ ...summaryOf(overview), drained, reboots, apps, idleVolumes, written, ...(datacenters === null ? {} : { datacenters }) })}\n`
       : (app === null
           ? wholeText({ ...overview, clusterName: titleOf(overview, knownAs) }, apps, troubledSites, drained)
           : appText(sorted, overview.now, apps, app, written ? writtenNotes(app, written) : [])) +
@@ -94,7 +91,7 @@ async function statusOf(
   };
 }
 
-/** Null if the cluster is not linked, or the agent is too old. */
+/** Null if the cluster is not linked. */
 async function datacentersOf(cluster: Cluster): Promise<DatacentersView | null> {
   const { status, value } = await cluster.get(datacentersPath);
   const view = value as DatacentersView | null;

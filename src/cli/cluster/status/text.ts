@@ -44,8 +44,7 @@ function summary(overview: Overview, drained: Drained): readonly string[] {
   const uncounted = withoutAgent.join(', ');
   const versions = [...new Set(nodes.flatMap((node) => node.version ?? []))].sort();
   const leader = nodes.find(({ id }) => id === leaderId);
-  // Agents of version 0.2.0 also list the containers of dead nodes.
-  const containers = nodes.flatMap((node) => (node.liveness === 'dead' ? [] : node.containers));
+  const containers = nodes.flatMap((node) => node.containers);
   const apps = new Set(containers.flatMap(({ sandbox }) => appOfSandbox(sandbox) ?? [])).size;
   const running = [
     ...groupBy(containers, ({ sandbox, process }) => {
@@ -71,8 +70,7 @@ function summary(overview: Overview, drained: Drained): readonly string[] {
 const indent = ' '.repeat(10);
 
 export function problemLines(problem: Problem, now: number): readonly string[] {
-  // Agents of version 0.2.0 list no symptoms.
-  const { severity, message, host, since, output, advice, silencedUntil, nextStartAt, symptoms = [] } = problem;
+  const { severity, message, host, since, output, advice, silencedUntil, nextStartAt, symptoms } = problem;
   const next = nextStartAt === undefined ? '' : `; next start in ${roughDuration(nextStartAt - now)}`;
   const [first = '', ...more] = message.split('\n');
   return [

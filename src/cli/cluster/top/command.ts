@@ -3,7 +3,7 @@ import { withNotes } from '../../../base/command-notes.ts';
 import type { Range } from '../../../cantal/top/answer.ts';
 import { type Resource, resources } from '../../../cantal/top/record.ts';
 import type { TopAnswer } from '../../../cantal/top/routes.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { attempt, exits } from '../../../client/exits.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
@@ -64,7 +64,7 @@ async function run(cluster: Cluster, { at: range, by, lines, json }: TopOptions)
   const query = new URLSearchParams({ by, limit: `${lines}` });
   if (range !== undefined) for (const [name, time] of Object.entries(range)) query.set(name, `${time}`);
   const reply = await cluster.get(`/v1/top?${query}`);
-  const answer = offered(reply, 'top') as TopAnswer;
+  const answer = accepted(reply) as TopAnswer;
   if (json) process.stdout.write(`${JSON.stringify(answer)}\n`);
   else {
     const { topText } = await import('./text.ts');

@@ -27,7 +27,7 @@ export async function containers(
   const isExplained = ({ feature, available }: Finding): boolean =>
     firewall !== undefined && feature === 'connection' && !available;
   const unexplained = ofTree.filter((each) => !isExplained(each));
-  // A tree of version 0.2.0 does not know this request.
+  // The findings are also of use if the tree has ended meanwhile.
   await tree.putFaults([...faultsOf(ofVagga, false), ...faultsOf(unexplained, true)]).catch(() => {});
   return [...ofVagga, ...ofTree.map((each) => (isExplained(each) ? { ...each, fix: firewall?.fix ?? '' } : each))];
 }

@@ -6,7 +6,6 @@ import { volumesRootOf } from '../../../apps/storage/pool/installed.ts';
 import { poolObstacle } from '../../../apps/storage/pool/pool.ts';
 import { adviceText, command } from '../../../base/advice.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { isConvertible } from '../../../base/older-hosts.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import type { Finding } from './finding.ts';
 
@@ -46,7 +45,7 @@ function missing(what: string, problem: string): Finding {
 export function findingOf({ pool, volumes }: KeeperList): Finding {
   if (pool.problem !== undefined) return missing('', pool.problem);
   if (pool.obstacle !== null) return missing(noSnapshots, pool.obstacle);
-  const [name, ordinary] = Object.entries(volumes).find(([, { live }]) => live && isConvertible(live)) ?? [];
+  const [name, ordinary] = Object.entries(volumes).find(([, { live }]) => live?.isConvertible) ?? [];
   if (ordinary?.live?.obstacle) return missing(`${name} has no snapshots or copies: `, ordinary.live.obstacle);
   const place = { file: 'btrfs in a file', device: 'btrfs on a device', btrfs: "the host's btrfs", none: '' }[
     pool.kind

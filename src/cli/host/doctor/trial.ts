@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { advice, adviceText, command } from '../../../base/advice.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { lacksMemoryController } from '../../../base/older-hosts.ts';
 import { shortRequest } from '../../../http/short-request.ts';
 import type { MasterConfig } from '../../../lithos/config/master-config.ts';
 import { doorAddress, doorPorts } from '../../../lithos/doors/api.ts';
@@ -59,7 +58,7 @@ async function steps(master: MasterConfig, tree: TreeClient, stop: AbortSignal):
   writeTrial(master, word, door);
   await tree.reload(trialSandbox);
   const { lastEnd, lastOutput = [] } = await waitFor('it does not start', () => settled(master, tree), stop);
-  if (lacksMemoryController(lastEnd?.failure?.message)) return [noMemoryLimit(master, true)];
+  if (lastEnd?.failure?.code === 'no-memory-controller') return [noMemoryLimit(master, true)];
   if (lastEnd !== null) {
     const end = lastEnd.signal === null ? `exit code ${lastEnd.exitCode}` : `signal ${lastEnd.signal}`;
     throw new Error(lastEnd.failure?.message ?? [end, ...lastOutput.slice(-3)].join('; '));

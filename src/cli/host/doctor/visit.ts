@@ -20,7 +20,7 @@ export interface Destination {
 const visitorPath = '/.well-known/stellwerk/visitor';
 const timeoutMs = 2_000;
 
-/** Prefers https. Null: no router of this cluster answers, or only one of version 0.4.0. */
+/** Prefers https. Null: no router of this cluster answers. */
 export async function visit(destination: Destination): Promise<Visit | null> {
   const { name, addresses, ports = { http: 80, https: 443 } } = destination;
   const request = {

@@ -38,8 +38,8 @@ const defaults: Choices = {
   ...usualGrants,
 };
 
-/** What the missing choices of earlier versions mean. An upgrade must not widen a sandbox. */
-const ofOldVersion: Grants & Pick<Choices, 'tunnel' | 'proxyProtocol'> = {
+/** A host or cluster that has never made these choices lacks the features, and setup must not add them unasked. */
+const unchosen: Grants & Pick<Choices, 'tunnel' | 'proxyProtocol'> = {
   imageMode: false,
   publishPorts: [],
   tunnel: false,
@@ -63,9 +63,9 @@ export function mergeChoices(
 ): Choices {
   const before = {
     ...defaults,
-    ...(cluster && { ...ofOldVersion, ...cluster }),
+    ...(cluster && { ...unchosen, ...cluster }),
     router: true,
-    ...(earlier && { ...ofOldVersion, ...earlier }),
+    ...(earlier && { ...unchosen, ...earlier }),
   };
   // Roots belong to one authority.
   const acmeRoots = (given.acme ?? before.acme) === before.acme ? before.acmeRoots : '';

@@ -4,9 +4,7 @@ import type { Welcome } from '../../../agent/invitations/welcome.ts';
 import { peerLink } from '../../../agent/peers/link.ts';
 import { hostOf } from '../../../base/address.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { can, levelOfVersion } from '../../../base/host-capabilities.ts';
 import { isObject } from '../../../base/json.ts';
-import { PeerError } from '../../../http/peers/peer-http.ts';
 import type { PeerTlsMode } from '../../../http/peers/peer-tls-mode.ts';
 import type { JoinPath } from './placement.ts';
 import { type Reached, reach } from './reach.ts';
@@ -14,8 +12,6 @@ import { type Reached, reach } from './reach.ts';
 export interface Joined {
   readonly path: JoinPath;
   readonly welcome: Welcome;
-  /** Of the joined host. Undefined: a proxy hides it. */
-  readonly version: string | undefined;
   /** "ip:port" at which the joined host accepts requests of agents from here. */
   readonly addr: string;
   /** The joined host is behind a NAT, and was reached from inside it. */
@@ -23,22 +19,16 @@ export interface Joined {
 }
 
 /** Throws if the joined host tells its cluster an address that does not lead to it. */
-export async function joinedBy(
-  { addr, ownIp }: Reached,
-  welcome: Welcome,
-  version: string | undefined,
-): Promise<Joined> {
+export async function joinedBy({ addr, ownIp }: Reached, welcome: Welcome): Promise<Joined> {
   const { hosts, join, addresses, seenAs, isBehindNat } = welcome;
   const [name = addr] = hosts;
   const [advertised = addr] = join;
-  if (addresses === null) return { path: { name, ownIp, seenAs }, welcome, version, addr, isInside: false };
-  if (addresses.includes(addr)) {
+  if (addresses?.includes(addr)) {
     const isInside = isBehindNat && addr !== advertised;
     // From inside, the outside address works only if the NAT has a hairpin.
     return {
       path: { name, ownIp, seenAs },
       welcome: isInside ? { ...welcome, join: [addr, ...join] } : welcome,
-      version,
       addr,
       isInside,
     };
@@ -46,7 +36,7 @@ export async function joinedBy(
   // The request went through a proxy or a NAT that the other host does not know of.
   const direct = await reach(advertised).catch(() => null);
   if (direct !== null)
-    return { path: { name, ownIp: direct.ownIp, seenAs: null }, welcome, version, addr: advertised, isInside: false };
+    return { path: { name, ownIp: direct.ownIp, seenAs: null }, welcome, addr: advertised, isInside: false };
   throw new Error(
     `${name} answers at ${hostOf(addr)}, but its address in the cluster is ${hostOf(advertised)}, which does not reach it from here. Run on ${name}: stellwerk setup --address ${hostOf(addr)}\nThen run this command again, with the same invitation`,
   );
@@ -57,20 +47,17 @@ const timeoutMs = 10_000;
 
 /** Asks the joined host to connect to this one. Returns why it cannot, or null. */
 export async function callBackProblem(
-  { addr, version }: Joined,
+  { addr }: Joined,
   id: string,
   mode: PeerTlsMode,
   keys: readonly Uint8Array[],
 ): Promise<string | null> {
-  if (!can(levelOfVersion(version), 'call-back')) return null;
   const link = peerLink({ mode, keys, cluster: { members: () => [] }, storageDir: null, log: () => {} });
   try {
     for (let tried = 1; ; tried++) {
       const problem = await link.http.postJson(addr, callBackPath, { id }, timeoutMs, 16 * 1024).then(
         (answer) => (isObject(answer) && typeof answer.error === 'string' ? answer.error : null),
-        // Only the answer can tell that a host with a hidden version lacks the path.
-        (error: unknown) =>
-          version === undefined && error instanceof PeerError && error.status === 404 ? null : errorText(error),
+        errorText,
       );
       if (problem === null || tried === tries) return problem;
       // Gossip may not have told that host the new address yet.

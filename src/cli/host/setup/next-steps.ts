@@ -27,8 +27,13 @@ export function portsText(port: number): string {
 
 const twoHosts = 'With two hosts, losing either one leaves the cluster without a leader, so use at least three.';
 
+/** `setup HOST…` sets it to 1 for the setup on each host. */
+export const remoteVariable = 'STELLWERK_SETUP_REMOTE';
+
 export interface Outcome {
   readonly hasJoined: boolean;
+  /** The setup runs through ssh. That command describes the cluster and the next steps itself, after the last host. */
+  readonly isRemote?: boolean;
   readonly hasTunnel?: true | undefined;
   readonly router: Pick<RouterSettings, 'http' | 'https'> | undefined;
   /** What `stellwerk doctor` would report. */
@@ -41,10 +46,10 @@ export function nextSteps({ self, hosts, leader }: ClusterState, place: Place, o
     ? `${self} has joined: ${hosts.length} hosts.`
     : `The cluster has ${hosts.length} hosts: ${hosts.join(', ')}. The leader is ${leader}.`;
   return [
-    ...(hosts.length > 1 ? [cluster] : []),
+    ...(hosts.length > 1 && (outcome.hasJoined || !outcome.isRemote) ? [cluster] : []),
     `${self} ${abilities(outcome)}.`,
-    ...(hosts.length === 1 ? firstSteps(place) : []),
-    ...(hosts.length === 2 ? [twoHosts] : []),
+    ...(hosts.length === 1 && !outcome.isRemote ? firstSteps(place) : []),
+    ...(hosts.length === 2 && !outcome.isRemote ? [twoHosts] : []),
     ...(outcome.hasJoined && hosts.length === 2 ? [portsLine(place, outcome)] : []),
     ...outcome.problems.map(({ detail, fix }) => `warning: ${detail}\n  fix: ${fix}`),
     '',

@@ -6,7 +6,6 @@ import type { Invitation } from '../../../agent/invitations/text.ts';
 import { readWelcome, type Welcome } from '../../../agent/invitations/welcome.ts';
 import { isLoopback, joinAddr } from '../../../base/address.ts';
 import { agentClient, errorOf } from '../../../client/agent.ts';
-import { lackIn, versionIn } from '../../../client/capabilities.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 
 /** A host of the cluster, as this host reaches it. */
@@ -79,21 +78,19 @@ function problemOf({ code, message }: NodeJS.ErrnoException, port: number): stri
 }
 
 export type Reply =
-  | { readonly kind: 'welcome'; readonly welcome: Welcome; readonly version: string | undefined }
+  | { readonly kind: 'welcome'; readonly welcome: Welcome }
   | { readonly kind: 'refused'; readonly status: number; readonly error: string };
 
 /** Proves possession of the invitation to the host and returns its response. */
 export async function requestWelcome(addr: string, invitation: Invitation, joining: Joining): Promise<Reply> {
   const asking = askToJoin(invitation, joining);
   const reply = await agentClient(`http://${addr}`, null).post(joinPath, asking.request, { timeoutMs: joinMs });
-  const lack = lackIn(reply, 'invitations');
-  if (lack !== null) return { kind: 'refused', status: 404, error: `${addr}: ${lack}` };
   if (reply.status !== 200) {
     const { error } = (reply.value ?? {}) as { readonly error?: unknown };
     return { kind: 'refused', status: reply.status, error: typeof error === 'string' ? error : errorOf(reply) };
   }
   const welcome = readWelcome(asking.open(reply.value));
-  if (welcome !== null) return { kind: 'welcome', welcome, version: versionIn(reply) };
+  if (welcome !== null) return { kind: 'welcome', welcome };
   const error = `the answer of ${addr} does not come from a host that knows the invitation. Check the address`;
   return { kind: 'refused', status: 200, error };
 }

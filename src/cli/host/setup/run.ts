@@ -29,7 +29,7 @@ import { askInvitation } from './ask.ts';
 import { examineCopy, giveIdentity, releaseCopy } from './copy.ts';
 import type { CopyRole } from './copy-plan.ts';
 import { callBackProblem, type Joined, joinedBy } from './join-path.ts';
-import { type ClusterState, nextSteps, portsText } from './next-steps.ts';
+import { type ClusterState, nextSteps, portsText, remoteVariable } from './next-steps.ts';
 import { noLeaderText } from './no-leader.ts';
 import { withOptions } from './options-text.ts';
 import { checkedAddress, findPlacement } from './own-place.ts';
@@ -122,6 +122,7 @@ export async function runSetup({
   if (settings?.tunnel) await awaitTunnel(options.lithosMaster, !hasOwn && !joined?.welcome.ownScheduler);
   const outcome = {
     hasJoined: joined !== null,
+    isRemote: process.env[remoteVariable] === '1',
     router: settings?.router,
     hasTunnel: settings?.tunnel,
     problems: [...(await appFindings(options)).filter(({ available }) => !available), ...(await treeFaults(options))],
@@ -203,7 +204,7 @@ async function joinCluster(
   const [key] = keys ?? [];
   const invitation = key === undefined ? await askInvitation() : memberInvitation(key);
   const reply = await requestWelcome(reached.addr, invitation, joiningAs(options));
-  if (reply.kind === 'welcome') return joinedBy(reached, reply.welcome, reply.version);
+  if (reply.kind === 'welcome') return joinedBy(reached, reply.welcome);
   if (key !== undefined && reply.status === 403) {
     throw new Error(
       `this host is already in another cluster than ${host}. To move it, put its key aside and run the same command again: mv ${keyFile} ${keyFile}.old`,

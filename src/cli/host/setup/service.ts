@@ -28,8 +28,8 @@ export function ensureService(root = packageRoot()): string | null {
       'systemd does not run on this host, so there is no service to start. Write the files yourself and start "stellwerk agent": see "Without systemd" in docs/reference/operations.md',
     );
   }
+  if (run('systemctl', 'cat', unit).ok) return null;
   const packaging = join(root, 'packaging');
-  if (run('systemctl', 'cat', unit).ok) return addLaterUnits(packaging);
   if (!existsSync(join(packaging, 'systemd', unit))) {
     throw new Error(
       `the service ${unit} is not installed. Install the Debian package, or unpack the archive into /opt and run its bin/stellwerk setup`,
@@ -37,17 +37,6 @@ export function ensureService(root = packageRoot()): string | null {
   }
   installService(root, packaging);
   return `installed the services of ${root}; the folder must stay there`;
-}
-
-/** An archive of version 0.2.0 has installed its units without these. The others may have been edited, and stay. */
-function addLaterUnits(packaging: string): string | null {
-  const missing = ['stellwerk-pool.service', 'stellwerk-keeper.service', 'stellwerk-tunnel.service'].filter(
-    (name) => !run('systemctl', 'cat', name).ok && existsSync(join(packaging, 'systemd', name)),
-  );
-  if (missing.length === 0) return null;
-  for (const name of missing) copyFileSync(join(packaging, 'systemd', name), join('/etc/systemd/system', name));
-  must('systemctl', 'add-wants', 'lithos-tree.service', ...missing);
-  return `installed ${missing.join(', ')}`;
 }
 
 function installService(root: string, packaging: string): void {

@@ -7,6 +7,7 @@ import { basename, join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { errorText } from '../../../base/error-text.ts';
+import { exits } from '../../../client/exits.ts';
 import { sshOptions } from '../../../client/ssh.ts';
 import { openTunnel } from '../../../client/ssh-tunnel.ts';
 import { must } from './programs.ts';
@@ -24,6 +25,13 @@ export interface LoginTrial {
   readonly receive: string;
 }
 
+export interface LoginFailure {
+  /** Mostly the words of ssh and sshd. */
+  readonly text: string;
+  /** The login itself has worked. */
+  readonly isAgentSilent: boolean;
+}
+
 /** The first address in the output of `sshd -T`, as a program on this host reaches it. */
 export function sshdAddress(settings: string): Pick<LoginTrial, 'ip' | 'port'> {
   const [, ip = '0.0.0.0', port = '22'] = /^listenaddress \[?([^\s\]]+)\]?:(\d+)/m.exec(settings) ?? [];
@@ -33,7 +41,7 @@ export function sshdAddress(settings: string): Pick<LoginTrial, 'ip' | 'port'> {
 }
 
 /** Why the login does not reach the agent; null: it does. The key belongs to no person, so it has no rights. */
-export async function loginFailure(trial: LoginTrial): Promise<string | null> {
+export async function loginFailure(trial: LoginTrial): Promise<LoginFailure | null> {
   const folder = mkdtempSync(folderPrefix);
   try {
     const key = join(folder, 'key');
@@ -42,16 +50,15 @@ export async function loginFailure(trial: LoginTrial): Promise<string | null> {
     writeFileSync(join(folder, 'keys'), authorizedKey(login, trial.receive));
     chmodSync(join(folder, 'keys'), 0o644);
     chmodSync(folder, 0o755);
-    await logIn(trial, key);
-    return null;
+    return await logIn(trial, key);
   } catch (error) {
-    return errorText(error);
+    return { text: errorText(error), isAgentSilent: false };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-async function logIn({ user, ip, port }: LoginTrial, key: string): Promise<void> {
+async function logIn({ user, ip, port }: LoginTrial, key: string): Promise<LoginFailure | null> {
   const settings = [
     ...['BatchMode=yes', 'IdentitiesOnly=yes', 'IdentityAgent=none', 'LogLevel=ERROR'],
     // The server is this host.
@@ -61,6 +68,7 @@ async function logIn({ user, ip, port }: LoginTrial, key: string): Promise<void>
   const ssh = spawn('ssh', [...words, 'stellwerk receive --api'], { timeout: limitMs });
   await once(ssh, 'spawn');
   const said = text(ssh.stderr);
+  const ended = new Promise<number | null>((resolve) => ssh.once('exit', resolve));
   const isAnswered = await Promise.race([
     askAgent(Duplex.from({ readable: ssh.stdout, writable: ssh.stdin })).then(
       () => true,
@@ -71,10 +79,14 @@ async function logIn({ user, ip, port }: LoginTrial, key: string): Promise<void>
   // This ends the forced command, and with it ssh.
   ssh.stdin.destroy();
   ssh.stdout.destroy();
-  if (isAnswered) return void ssh.kill();
+  if (isAnswered) {
+    ssh.kill();
+    return null;
+  }
   const reason = (await said).trim().replaceAll(/\s*\n/g, '; ');
-  if (reason !== '') throw new Error(reason);
-  throw new Error(ssh.killed ? `no answer within ${limitMs / 1000} s` : 'the login does not run "stellwerk receive"');
+  const isAgentSilent = (await ended) === exits.unreachable;
+  const guess = ssh.killed ? `no answer within ${limitMs / 1000} s` : 'the login does not run "stellwerk receive"';
+  return { text: reason || guess, isAgentSilent };
 }
 
 /** Any answer counts, also a refusal. */

@@ -3,7 +3,6 @@ import { dirname, join } from 'node:path';
 import { ensureFile, ensureFolder, ensureText, type Owner } from '../../../apps/setup/files.ts';
 import { joinAddr } from '../../../base/address.ts';
 import { findProgram } from '../../../base/find-program.ts';
-import { silentAgentText } from '../../../base/older-hosts.ts';
 import { receiveKeyName } from '../../../http/access/token.ts';
 import type { Finding } from '../doctor/finding.ts';
 import { accountOf, run } from './programs.ts';
@@ -86,13 +85,13 @@ export async function sshFinding(user: string, receive: string): Promise<Finding
   const failure = await loginFailure({ user, ...address, receive });
   if (failure === null) return { feature, available: true, detail: `${works}; a test login has reached the agent` };
   // This host may not be among the allowed clients.
-  if (new RegExp(`^AllowUsers (${user}|\\*)@`, 'im').test(output) && failure.includes('Permission denied'))
+  if (new RegExp(`^AllowUsers (${user}|\\*)@`, 'im').test(output) && failure.text.includes('Permission denied'))
     return { feature, available: true, detail: `${works}; not tested, because AllowUsers names the clients` };
   return {
     feature,
     available: false,
-    detail: `a test login as ${user} at ${place} has failed, so deploying through ssh may fail too: ${failure}`,
-    fix: loginFix(failure),
+    detail: `a test login as ${user} at ${place} has failed, so deploying through ssh may fail too: ${failure.text}`,
+    fix: failure.isAgentSilent ? 'systemctl restart stellwerk-agent' : loginFix(failure.text),
   };
 }
 
@@ -102,7 +101,6 @@ function loginFix(failure: string): string {
   if (failure.includes('Connection refused')) return `systemctl enable --now ${unit}`;
   if (/^(spawn|ssh-keygen) .*ENOENT/.test(failure))
     return isDebian ? 'apt-get install openssh-client' : 'dnf install openssh-clients';
-  if (failure.includes(silentAgentText)) return 'systemctl restart stellwerk-agent';
   if (failure.includes(receiveKeyName)) return 'stellwerk setup';
   const logs = `journalctl --unit ${unit} --lines 20`;
   const audit = existsSync('/sys/fs/selinux/enforce') ? ' and in "ausearch --message avc --start recent"' : '';

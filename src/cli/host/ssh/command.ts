@@ -31,6 +31,12 @@ export function receiveCommand(): Command {
       'Requests have the rights that "stellwerk users" gave to the name. A login with a shell uses its own token file. A forced command without a name passes uploads only.',
       'As the forced command of a person, it also takes git push, and passes it to the builder.',
     ],
+    exitStatus: [
+      ['0', 'the session has ended'],
+      ['1', 'the login was refused'],
+      ['2', 'wrong options'],
+      ['3', 'the agent has not answered a request'],
+    ],
   });
 }
 
@@ -40,8 +46,11 @@ async function receive(name: string | null, options: ReceiveOptions): Promise<nu
   const wantsApi = options.api || asked === 'stellwerk receive --api';
   const secret = wantsApi ? secretOf(name, options) : null;
   const stream = Duplex.from({ readable: process.stdin, writable: process.stdout });
-  if (wantsApi) await (await import('./serve.ts')).serveTunnel(stream, { addr: options.to, name, secret });
-  else await (await import('../../../sync/push/gate.ts')).relay(stream, options.to, name);
+  if (wantsApi) {
+    const hasAnswered = await (await import('./serve.ts')).serveTunnel(stream, { addr: options.to, name, secret });
+    return hasAnswered ? exits.fine : exits.unreachable;
+  }
+  await (await import('../../../sync/push/gate.ts')).relay(stream, options.to, name);
   return exits.fine;
 }
 

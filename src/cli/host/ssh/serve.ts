@@ -1,7 +1,6 @@
 import { createServer, request } from 'node:http';
 import { performServerHandshake } from 'node:http2';
 import type { Duplex } from 'node:stream';
-import { silentAgentText } from '../../../base/older-hosts.ts';
 import { agentProxy } from '../../../client/agent-proxy.ts';
 import { plainStream, type Service, sessionOptions, windowBytes } from '../../../client/ssh-tunnel.ts';
 import { agentUrl } from '../../../client/target.ts';
@@ -19,14 +18,18 @@ export interface Login {
 /** `stellwerk apps forward` needs one for each connection. */
 const maxStreams = 512;
 
-/** The other end of `openTunnel`. Resolves when the stream ends. */
-export function serveTunnel(stream: Duplex, login: Login): Promise<void> {
+/** The other end of `openTunnel`. Resolves when the stream ends, with whether the agent has answered each request. */
+export function serveTunnel(stream: Duplex, login: Login): Promise<boolean> {
+  let hasAnswered = true;
   const url = agentUrl(login.addr);
   const authorization = login.secret === null ? {} : { authorization: `Bearer ${login.secret}` };
   // Each request is parsed, because one without the token would get the rights of a local user.
   const { pass, upgrade } = agentProxy(
     ({ headers, ...options }) => request(url, { ...options, headers: { ...headers, ...authorization }, agent: false }),
-    (error) => process.stderr.write(`stellwerk receive: ${silentAgentText}: ${error.message}\n`),
+    (error) => {
+      hasAnswered = false;
+      process.stderr.write(`stellwerk receive: the agent does not answer: ${error.message}\n`);
+    },
   );
   const proxy = createServer(pass).on('upgrade', upgrade);
   const session = performServerHandshake(stream, {
@@ -43,7 +46,7 @@ export function serveTunnel(stream: Duplex, login: Login): Promise<void> {
   });
   session.on('error', ignore);
   stream.on('end', () => session.destroy());
-  return new Promise((resolve) => session.on('close', resolve));
+  return new Promise((resolve) => session.on('close', () => resolve(hasAnswered)));
 }
 
 /** The client notices and reports a broken connection. */

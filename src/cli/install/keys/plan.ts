@@ -1,7 +1,6 @@
 // Decides what `stellwerk keys replace` does, and words its result.
 import { type KeyChange, type KeyName, replaceableKeys } from '../../../apps/setup/key-change.ts';
 import type { Retirement } from '../../../apps/storage/backup/api.ts';
-import { lackOf } from '../../../base/host-capabilities.ts';
 import type { HostKeys, StepResult } from '../../host/keys/api.ts';
 import { isMember, type NamedHost, refuseIfAny } from '../refusals.ts';
 import { type ClusterStatus, otherMembers } from '../status.ts';
@@ -17,11 +16,7 @@ export const titles: Readonly<Record<KeyName, string>> = {
 
 /** A host that is left out would lose the cluster, or could not open new secrets. */
 export function memberProblems(hosts: readonly NamedHost[], status: ClusterStatus | null): readonly string[] {
-  const own = hosts.flatMap((host) => {
-    if (!isMember(host)) return `${host.target} is in no cluster`;
-    const lack = lackOf(host.installed?.version, 'key-changes');
-    return lack === null ? [] : `${host.target} ${lack}`;
-  });
+  const own = hosts.filter((host) => !isMember(host)).map(({ target }) => `${target} is in no cluster`);
   if (own.length > 0) return own;
   if (status === null) return ['no agent answers. Look at: journalctl --unit stellwerk-agent'];
   const names = hosts.map(({ hostname }) => hostname);

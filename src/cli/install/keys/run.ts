@@ -16,7 +16,7 @@ import { newKey } from '../../host/setup/secrets.ts';
 import { lookEveryMs } from '../health.ts';
 import { exclusively } from '../installer.ts';
 import { type Host, withHosts } from '../login.ts';
-import { hostProblems, NothingChanged, refuseIfAny } from '../refusals.ts';
+import { hostProblems, NothingChanged, refuseIfAny, versionProblems } from '../refusals.ts';
 import { print, type Say } from '../report.ts';
 import { jsonIn } from '../status.ts';
 import type { TurnOptions } from '../turn-options.ts';
@@ -57,7 +57,7 @@ export function runReplace(targets: readonly string[], options: ReplaceOptions):
 }
 
 async function replace(hosts: readonly Host[], options: ReplaceOptions, password: string | undefined): Promise<number> {
-  refuseIfAny(hostProblems(hosts));
+  refuseIfAny([...hostProblems(hosts), ...versionProblems(hosts)]);
   refuseIfAny(memberProblems(hosts, await firstStatus(hosts)));
   const turns = await beginTurns({ what: 'change of keys', hosts, options, isUnfinished: false });
   const seen = await Promise.all(hosts.map(inspect));

@@ -1,15 +1,23 @@
 // Decides what `stellwerk hosts reboot` does with each host, and what it says when it stops.
 
-import { rebootMarkOf } from '../../../base/older-hosts.ts';
+import type { RebootMark } from '../../../agent/drain/model/api.ts';
 import { type Fault, faultsOf, requestErrors } from '../health.ts';
 import { isMember, type NamedHost, refuseIfAny } from '../refusals.ts';
 import type { ClusterStatus } from '../status.ts';
 import { type RebootOptions, rebootCommandText, silenceMs } from './options.ts';
 
+/** The reason that people read in its drains and silences. */
+export const rebootReason = 'hosts reboot';
+
+export interface RebootStatus extends ClusterStatus {
+  /** By host. Only `hosts upgrade` meets hosts that do not print it. */
+  readonly reboots?: Readonly<Record<string, RebootMark>>;
+}
+
 export interface SeenHost<Host> {
   readonly host: Host;
   /** Or why its agent does not answer. */
-  readonly status: ClusterStatus | string;
+  readonly status: RebootStatus | string;
   /** Changes with each boot. */
   readonly boot: string;
   /** The command runs on this host. */
@@ -25,30 +33,24 @@ export interface Step<Host> extends Pick<SeenHost<Host>, 'host' | 'isLocal'> {
 
 /** Throws NothingChanged. */
 export function planReboot<Host extends NamedHost>(all: readonly SeenHost<Host>[]): readonly Step<Host>[] {
-  const drained = all.map(({ status }) => (typeof status === 'string' ? undefined : status.drained)).find(Boolean);
+  const seen = all.map(({ status }) => status).find((status) => typeof status !== 'string');
   refuseIfAny(
     all.flatMap(({ host, status }): string | readonly string[] => {
       if (!isMember(host)) return `${host.target}: it is in no cluster`;
-      if (typeof status === 'string') return drained === undefined ? `${host.target}: ${status}` : [];
-      if (status.drained !== undefined) return [];
-      return `${host.target}: its version ${status.version} is too old for this. First run "stellwerk hosts upgrade ${host.target}"`;
+      return seen === undefined ? `${host.target}: ${status}` : [];
     }),
   );
-  const reasons = new Map(Object.entries(drained ?? {}));
+  const marks = new Map(Object.entries(seen?.reboots ?? {}));
   refuseIfAny(
-    [...reasons]
-      .filter(
-        ([name, reason]) => rebootMarkOf(reason).code !== 'foreign' && !all.some(({ host }) => host.hostname === name),
-      )
+    [...marks.keys()]
+      .filter((name) => !all.some(({ host }) => host.hostname === name))
       .map(
-        ([name]) => `another command has begun to reboot ${name}. Name it too, or run: stellwerk hosts undrain ${name}`,
+        (name) => `another command has begun to reboot ${name}. Name it too, or run: stellwerk hosts undrain ${name}`,
       ),
   );
   return all.map(({ host, boot, isLocal }) => {
-    const mark = rebootMarkOf(reasons.get(host.hostname));
-    const isUnfinished = mark.code === 'draining' || mark.code === 'rebooting';
-    const hasRebooted = mark.code === 'rebooting' && mark.boot !== boot;
-    return { host, isLocal, isUnfinished, hasRebooted };
+    const mark = marks.get(host.hostname);
+    return { host, isLocal, isUnfinished: mark !== undefined, hasRebooted: (mark?.boot ?? boot) !== boot };
   });
 }
 

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { exits } from '../../../client/exits.ts';
 import { type Host, type LogIn, statusOn, withHosts } from '../login.ts';
-import { hostProblems, refuseIfAny } from '../refusals.ts';
+import { hostProblems, refuseIfAny, versionProblems } from '../refusals.ts';
 import { print } from '../report.ts';
 import { otherMembers } from '../status.ts';
 import { beginTurns, stopped } from '../turns.ts';
@@ -56,7 +56,7 @@ async function rebootAll(
 }
 
 async function stepsFor(hosts: readonly Host[]): Promise<readonly Step<Host>[]> {
-  refuseIfAny(hostProblems(hosts));
+  refuseIfAny([...hostProblems(hosts), ...versionProblems(hosts)]);
   const ownId = existsSync('/etc/machine-id') ? readFileSync('/etc/machine-id', 'utf8').trim() : null;
   const seen = hosts.map(async (host) => ({
     host,

@@ -1,18 +1,18 @@
 // Keeps a planned reboot from sending alarms. Everything else is still sent.
 
 import type { AlertsAnswer } from '../../../agent/alerts/api.ts';
-import type { Silence } from '../../../agent/alerts/silence.ts';
+import type { RebootPhase, Silence } from '../../../agent/alerts/silence.ts';
 import { losesMajority } from '../../../agent/drain/model/majority.ts';
 import type { Work } from '../../../agent/drain/model/work.ts';
 import type { ProblemKind } from '../../../agent/problems/kinds/all.ts';
-import { rebootReason } from '../../../base/older-hosts.ts';
 import { requestErrors } from '../health.ts';
 import { quoted, type Shell } from '../shell.ts';
 import { type ClusterStatus, jsonIn } from '../status.ts';
+import { rebootReason } from './plan.ts';
 
 export type Scope = Pick<Silence, 'kind' | 'host' | 'app'>;
 
-const laterReason = `after ${rebootReason}`;
+const reasons: Readonly<Record<RebootPhase, string>> = { during: rebootReason, after: `after ${rebootReason}` };
 /** The rule for failed requests looks back 5 minutes. */
 const laterMs = 330_000;
 
@@ -31,19 +31,18 @@ export function scopesOf(status: ClusterStatus, host: string, staying: readonly 
 
 /** A new silence would replace that of a person with the same scope. */
 export function dueScopes(wanted: readonly Scope[], present: readonly Silence[]): readonly Scope[] {
-  const foreign = present.filter(({ reason }) => reason !== rebootReason && reason !== laterReason).map(commandFor);
+  const foreign = present.filter(({ reboot }) => reboot === undefined).map(commandFor);
   const all = new Map(wanted.map((scope) => [commandFor(scope), scope]));
   return [...all].flatMap(([command, scope]) => (foreign.includes(command) ? [] : scope));
 }
 
 /** What stays silent after a host: the failed requests of the apps that it has stopped. */
 export function laterScopes(present: readonly Silence[]): readonly Scope[] {
-  const apps = present.flatMap(({ kind, app, reason }) => (reason === rebootReason && kind === null && app) || []);
+  const apps = present.flatMap(({ kind, app, reboot }) => (reboot === 'during' && kind === null && app) || []);
   return apps.map((app) => ({ kind: requestErrors, host: null, app }));
 }
 
-const ownOf = (present: readonly Silence[]): readonly Scope[] =>
-  present.filter(({ reason }) => reason === rebootReason);
+const ownOf = (present: readonly Silence[]): readonly Scope[] => present.filter(({ reboot }) => reboot === 'during');
 
 function commandFor({ kind, host, app }: Scope): string {
   const words = [kind ?? [], host === null ? [] : ['--host', host], app === undefined ? [] : ['--app', app]].flat();
@@ -57,17 +56,17 @@ async function silencesOn(shell: Shell): Promise<readonly Silence[]> {
 /** They end by themselves, so a host that stays down is reported even if the command has died. */
 export async function silence(shell: Shell, scopes: readonly Scope[], forMs: number): Promise<void> {
   const present = await silencesOn(shell);
-  await setAll(shell, dueScopes([...ownOf(present), ...scopes], present), forMs, rebootReason);
+  await setAll(shell, dueScopes([...ownOf(present), ...scopes], present), forMs, 'during');
 }
 
-async function setAll(shell: Shell, scopes: readonly Scope[], forMs: number, reason: string): Promise<void> {
-  for (const scope of scopes)
-    await shell.must(`${commandFor(scope)} --for ${Math.ceil(forMs / 1_000)}s --reason ${quoted(reason)}`);
+async function setAll(shell: Shell, scopes: readonly Scope[], forMs: number, phase: RebootPhase): Promise<void> {
+  const options = `--for ${Math.ceil(forMs / 1_000)}s --reason ${quoted(reasons[phase])} --reboot ${phase}`;
+  for (const scope of scopes) await shell.must(`${commandFor(scope)} ${options}`);
 }
 
 /** Also ends those of an interrupted command. */
 export async function endSilences(shell: Shell): Promise<void> {
   const present = await silencesOn(shell);
-  await setAll(shell, dueScopes(laterScopes(present), present), laterMs, laterReason);
+  await setAll(shell, dueScopes(laterScopes(present), present), laterMs, 'after');
   for (const scope of ownOf(present)) await shell.must(`${commandFor(scope)} --undo`);
 }

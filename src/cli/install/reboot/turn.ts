@@ -2,16 +2,14 @@
 
 import { losesMajority } from '../../../agent/drain/model/majority.ts';
 import { labelOf, type Work } from '../../../agent/drain/model/work.ts';
-import { rebootingReason, rebootMarkOf, rebootReason } from '../../../base/older-hosts.ts';
 import { type Host, type LogIn, statusOn } from '../login.ts';
 import type { Say } from '../report.ts';
 import { quoted } from '../shell.ts';
-import type { ClusterStatus } from '../status.ts';
 import type { Turns } from '../turns.ts';
 import { drainProgress, drainResult } from './drain-result.ts';
 import { bootOf, runCommand, startReboot, untilBooted } from './machine.ts';
 import { type RebootOptions, silenceMs } from './options.ts';
-import { faultsOfHosts, localNotice, type Progress, type Step } from './plan.ts';
+import { faultsOfHosts, localNotice, type Progress, type RebootStatus, rebootReason, type Step } from './plan.ts';
 import { endSilences, scopesOf, silence } from './silences.ts';
 
 export interface Logins {
@@ -32,12 +30,14 @@ export interface Turn {
   report(change: (before: Progress) => Progress): void;
 }
 
+const markWords = ['--reason', rebootReason, '--for-reboot'];
+
 export async function takeTurn(turn: Turn): Promise<void> {
   const { step, logins, options, say, report, check } = turn;
   const name = step.host.hostname;
   let host = await logins.reach(step.host);
-  const reason = (await statusOf(host)).drained?.[name];
-  const staysDrained = rebootMarkOf(reason).code === 'foreign';
+  const { drained, reboots } = await statusOf(host);
+  const staysDrained = drained?.[name] !== undefined && reboots?.[name] === undefined;
   const noteDrained = (isDown: boolean): void =>
     report((before) => ({ ...before, current: { name, staysDrained, isDown } }));
   if (step.hasRebooted) {
@@ -63,7 +63,7 @@ export async function takeTurn(turn: Turn): Promise<void> {
   }
   if (!staysDrained) {
     await check(host, { judge: faultsOfHosts, watchMs: 0 });
-    await setDrain(host, null);
+    await undrain(host);
   }
   report(({ done, left }) => ({
     done: [...done, name],
@@ -76,13 +76,13 @@ export async function takeTurn(turn: Turn): Promise<void> {
   say('has rebooted, without new problems');
 }
 
-async function statusOf(host: Host): Promise<ClusterStatus> {
+async function statusOf(host: Host): Promise<RebootStatus> {
   const status = await statusOn(host);
   if (typeof status === 'string') throw new Error(status);
   return status;
 }
 
-async function silenceFor({ options }: Turn, host: Host, staying: readonly Work[]): Promise<ClusterStatus> {
+async function silenceFor({ options }: Turn, host: Host, staying: readonly Work[]): Promise<RebootStatus> {
   const status = await statusOf(host);
   await silence(host.shell, scopesOf(status, host.hostname, staying), silenceMs(options));
   return status;
@@ -98,7 +98,7 @@ async function drain(
   say('draining');
   const words = [
     ...[hostname, '--json', '--keep-files', '--deadline', `${options.deadline}ms`],
-    ...(staysDrained ? [] : ['--reason', rebootReason]),
+    ...(staysDrained ? [] : markWords),
     ...(options.keepVolumes ? ['--keep-volumes'] : []),
   ];
   const onLine = (line: string): void => {
@@ -112,11 +112,23 @@ async function drain(
   return staying;
 }
 
-/** Changes only the record, and does not wait for instances. Null ends the drain. */
-async function setDrain(host: Host, reason: string | null): Promise<void> {
-  const words = reason === null ? ['undrain'] : ['drain', '--keep-volumes', '--keep-files', '--reason', reason];
-  const { output } = await host.shell.run(`stellwerk hosts ${[...words, host.hostname].map(quoted).join(' ')} --deadline 1s`);
-  if (((await statusOf(host)).drained?.[host.hostname] ?? null) !== reason) throw new Error(output.trim());
+/** Changes only the record, and does not wait for instances. So the status decides instead of the exit code. */
+async function changeDrain(
+  host: Host,
+  words: readonly string[],
+  isChanged: (status: RebootStatus) => boolean,
+): Promise<void> {
+  const { output } = await host.shell.run(`stellwerk hosts ${words.map(quoted).join(' ')} --deadline 1s`);
+  if (!isChanged(await statusOf(host))) throw new Error(output.trim());
+}
+
+function markBoot(host: Host, boot: string): Promise<void> {
+  const words = ['drain', host.hostname, '--keep-volumes', '--keep-files', ...markWords, '--leaving-boot', boot];
+  return changeDrain(host, words, ({ reboots }) => reboots?.[host.hostname]?.boot === boot);
+}
+
+function undrain(host: Host): Promise<void> {
+  return changeDrain(host, ['undrain', host.hostname], ({ drained }) => drained?.[host.hostname] === undefined);
 }
 
 /** Returns the id of the boot that ends. */
@@ -124,7 +136,7 @@ async function prepareReboot(turn: Turn, host: Host, staying: readonly Work[], s
   const { step, options, say } = turn;
   const status = await silenceFor(turn, host, staying);
   const boot = await bootOf(host);
-  if (!staysDrained) await setDrain(host, rebootingReason(boot));
+  if (!staysDrained) await markBoot(host, boot);
   for (const work of staying) say(`${labelOf(work)} is down during the reboot: ${work.stays ?? 'it has not left'}`);
   if (status.nodes.length > 1 && losesMajority(status, host.hostname))
     say('the cluster has no leader during the reboot');

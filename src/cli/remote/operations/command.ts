@@ -4,7 +4,7 @@ import { allApps } from '../../../apps/deployment/cluster/requests.ts';
 import { standbyText } from '../../../apps/model/standby-view.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { exitStatus } from '../../apps/commands.ts';
@@ -43,7 +43,7 @@ export function operationsCommand(): Command {
 }
 
 async function list({ cluster, print }: Session): Promise<number> {
-  const { operations } = offered(await cluster.get(operationsPath), 'operations') as OperationsView;
+  const { operations } = accepted(await cluster.get(operationsPath)) as OperationsView;
   const rows = operations.map((each) => [
     ...[each.id, each.title, each.by, timeText(each.startedMs)],
     [stateOf(each), ...(each.exit === null ? each.steps.slice(-1) : [])].join(': '),

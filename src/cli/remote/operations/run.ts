@@ -1,4 +1,4 @@
-// Starts a long operation and follows it. If the cluster cannot run it, the command does.
+// Starts a long operation and follows it.
 import { randomBytes } from 'node:crypto';
 import {
   isOn,
@@ -12,17 +12,15 @@ import {
   type Subject,
 } from '../../../agent/operations/api.ts';
 import { runningOperations } from '../../../agent/operations/client.ts';
-import { Cancelled, type OperationContext, type OperationKind } from '../../../agent/operations/kind.ts';
+import type { OperationKind } from '../../../agent/operations/kind.ts';
 import { patiently } from '../../../apps/deployment/cluster/requests.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { isObject } from '../../../base/json.ts';
 import { counted } from '../../../base/quantities.ts';
 import { accepted, type ClientReply, errorOf } from '../../../client/agent.ts';
-import { lackIn, offered } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { ClusterApi } from '../../../client/cluster.ts';
 import { AgentUnreachable, errorWith } from '../../../client/exits.ts';
-import { startProgram } from '../../cluster/containers/cp/program.ts';
 import { sayOnInterrupt } from '../interrupt.ts';
 import type { Session } from '../session.ts';
 import { type Display, displayOf } from './display.ts';
@@ -58,16 +56,10 @@ export async function runOperation<Input, Checkpoint>(
   const { cluster } = session;
   const { warn } = displayOf(session, options);
   const id = randomBytes(6).toString('hex');
-  const before = sayOnInterrupt('The cluster may have started the operation. See:  stellwerk operations');
+  sayOnInterrupt('The cluster may have started the operation. See:  stellwerk operations');
   for (;;) {
     const reply = await toLeader(cluster, operationsPath, { id, kind: kind.name, input } satisfies StartRequest);
     const refusal = reply.status === 409 ? (reply.value as StartRefusal) : null;
-    const lack = refusal?.code === 'unsupported' ? refusal.error : lackIn(reply, 'operations');
-    if (lack !== null) {
-      warn(`note: Keep this command running. It does the work itself, because ${lack}.`);
-      sayOnInterrupt(before);
-      return runHere(session, id, kind, input, options);
-    }
     if (refusal?.code !== 'busy' || !options.replaces || refusal.running.kind !== kind.name) {
       if (isObject(reply.value) && reply.value.unconfirmed === true) await options.onUnconfirmed?.();
       if (reply.status >= 400 && reply.status < 500) await options.onRefused?.(errorOf(reply));
@@ -118,7 +110,7 @@ export async function untilEnded(
     const reply = await patiently(clock, () => cluster.get(`${pathOf(id)}?from=${from}`)).catch((error: Error) => {
       throw error instanceof AgentUnreachable ? lost(error.message) : error;
     });
-    const view = offered(reply, 'operations') as OperationView;
+    const view = accepted(reply) as OperationView;
     if (view.from > from) display?.warn(`The cluster has not kept ${counted(view.from - from, 'line')} of the output.`);
     for (const { facts, text } of view.lines) {
       if (facts === undefined) display?.warn(text);
@@ -133,10 +125,9 @@ export async function untilEnded(
 }
 
 export async function cancelOperation(cluster: ClusterApi, id: string): Promise<OperationSummary> {
-  return offered(await toLeader(cluster, `${pathOf(id)}/cancel`, {}), 'operations') as OperationSummary;
+  return accepted(await toLeader(cluster, `${pathOf(id)}/cancel`, {})) as OperationSummary;
 }
 
-/** Null also if the agent is too old for operations. */
 export async function runningOperation(cluster: ClusterApi, subject: Subject): Promise<OperationSummary | null> {
   return (await runningOperations(cluster)).find((each) => isOn(each, subject)) ?? null;
 }
@@ -156,26 +147,6 @@ function toLeader(cluster: ClusterApi, path: string, body: object): Promise<Clie
     const doubt = isFirst ? '' : '\nAn earlier attempt may have reached the leader. See:  stellwerk operations';
     throw new Error(errorOf(reply) + doubt);
   });
-}
-
-function runHere<Input, Checkpoint>(
-  session: Follower,
-  id: string,
-  kind: OperationKind<Input, Checkpoint>,
-  input: Input,
-  options: StartOptions,
-): Promise<number> {
-  const { cluster } = session;
-  const display = displayOf(session, options);
-  const abort = new AbortController();
-  const context: OperationContext<Checkpoint> = {
-    ...{ ...display, id, cluster, saved: null, formerMs: 0, signal: abort.signal },
-    step: async () => display.progress(null),
-    exec: (place, argv) => startProgram(cluster, place, argv),
-  };
-  const run = () => kind.run(context, input).finally(() => display.progress(null));
-  if (options.onInterrupt) return cancellable(() => abort.abort(new Cancelled('interrupted')), run);
-  return run();
 }
 
 /** A second signal ends the process. */

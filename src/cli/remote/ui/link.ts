@@ -1,7 +1,7 @@
 import { renderUnicodeCompact } from 'uqr';
 import { type LinkView, linksPath } from '../../../agent/access/sessions/api.ts';
 import { utcText } from '../../../base/time-text.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { writeRaw } from '../../../terminal/guard.ts';
 import type { Session } from '../session.ts';
@@ -15,7 +15,7 @@ export async function printLink(
   validMs: number,
   isJson: boolean,
 ): Promise<number> {
-  const link = offered(await cluster.post(linksPath, { name, validMs }), 'sessions') as LinkView;
+  const link = accepted(await cluster.post(linksPath, { name, validMs })) as LinkView;
   for (const line of isJson ? [] : renderUnicodeCompact(link.url, { border: 4 }).split('\n'))
     writeRaw(process.stdout, process.stdout.isTTY ? `${whiteOnBlack}${line}${reset}\n` : `${line}\n`);
   print(link, `This link logs one browser in as ${link.name}, until ${utcText(link.expiresMs)}:`, link.url);

@@ -2,7 +2,7 @@ import { type ProviderView, providerPath } from '../../../agent/access/provider/
 import { type NotifyAnswer, notifyPath } from '../../../agent/alerts/api.ts';
 import { patiently, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { type PublishedUi, type UiView, uiObstacle } from '../../../apps/model/published-ui.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { clockOf, type WaitClock } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
@@ -81,7 +81,7 @@ async function warnOfProvider(cluster: Cluster): Promise<void> {
 }
 
 async function publishedIn(cluster: Cluster): Promise<PublishedUi | null> {
-  return (offered(await patiently(clockOf(cluster), () => cluster.get('/v1/ui')), 'published-ui') as UiView).published;
+  return (accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/ui'))) as UiView).published;
 }
 
 /** Returns the last value, also at the deadline. */

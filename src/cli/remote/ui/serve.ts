@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { errorText } from '../../../base/error-text.ts';
 import { type AgentProxy, agentProxy } from '../../../client/agent-proxy.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { type Cluster, liveLink } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { plainText } from '../../../terminal/plain.ts';
@@ -21,7 +21,7 @@ export interface UiOptions {
 
 export async function serveUi({ cluster, print }: Session, options: UiOptions, page = '/'): Promise<number> {
   const reply = await cluster.post('/v1/ui', {});
-  const { name, role } = offered(reply, 'ui') as { readonly name: string; readonly role: string };
+  const { name, role } = accepted(reply) as { readonly name: string; readonly role: string };
   const server = createServer();
   const authority = `${loopback}:${await listenLocally(server, options.port)}`;
   // Other users can read the command line of the browser, so its key is valid only once.

@@ -8,7 +8,7 @@ import { lossVerdict } from '../../../../apps/forecast/outlook-text.ts';
 import { type IngressView, ingressPath } from '../../../../apps/ingress/api.ts';
 import { type BackupsView, backupsPath } from '../../../../apps/storage/backup/api.ts';
 import { withNotes } from '../../../../base/command-notes.ts';
-import { offered } from '../../../../client/capabilities.ts';
+import { accepted } from '../../../../client/agent.ts';
 import { clockOf } from '../../../../client/clock.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { exits } from '../../../../client/exits.ts';
@@ -107,7 +107,7 @@ async function outlookFor(cluster: Cluster, { host, event, keepsVolumes }: Scena
   const query = new URLSearchParams({ host, event, ...(keepsVolumes && { 'keep-volumes': '' }) });
   const ask = () => cluster.get(`${forecastPath}?${query}`, forecastTimeoutMs);
   const reply = await poll(clockOf(cluster), leaderMs, ask, ({ status }) => status !== 503);
-  const forecast = offered(reply, 'forecasts') as Forecast;
+  const forecast = accepted(reply) as Forecast;
   return outlookOf(forecast, await surroundingsOf(cluster, forecast));
 }
 
