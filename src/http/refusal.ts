@@ -21,10 +21,10 @@ const codes: Readonly<Record<number, string>> = {
 
 /**
  * Adds the code of its status to a refusal `{error}` that has no code of its own. The errors of Prometheus (`errorType`)
- * and the answers of health checks (`ok`) keep their formats.
+ * and the answers of health checks (`ok`, `ready`) keep their formats.
  */
 export function withRefusalCode(status: number, body: unknown): unknown {
   if (status < 400 || !isObject(body) || typeof body.error !== 'string') return body;
-  if (body.code !== undefined || 'errorType' in body || 'ok' in body) return body;
+  if (body.code !== undefined || 'errorType' in body || 'ok' in body || 'ready' in body) return body;
   return { ...body, code: codes[status] ?? (status < 500 ? 'invalid' : 'internal') };
 }

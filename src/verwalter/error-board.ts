@@ -18,7 +18,7 @@ export function errorBoard(log: (line: string) => void): ErrorBoard {
   let occurred = 0;
   return {
     set(kind, text, limit) {
-      if (limit === undefined) limits.delete(kind);
+      if (text === null || limit === undefined) limits.delete(kind);
       else limits.set(kind, limit);
       if (text === null) errors.delete(kind);
       else if (errors.get(kind) !== text) {

@@ -73,7 +73,7 @@ export function startServices(
     machine: (role) => ({ ...configuration().machine(), ...options.machine?.(role) }),
     rolesOf: (...asked) => ownQueries.renderRoles(...asked),
     onChange() {
-      errors.set('query', renderer.status().rolesProblem);
+      errors.set('query', renderer.status().rolesProblem, ownQueries.rolesLimit());
       changed();
     },
   });

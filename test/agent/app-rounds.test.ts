@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { betterLeaders, hurryRounds } from '../../src/agent/apps/rounds.ts';
+import { hasBetterLeader, hurryRounds } from '../../src/agent/apps/rounds.ts';
 import type { Sync } from '../../src/sync/shell.ts';
 import type { Member } from '../../src/verwalter/ports.ts';
 import type { Verwalter } from '../../src/verwalter/verwalter.ts';
@@ -51,10 +51,8 @@ it('reads the metadata again only for a release that this host has received', as
   expect(counts).toEqual([0, 0, 1]);
 });
 
-it('gives way only once to a host of version 0.1.0, which may have no scheduler', () => {
-  const members = [{ id: 'a', hostname: 'web1', liveness: 'alive', schedule: {} }] as Member[];
-  const schedule = { roles: { web: { template: 'web/v1' } } };
-  expect(betterLeaders(members, {}, schedule, new Set())).toEqual(['a']);
-  expect(betterLeaders(members, {}, schedule, new Set('a'))).toEqual([]);
-  expect(betterLeaders(members, { web1: { own_scheduler: true } }, schedule, new Set('a'))).toEqual(['a']);
+it('gives way only to a living host with a scheduler of its own', () => {
+  const isBetter = (liveness: Member['liveness'], own_scheduler: boolean) =>
+    hasBetterLeader([{ hostname: 'web1', liveness }] as Member[], { web1: { own_scheduler } });
+  expect([isBetter('alive', true), isBetter('alive', false), isBetter('suspect', true)]).toEqual([true, false, false]);
 });

@@ -105,7 +105,7 @@ describe('the logs of a host', () => {
     expect(await logs({ ...asked, name: { ...asked.name, release: 8 } })).toMatchObject({ lines: [], others: null });
   });
 
-  it('tell the instance of each line, and where lines of version 0.1.0 are', async () => {
+  it('tell the instance of each line, and where the lines of a container without its own log are', async () => {
     const master = join(dir, 'master.yaml');
     writeFileSync(master, `stdio-log-dir: ${dir}/out\n`);
     mkdirSync(join(dir, 'out/shop'), { recursive: true });
@@ -119,7 +119,7 @@ describe('the logs of a host', () => {
       { time: Date.UTC(2026, 0, 1, 0, 0, 1), instance: 'shop/web.1', text: 'first' },
       { time: Date.UTC(2026, 0, 1, 0, 0, 2), instance: 'shop/web.0', text: 'second' },
     ]);
-    expect(answer.notes).toEqual([expect.stringContaining(`shop/old.0: started by version 0.1.0`)]);
+    expect(answer.notes).toEqual([expect.stringContaining('shop/old.0: the lines are only in')]);
     const old = await logs({ ...question, name: named('shop/old') });
     expect(old.lines).toEqual([{ time: null, instance: null, text: 'from anybody' }]);
 

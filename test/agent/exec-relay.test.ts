@@ -63,7 +63,7 @@ describe('the output of a program', () => {
     expect(run(600, 10_000)).toBeLessThan(windowBytes + 110_000 + knotBlock);
   });
 
-  it('keeps the small window and JSON for a client of version 0.4.0', () => {
+  it('keeps the small window and JSON for a client that does not ask for bulk', () => {
     const { relay, run, seen } = relayOf(null);
     relay.begin();
     expect(run(20, Number.POSITIVE_INFINITY)).toBe(windowBytes);
@@ -142,7 +142,7 @@ describe('the input of a program', () => {
   });
 
   it.each([
-    ['of version 0.4.0', false, windowBytes],
+    ['without bulk', false, windowBytes],
     ['that offers a window', true, maxWindowBytes],
   ])('follows a host %s', async (_, offers, limit) => {
     let events = undefined as unknown as ProgramEvents;

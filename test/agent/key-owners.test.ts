@@ -22,7 +22,7 @@ function cluster() {
         ),
       );
     const records = { all, get: (record: string) => values.get(record) ?? null };
-    const given = { records, cluster: 'c', members: [], sign: (text: string) => signText(text, deploy) };
+    const given = { records, cluster: 'c', sign: (text: string) => signText(text, deploy) };
     const { changes } = changePerson({ role: 'act', digest: 'a'.repeat(64), ...body }, { ...given, nowMs: ++nowMs });
     for (const [record, value] of Object.entries(changes)) values.set(record, value);
   }

@@ -18,9 +18,12 @@ function report(id: string, hostname: string): NodeReport {
     renderedHash: 'h',
     scheduleTimestamp: 1,
     failedRoles: [],
+    sandboxes: {},
     errors: [],
     treeRunning: true,
+    held: null,
     containers: [],
+    problems: [],
   };
 }
 

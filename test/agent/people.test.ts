@@ -14,7 +14,7 @@ const [deploy, master] = [generateKey(), generateKey()];
 const [first, second] = [keyText(generateKey().publicKey), keyText(generateKey().publicKey)];
 const ben = { name: 'ben', role: 'act', digest: 'a'.repeat(64) };
 
-function agent(signs = true, version = '0.4.0') {
+function agent(signs = true) {
   const values = new Map<string, Json>();
   const records = {
     get: (key: string) => values.get(key) ?? null,
@@ -27,8 +27,7 @@ function agent(signs = true, version = '0.4.0') {
   return {
     values,
     change(body: object) {
-      const members = [{ hostname: 'web2', version }];
-      const { changes, answer } = changePerson(body, { records, cluster: 'c', members, sign, nowMs: 1_000 });
+      const { changes, answer } = changePerson(body, { records, cluster: 'c', sign, nowMs: 1_000 });
       for (const [key, value] of Object.entries(changes)) values.set(key, value);
       return answer;
     },
@@ -62,7 +61,7 @@ it.each([true, false])('a new token keeps the grant of a master key (the agent s
   expect(change({ ...ben, role: 'view' }).endsUploads).toBe(signs ? undefined : true);
 });
 
-it('a change through an agent of version 0.3.0 ends the further keys', () => {
+it('a later first grant ends the further keys', () => {
   const { change, values, keys } = agent();
   change({ ...ben, keys: [first, second] });
   values.set(`${grantsKind}/ben`, { ...ofMaster(2_000) });
@@ -74,10 +73,6 @@ it('only the keys that were lost last count as former ones', () => {
   for (const key of [first, second]) change({ ...ben, keys: [key] });
   change({ name: 'ben', remove: true });
   expect([former(), keys()]).toEqual([[fingerprintOf(second)], []]);
-});
-
-it('a limit is refused while a host would ignore it', () => {
-  expect(() => agent(true, '0.3.0').change({ ...ben, expires: 2_000 })).toThrow('web2 has version 0.3.0');
 });
 
 it('distrust spares what another key has signed, and the images of earlier releases', () => {

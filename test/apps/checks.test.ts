@@ -6,7 +6,7 @@ import { type CheckedProcess, instanceFacts } from '../../src/apps/host/instance
 import { logStart } from '../../src/apps/host/log-start.ts';
 import type { CommandEnd } from '../../src/apps/host/run-command.ts';
 import type { CheckCommand } from '../../src/apps/model/release.ts';
-import { withoutCheckOutput } from '../../src/base/older-hosts.ts';
+import { withoutQuotedOutput } from '../../src/base/quoted-output.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 
 const command: CheckCommand = { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 5_000, retries: 2 };
@@ -46,7 +46,7 @@ describe('the checker', () => {
     };
     const { resultAfter } = watching(ended(0), { command: hidden });
     expect(await resultAfter(2_000)).toMatchObject({ problem: 'the command ended with code 1 (see stellwerk logs)' });
-    expect(logged).toEqual(['the command ended with code 1: wrong password: hunter']);
+    expect(logged).toEqual(['the command ended with code 1: «wrong password: hunter»']);
   });
 
   it('does not admit a database whose long rebuild has lost its session', async () => {
@@ -62,7 +62,7 @@ describe('the checker', () => {
     const { state, resultAfter } = watching(ended(2, 'no response\n'));
     expect(await resultAfter(900)).toMatchObject({
       hasPassed: false,
-      problem: 'the command ended with code 2: no response',
+      problem: 'the command ended with code 2: «no response»',
     });
     expect(state.runs).toBe(4);
     state.end = ended(0);
@@ -149,25 +149,25 @@ describe('the checker', () => {
     await resultAfter(1_000);
     expect(state.changes).toBe(1);
     state.end = ended(2, '12:00:03 request b7c1 failed');
-    expect((await resultAfter(1_000))?.problem).toContain('code 2: 12:00:03');
+    expect((await resultAfter(1_000))?.problem).toContain('code 2: «12:00:03');
   });
 });
 
 it.each<[CommandEnd, CheckCommand, string | undefined]>([
-  [ended(1, '\x1b[31mdown\x1b[0m\n\0again\n'), command, 'the command ended with code 1: down again'],
-  [ended(1, 'postgres://ada:secret@db/shop'), command, 'the command ended with code 1: postgres://***@db/shop'],
-  [ended(1, `${'x'.repeat(999)}y`), command, `the command ended with code 1: ...${'x'.repeat(299)}y`],
+  [ended(1, '\x1b[31mdown\x1b[0m\n\0again\n'), command, 'the command ended with code 1: «down again»'],
+  [ended(1, 'postgres://ada:secret@db/shop'), command, 'the command ended with code 1: «postgres://***@db/shop»'],
+  [ended(1, `${'x'.repeat(999)}y`), command, `the command ended with code 1: «...${'x'.repeat(299)}y»`],
   [{ kind: 'ended', code: null, signal: 11, output: '' }, command, 'the command ended by signal 11'],
   [
     { kind: 'timeout', output: 'wait' },
     ofImage,
-    'the HEALTHCHECK of the image did not end within 5 s (limit: check.timeout): wait',
+    'the HEALTHCHECK of the image did not end within 5 s (limit: check.timeout): «wait»',
   ],
-  [ended(127, 'sh: curl: not found'), command, 'the command ended with code 127: sh: curl: not found'],
+  [ended(127, 'sh: curl: not found'), command, 'the command ended with code 127: «sh: curl: not found»'],
   [ended(127, 'sh: curl: not found'), ofImage, undefined],
 ])('words the end of a command (%#)', (end, given, problem) => {
   if ('output' in end)
-    expect(withoutCheckOutput(JSON.stringify(commandOutcome({ ...end, output: 'private' }, given)))).not.toContain(
+    expect(withoutQuotedOutput(JSON.stringify(commandOutcome({ ...end, output: 'private' }, given)))).not.toContain(
       'private',
     );
   const cause = given === ofImage ? { code: 'image-check' } : undefined;

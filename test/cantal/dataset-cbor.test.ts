@@ -95,6 +95,6 @@ test('POST /query takes its rules in CBOR and answers in it', async () => {
     metrics: [[own, 1000, [1, 2n ** 64n - 1n]]],
   });
   const bad = await ask({ ...question, path: '/query.cbor', body: Buffer.from(encode({ rules: { r: 1 } })) });
-  expect([bad.status, decode(bad.bytes)]).toEqual([400, { error: 'rules.r: an object, not 1' }]);
+  expect([bad.status, decode(bad.bytes)]).toEqual([400, { error: 'rules.r: an object, not 1', code: 'invalid' }]);
   await server.stop(1);
 });

@@ -5,7 +5,6 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { openLedger } from '../../src/agent/alerts/ledger.ts';
 import { readProblems } from '../../src/agent/problems/problem.ts';
 import { alertConfigReader } from '../../src/cantal/alerts/config.ts';
 import { startCantal } from '../../src/cantal/shell.ts';
@@ -100,10 +99,7 @@ it.each([
   expect(JSON.stringify([warnings, problems])).not.toContain('SECRET');
 });
 
-it('masks the messages that version 0.2.0 has stored or still reports', async () => {
-  const old = { kind: 'receiver-failing', severity: 'warning', message: 'http://a:SECRET@host/', advice: '', since: 1 };
-  const ledger = openLedger(null, Date.now, () => {});
-  await ledger.merge([{ receiver: 'r', id: 'a', at: 1, alert: { ...old, id: 'a' } }]);
-  const messages = [ledger.all()[0]?.alert?.message, readProblems([old])[0]?.message];
-  expect(messages).toEqual(['http://***@host/', 'http://***@host/']);
+it('masks the messages in the report of another host', () => {
+  const told = { kind: 'receiver-failing', severity: 'warning', message: 'http://a:SECRET@host/', advice: '', since: 1 };
+  expect(readProblems([told])[0]?.message).toBe('http://***@host/');
 });

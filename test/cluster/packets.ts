@@ -124,7 +124,6 @@ const gossipWith = (maxNews: number, maxIds: number): fc.Arbitrary<GossipMessage
   );
 };
 
-/** Nodes before 0.2.0 send none. */
 const version = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
 const anyElection: fc.Arbitrary<ElectionMessage> = fc.oneof(

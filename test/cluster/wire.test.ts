@@ -193,6 +193,7 @@ describe('encode and decode', () => {
 
 describe('seal', () => {
   const body = randomBytes(200);
+  const keyless = createSeal('test', []);
 
   test('a bit flipped anywhere is never accepted', () => {
     fc.assert(
@@ -201,10 +202,11 @@ describe('seal', () => {
         fc.nat(),
         fc.boolean(),
         (bytes, flip, isClear) => {
-          const datagram = Buffer.from(isClear ? seal.sign(bytes) : seal.seal(bytes));
+          const own = isClear ? keyless : seal;
+          const datagram = Buffer.from(own.seal(bytes));
           const bit = flip % (datagram.length * 8);
           datagram[bit >> 3] = (datagram[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-          expect(seal.open(datagram).kind).toBe('refused');
+          expect(own.open(datagram).kind).toBe('refused');
         },
       ),
       { numRuns: 1_000 },
@@ -227,7 +229,7 @@ describe('seal', () => {
       copy[at] = (copy[at] ?? 0) + 1;
       return seal.open(copy);
     };
-    expect(seal.open(good)).toEqual({ kind: 'authentic', body, isEncrypted: true });
+    expect(seal.open(good)).toEqual({ kind: 'authentic', body });
     expect(changed(0)).toEqual({ kind: 'refused', reason: 'not-ours' });
     expect(seal.open(good.subarray(0, 40))).toEqual({ kind: 'refused', reason: 'too-short' });
     expect(changed(3)).toEqual({ kind: 'refused', reason: 'unknown-format' });
@@ -276,10 +278,18 @@ describe('seal', () => {
     for (const datagram of datagrams) expect(cipher.decrypt(datagram)).toEqual(body);
   });
 
-  test('the MAC of clear text is HMAC-SHA256 of header and body with a derived key, truncated to 16 bytes', () => {
-    const datagram = Buffer.from(seal.sign(body));
-    expect(seal.open(datagram)).toEqual({ kind: 'authentic', body, isEncrypted: false });
+  test('a node with a key accepts no clear text, even if it is signed with that key', () => {
+    const datagram = Buffer.from(keyless.seal(body));
     const derived = createHmac('sha256', key).update('stellwerk packets 1\ntest').digest();
+    createHmac('sha256', derived).update(datagram.subarray(0, 12)).update(body).digest().copy(datagram, 12, 0, 16);
+    expect(seal.open(datagram)).toEqual({ kind: 'refused', reason: 'mac' });
+    expect(Buffer.from(seal.seal(body)).includes(body)).toBe(false);
+  });
+
+  test('the MAC of clear text is HMAC-SHA256 of header and body with a derived key, truncated to 16 bytes', () => {
+    const datagram = Buffer.from(keyless.seal(body));
+    expect(keyless.open(datagram)).toEqual({ kind: 'authentic', body });
+    const derived = createHmac('sha256', 'no key').update('stellwerk packets 1\ntest').digest();
     const mac = createHmac('sha256', derived).update(datagram.subarray(0, 12)).update(body).digest();
     expect(datagram.subarray(12, 28)).toEqual(mac.subarray(0, 16));
   });

@@ -72,7 +72,7 @@ describe('the suffix', () => {
 
   test('applies to errors and to answers to POST too', async () => {
     const gone = await get('/gone.cbor');
-    expect([gone.status, decode(gone.bytes)]).toEqual([410, { error: 'gone' }]);
+    expect([gone.status, decode(gone.bytes)]).toEqual([410, { error: 'gone', code: 'gone' }]);
     const body = { port: server.port, method: 'POST', path: '/echo.gron', headers: asJson, body: '[1]' };
     expect((await ask(body)).text).toBe('json = [];\njson[0] = 1;\n');
   });

@@ -25,20 +25,20 @@ afterEach(async () => {
   for (const stop of stops.splice(0).reverse()) await stop();
 });
 
-/** An agent's HTTP server. `isOld`: one of version 0.1.0, whose status does not mention TLS. */
-async function serve(port: number, options: Partial<HttpOptions> = {}, isOld = false): Promise<HttpServer> {
+/** An agent's HTTP server. `isOff`: it has no TLS. */
+async function serve(port: number, options: Partial<HttpOptions> = {}, isOff = false): Promise<HttpServer> {
   const server: HttpServer = await startHttp({
     host: '127.0.0.1',
     port,
     clusterKeys: [key],
-    peerTls: isOld ? 'off' : 'auto',
+    peerTls: isOff ? 'off' : 'auto',
     routes: [
       {
         method: 'GET',
         path: '/status',
         access: 'read',
         summary: '',
-        handle: () => json({ id, ...(isOld ? {} : { peer_tls: server.peerTls() ?? { port: null, problem: null } }) }),
+        handle: () => json({ id, peer_tls: server.peerTls() ?? { port: null, problem: null } }),
       },
       { method: 'POST', path: '/v1/peer/echo', access: 'cluster', summary: '', handle: ({ body }) => json(body) },
     ],
@@ -211,16 +211,16 @@ describe('keys', () => {
 });
 
 describe('an agent without TLS', () => {
-  test('is asked without it, and over TLS soon after its upgrade', async () => {
+  test('is asked without it, and over TLS soon after it has switched that on', async () => {
     const port = await freePort();
     const old = await serve(port, {}, true);
     const { echo, connector, said } = asker(port, { againMs: 50 });
     expect(await echo()).toBe(word);
     const before = stream(port, connector);
     await untilPasses(() => expect(before.state.opened).toBe(1));
-    const unencrypted = [{ addr: `127.0.0.1:${port}`, hostname: 'n2', reason: 'its version has no TLS' }];
+    const unencrypted = [{ addr: `127.0.0.1:${port}`, hostname: 'n2', reason: 'TLS is switched off there (--peer-tls off)' }];
     expect(connector.view()).toEqual({ unencrypted, blocked: [] });
-    // Expected during an upgrade.
+    // Its operator has chosen that.
     expect(said).toEqual([]);
     await old.stop(1);
     await serve(port);

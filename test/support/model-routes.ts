@@ -88,7 +88,7 @@ export function modelRoutes(parts: ModelParts): readonly Route[] {
       undefined,
       (app) => model.state.apps[app]?.standby,
     ),
-    forecastRoute({ askLeader: () => null, leader: () => undefined, grounds: () => groundsOf(model) }),
+    forecastRoute({ askLeader: () => null, grounds: () => groundsOf(model) }),
     ...reportRoutes(model, uploads, volumes),
   ];
 }

@@ -197,7 +197,7 @@ describe('a token', () => {
     const reply = await act('view', { add: 1 });
     expect([reply.status, JSON.parse(reply.text)]).toEqual([
       403,
-      { error: expect.stringContaining('this needs the right to act') },
+      { error: expect.stringContaining('this needs the right to act'), code: 'forbidden' },
     ]);
   });
 

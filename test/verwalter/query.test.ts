@@ -108,7 +108,7 @@ describe('the API of a host', () => {
 
 describe('query.lua', () => {
   it('is optional', async () => {
-    expect(await ask('x')).toEqual([404, { error: 'scheduler/v1/query.lua has no function query' }]);
+    expect(await ask('x')).toEqual([404, { error: 'scheduler/v1/query.lua has no function query', code: 'not-found' }]);
     expect(JSON.parse((await node.get('/v1/roles_data')).text)).toMatchObject({ all_roles: ['web'] });
   });
 
@@ -126,10 +126,10 @@ describe('query.lua', () => {
   it('that fails or hangs affects only the query', async () => {
     expect(await ask('fail')).toEqual([
       500,
-      { error: expect.stringContaining('scheduler/v1/query.lua:12: no such luck') },
+      { error: expect.stringContaining('scheduler/v1/query.lua:12: no such luck'), code: 'internal' },
     ]);
     const loop = await ask('loop');
-    expect(loop).toEqual([500, { error: expect.stringContaining('time limit of 1000 ms exceeded') }]);
+    expect(loop).toEqual([500, { error: expect.stringContaining('time limit of 1000 ms exceeded'), code: 'internal' }]);
     expect(node.verwalter.status().errors).toEqual({});
   });
 

@@ -117,6 +117,14 @@ const expected = (n: number): unknown => {
 };
 
 describe('recordings', () => {
+  it('keep the limit at which a round has failed', async () => {
+    const recorder = open();
+    recorder.record(round(1, { ok: false, error: 'too slow', limit: 'time' }));
+    recorder.record(round(2, { ok: false, error: 'main.lua:1: time limit of 3 days exceeded' }));
+    await recorder.stop();
+    expect((await all()).map(({ limit }) => limit)).toEqual(['time', undefined]);
+  });
+
   it('return every round unchanged', async () => {
     const recorder = open();
     await record(recorder, 0, 30);

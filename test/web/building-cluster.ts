@@ -28,7 +28,7 @@ const hosts = ['h1', 'h2'];
 const people = { anna: 'admin', ben: 'act:shop', vera: 'view' } as const;
 const secretOf = (name: string) => `the-token-of-${name}-in-this-test`;
 
-/** The browser talks to h1, and h2 builds. Without `hasBuilder`, h1 is like an agent of version 0.4.0. */
+/** The browser talks to h1, and h2 builds. Without `hasBuilder`, h1 is like an agent that only monitors. */
 export async function buildingCluster({ hasBuilder = true } = {}) {
   const { model, clock, exits, project } = await modelCommands();
   const { dir, remove } = scratchFolder('build-pages-');

@@ -61,13 +61,12 @@ describe('short problems', () => {
       ['web2', 'web3'].map((host) =>
         problem('image-refused', {
           host,
+          role: path.split('/')[2] ?? null,
           message: `The image ${path} is not ready: refused: the key SHA256:${key >> 1} may not upload to ${path}`,
         }),
       ),
     );
-    expect(problemLines([...refused, problem('image-key-revoked', { app: 'blog' })])).toMatchObject([
-      { subject: 'blog, shop', label: 'signing key may not deploy', problems: { length: 7 } },
-    ]);
+    expect(problemLines(refused)).toMatchObject([{ subject: 'blog, shop', problems: { length: 6 } }]);
   });
 
   it('begin with the most serious cause, and name what it affects', () => {

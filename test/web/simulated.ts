@@ -27,7 +27,9 @@ export function simulatedOverview(now: number, loadFactor: number): Overview {
       scheduleTimestamp: now - 1200,
       failedRoles: [],
       errors: index === 2 ? ['render quickstart: nginx.conf.hbs:14: unknown variable "upstreams"'] : [],
+      sandboxes: {},
       treeRunning: true,
+      held: null,
       containers,
     };
   });
@@ -93,6 +95,8 @@ function simulatedContainer(process: string, instance: number, node: number, now
     adopted: node === 1,
     oomKills: 0,
     configRefused: false,
+    allowsExec: true,
+    failing: null,
     lastEnd: failed
       ? { atMs: now - 3000, exitCode: 1, signal: null, failure: null, oomKilled: false, memoryPressure: null }
       : restarted

@@ -5,7 +5,7 @@ import { appWarnings } from '../../apps/model/view.ts';
 import { storageWarnings } from '../../apps/storage/model/copy-view.ts';
 import { logWarnings } from '../../apps/storage/model/durability-view.ts';
 import type { Evidence } from '../../apps/storage/model/ways-out.ts';
-import { hostsWithObstacle } from '../../base/older-hosts.ts';
+import { hostsWithObstacle } from '../../base/codes.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import { killedJobFindings } from './out-of-memory.ts';

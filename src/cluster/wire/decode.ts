@@ -227,7 +227,7 @@ function readElection(reader: Reader, wire: WireEnvelope, type: Message): Electi
   }
 }
 
-/** Nodes before 0.2.0 do not send it. */
+/** The wire format omits a zero. */
 function readForgotten(reader: Reader, get: () => bigint): { forgotten?: number } {
   const forgotten = count(reader, 'forgotten', get);
   return forgotten === 0 ? {} : { forgotten };

@@ -3,7 +3,7 @@ import type { PeerTlsMode } from './peer-tls-mode.ts';
 /** How this agent connects to another one. */
 export type PeerWay =
   | { readonly kind: 'tls' }
-  /** Without encryption. `isExpected`: the other agent is older, or its operator has switched TLS off. */
+  /** Without encryption. `isExpected`: the operator of the other agent has switched TLS off. */
   | { readonly kind: 'clear'; readonly reason: string; readonly isExpected: boolean }
   /** The agent answers, but may not be asked without TLS. */
   | { readonly kind: 'blocked'; readonly reason: string }
@@ -59,17 +59,14 @@ export function chooseWay({ mode, offer, failure, hasWorked }: Attempt): PeerWay
 }
 
 /**
- * Reads the offer from a signed answer to GET /status. All versions sign it, and it names the node. So the answer of
+ * Reads the offer from a signed answer to GET /status. It names the node, so the answer of
  * another node of the cluster cannot take its place. `id` null: the node at this address is not known yet.
  */
 export function offerOf(status: unknown, id: string | null): PeerOffer {
   if (typeof status !== 'object' || status === null) return { kind: 'refusal' };
   const { id: own, peer_tls: told } = status as { id?: unknown; peer_tls?: unknown };
   if (id !== null && own !== id) return { kind: 'refusal' };
-  if (typeof told !== 'object' || told === null) {
-    return { kind: 'none', reason: 'its version has no TLS', isExpected: true };
-  }
-  const { port, problem } = told as { port?: unknown; problem?: unknown };
+  const { port, problem } = (told ?? {}) as { port?: unknown; problem?: unknown };
   if (typeof port === 'number') return { kind: 'port', port };
   return typeof problem === 'string'
     ? { kind: 'none', reason: problem, isExpected: false }

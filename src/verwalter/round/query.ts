@@ -1,14 +1,18 @@
 import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
+import type { ExceededLimit } from '../../formats/recording.ts';
 import type { RolesData } from '../render/plan.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import queryMain from '../scheduler/query-main.lua';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
+import { failureOf } from './run-input.ts';
 
 /** Runs scheduler/v1/query.lua on any node, in the scheduler's sandbox. */
 export interface Queries {
   /** Null: query.lua is missing or lacks this function. Error messages begin with file and line. */
   renderRoles(schedule: Schedule, deploymentId: string, previous: JsonObject | null): Promise<RolesData | null>;
+  /** The limit at which the last `renderRoles` has failed. */
+  rolesLimit(): ExceededLimit | undefined;
   query(schedule: Schedule | null, path: string, body: Json): Promise<{ readonly value: Json } | null>;
 }
 
@@ -30,6 +34,7 @@ export function queries({ runner, sources, hostname }: QueriesOptions): Queries 
     return files?.['query.lua'] === undefined ? null : files;
   };
 
+  let rolesLimit: ExceededLimit | undefined;
   const ask = async (call: Call, schedule: JsonObject | null, args: Json): Promise<{ readonly value: Json } | null> => {
     const files = filesOf();
     if (files === null) return null;
@@ -38,6 +43,7 @@ export function queries({ runner, sources, hostname }: QueriesOptions): Queries 
       input: { call, schedule, hostname, arguments: args },
       seed: 0,
     });
+    if (call === 'render_roles') rolesLimit = run.ok ? undefined : failureOf(run).limit;
     if (!run.ok) throw new Error(run.message);
     const reply = JSON.parse(run.text ?? '{}') as JsonObject;
     return reply.missing === true ? null : { value: reply.result ?? null };
@@ -54,6 +60,7 @@ export function queries({ runner, sources, hostname }: QueriesOptions): Queries 
       last = { key, roles };
       return roles;
     },
+    rolesLimit: () => rolesLimit,
     query: (schedule, path, body) => ask('query', schedule?.data ?? null, { path, body }),
   };
 }

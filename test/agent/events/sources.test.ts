@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { recentDeployments } from '../../../src/agent/alerts/events.ts';
-import { appEvents, inferredEvents, uiEvents } from '../../../src/agent/events/of-apps.ts';
+import { appEvents, uiEvents } from '../../../src/agent/events/of-apps.ts';
 import { type Absences, hostEvents, isolationEvents, problemEvents } from '../../../src/agent/events/of-conditions.ts';
 import { type Container, containerEvents } from '../../../src/agent/events/of-containers.ts';
 import { certificateEvents, datedEvents, undrainEvents } from '../../../src/agent/events/of-records.ts';
@@ -8,7 +8,6 @@ import { Timeline } from '../../../src/agent/events/timeline.ts';
 import { type Problem, readProblems } from '../../../src/agent/problems/problem.ts';
 import type { Entry } from '../../../src/apps/certificates/catalog.ts';
 import type { AppState } from '../../../src/apps/model/state.ts';
-import { interruptedText } from '../../../src/base/older-hosts.ts';
 import { failedEnd } from '../../../src/lithos/tree/status.ts';
 import { ready, shopWith } from '../../apps/scheduled.ts';
 import { releaseOf } from '../../support/model-cluster.ts';
@@ -76,17 +75,6 @@ describe('the events of an app', () => {
     for (const release of [1, 2, null]) timeline.merge(appEvents({ ...app, release, updates: [failed] } as AppState));
     expect(eventsIn(timeline).at(-1)?.text).toBe('r1 has failed, but stays the current release: no room');
   });
-
-  it('are inferred only if the leader keeps no actions', async () => {
-    const shop = await shopWith(releaseOf('a'));
-    const before = shop.state.apps.shop as AppState;
-    await shop.press('scale', { process: 'web', instances: 1, by: 'ben' });
-    const after = shop.state.apps.shop as AppState;
-    expect(inferredEvents(before, after)).toEqual([]);
-    expect(inferredEvents(before, { ...after, actions: [] })).toEqual(
-      appEvents(after).filter(({ kind }) => kind === 'scale'),
-    );
-  });
 });
 
 describe('the ends of containers', () => {
@@ -138,7 +126,8 @@ describe('the ends of containers', () => {
   });
 
   it('do not say that an interrupted job could not start', () => {
-    const [event] = eventsAfter({ ...web, phase: 'ended', lastEnd: failedEnd('', interruptedText, startMs) });
+    const lastEnd = failedEnd('', 'interrupted', startMs, { code: 'interrupted' });
+    const [event] = eventsAfter({ ...web, phase: 'ended', lastEnd });
     expect(event?.text).toMatch(/^web of r2 was interrupted before its result/);
   });
 
@@ -217,12 +206,6 @@ describe('problems', () => {
   it('of two jobs of an app begin and end separately', () => {
     const [a, b] = [problem('job-failing', { subject: 'shop/a' }), problem('job-failing', { subject: 'shop/b' })];
     expect(eventsAfter(a, [...a, ...b], b, b, b, b)).toEqual(['problem 0', 'problem 0', 'resolved 20']);
-  });
-
-  it('are not repeated after version 0.3.0 has recorded them without a subject', () => {
-    const named = problem('job-failing', { subject: 'shop/a' });
-    expect(eventsAfter(problem('job-failing'), named, named, named, [], [], [])).toEqual(['problem 0', 'resolved 40']);
-    expect(eventsAfter(named, ...Array(4).fill(problem('job-failing')))).toEqual(['problem 0']);
   });
 
   it('no longer say that only the agent is down once its host is lost', () => {

@@ -123,7 +123,7 @@ describe('the files of a timeline', () => {
 describe('hosts with a timeline', () => {
   const hosts = new Map<string, { timeline: Timeline; replica: Replica }>();
   const dead = new Set<string>();
-  const ids = ['a-old', 'b', 'c'];
+  const ids = ['a-monitor', 'b', 'c'];
   afterEach(() => {
     for (const { replica } of hosts.values()) replica.stop();
     hosts.clear();
@@ -132,7 +132,6 @@ describe('hosts with a timeline', () => {
 
   function start(id: string) {
     const timeline = new Timeline();
-    const schedule = { timestamp: 0, hash: '', origin: '' };
     const replica = startReplica({
       id,
       timeline,
@@ -142,14 +141,7 @@ describe('hosts with a timeline', () => {
           .filter((other) => other !== id)
           .map((other) => {
             const liveness = dead.has(other) || dead.has(id) ? 'dead' : 'alive';
-            return {
-              id: other,
-              addr: other,
-              hostname: other,
-              liveness,
-              schedule,
-              version: other === 'a-old' ? '0.2.0' : '0.4.0',
-            };
+            return { id: other, addr: other, hostname: other, liveness };
           }),
       http: {
         async postJson(addr, _path, body, _timeoutMs, maxBytes) {
@@ -172,17 +164,8 @@ describe('hosts with a timeline', () => {
     const [b, c] = [start('b'), start('c')];
     await Promise.all([b.replica.catchUp(), c.replica.catchUp()]);
     expect([b.replica.isRecorder(), c.replica.isRecorder()]).toEqual([true, false]);
-    expect(c.replica.outdated()).toMatchObject([{ hostname: 'a-old' }]);
     dead.add('b');
     expect(c.replica.isRecorder()).toBe(true);
-  });
-
-  it('know an older host by its version, and do not call another one without a timeline outdated', async () => {
-    const { replica } = start('c');
-    expect(replica.outdated()).toMatchObject([{ hostname: 'a-old' }]);
-    await replica.catchUp();
-    expect(replica.isRecorder()).toBe(true);
-    expect(replica.outdated()).toMatchObject([{ hostname: 'a-old' }]);
   });
 
   it('send new events at once, and give all days to a reinstalled host', async () => {

@@ -25,7 +25,6 @@ export function threeHosts(kind: OperationKind, served: readonly Route[] = []) {
     away: new Set<string>(),
     /** Whom each host considers the leader. */
     leaders: { h1: 'h1', h2: 'h1', h3: 'h1' } as Record<Name, Name | null>,
-    versions: {} as Record<string, string>,
     audited: [] as AuditEntry[],
     onRequest(_from: string, _body: object): void {},
   };
@@ -37,7 +36,7 @@ export function threeHosts(kind: OperationKind, served: readonly Route[] = []) {
       members: () =>
         names
           .filter((id) => id !== hostname)
-          .map((id) => ({ id, addr: id, hostname: id, liveness: 'alive', version: world.versions[id] }) as Member),
+          .map((id) => ({ id, addr: id, hostname: id, liveness: 'alive' }) as Member),
       leadership: () => ({ role: 'follower', epoch: 1, leaderId: world.leaders[hostname] ?? '', schedule: null }),
       onChange: () => () => {},
     };
@@ -62,7 +61,9 @@ export function threeHosts(kind: OperationKind, served: readonly Route[] = []) {
       apiFor: (operation) => ownApi({ ...api, routes: served }, operation),
     });
     records.onChange(runner.notice);
-    routesOf.set(hostname, [records.route, ...operationRoutes({ ...shared, runner, peers, http, hasKey: true })]);
+    const standAside = () => elect(hostname === 'h2' ? 'h3' : 'h2');
+    const routes = operationRoutes({ ...shared, runner, peers, http, hasKey: true, standAside });
+    routesOf.set(hostname, [records.route, ...routes]);
     onTestFinished(() => {
       world.leaders[hostname] = null;
       records.stop();
@@ -71,16 +72,18 @@ export function threeHosts(kind: OperationKind, served: readonly Route[] = []) {
   }
   const hosts = { h1: open('h1'), h2: open('h2'), h3: open('h3') };
 
+  /** Hosts that are away do not learn of it. */
+  function elect(leader: Name | null): void {
+    for (const name of names.filter((each) => !world.away.has(each))) {
+      world.leaders[name] = leader;
+      hosts[name].runner.notice();
+    }
+  }
+
   return {
     world,
     hosts,
-    /** Hosts that are away do not learn of it. */
-    elect(leader: Name | null): void {
-      for (const name of names.filter((each) => !world.away.has(each))) {
-        world.leaders[name] = leader;
-        hosts[name].runner.notice();
-      }
-    },
+    elect,
     /** A command that talks to h3. */
     client(principal = 'ada', grant = admin) {
       const routes = [...(routesOf.get('h3') ?? []), ...served];

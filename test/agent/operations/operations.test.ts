@@ -6,7 +6,7 @@ import { cancelOperation, followOperation, runOperation, untilEnded } from '../.
 import { clockOf } from '../../../src/client/clock.ts';
 import { PartlyDone } from '../../../src/client/exits.ts';
 import type { Grant } from '../../../src/http/access/rights.ts';
-import { json, type Route } from '../../../src/http/route.ts';
+import { json, RequestFailure, type Route } from '../../../src/http/route.ts';
 import { threeHosts } from './hosts.ts';
 
 interface Input {
@@ -141,13 +141,10 @@ describe('an operation', () => {
     expect(changes).toEqual(['undo']);
   });
 
-  it.each(['h1', 'h2'])('runs in the command while %s is too old for it', async (older) => {
-    const { ada, kind, world, states, changes } = withKind(
-      async ({ cluster }) => (await cluster.post('/change', 1)) && 4,
-    );
-    world.versions[older] = '0.4.0';
-    expect([await runOperation(ada, kind, {}, ada), changes, states()]).toEqual([4, [1], []]);
-    expect(ada.lines.join()).toContain(`itself, because ${older} has version 0.4.0`);
+  it('runs under another leader if the disk of the first one is full', async () => {
+    const { ada, kind, hosts, world } = withKind(async () => 0);
+    vi.spyOn(hosts.h1.records, 'advance').mockRejectedValue(new RequestFailure(507, 'no space left'));
+    expect([await runOperation(ada, kind, {}), world.leaders.h3]).toEqual([0, 'h2']);
   });
 
   it('waits for an election, but is refused by a minority', async () => {
@@ -182,15 +179,6 @@ describe('a cancellation', () => {
     expect(await untilEnded(ada.cluster, id)).toMatchObject({ isCancelled: true, cancelledBy: 'ada' });
   });
 
-  it('is stored while an older host may lead', async () => {
-    const { ada, world, elect } = await waiting();
-    elect(null);
-    world.versions.h2 = '0.4.0';
-    await cancelOperation(ada.cluster, id);
-    elect('h1');
-    expect(stateOf(await untilEnded(ada.cluster, id))).toBe('cancelled');
-  });
-
   it.each([
     ['follows from a day without progress', { activeMs: 0 }, 'cancelled'],
     ['ends an unknown kind', { kind: 'newer', cancelledBy: 'ada' }, 'failed'],
@@ -219,13 +207,6 @@ describe('a second request for a subject', () => {
       { code: 'busy', running: { id } },
     ]);
     expect(states('h1')).toEqual(['running']);
-  });
-
-  it('does not run beside it in the command after an older host has returned', async () => {
-    const { start, world } = withKind((context) => waitFor(context));
-    await start();
-    world.versions.h2 = '0.4.0';
-    expect((await start({}, 'a'.repeat(12))).value).toMatchObject({ id });
   });
 
   it('can replace the running one', async () => {

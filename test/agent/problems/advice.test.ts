@@ -51,7 +51,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
     { where: 'web2', ports: 'TCP 8379' },
     { where: 'web2', ports: 'TCP 8382', closedOn: 'web2' },
   ],
-  'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel, outdated: [] })),
+  'tunnel-unused': [true, false].map((hasTunnel) => ({ hasIPv4: true, hasTunnel })),
   'address-hook': [{ ip: '192.0.2.80' }],
   'address-obstacle': (
     ['no-keepalived', 'not-set-up', 'no-interface', 'failed', 'no-vrrp', 'unannounced'] as const

@@ -134,14 +134,6 @@ describe('instances', () => {
       { kind: 'instance-missing', afterMs: 30_000 },
     ]);
   });
-
-  it('of an older tree are judged by their last end', () => {
-    const { failing: _, ...old } = container(0, { phase: 'waiting', restarts: 5, lastEnd: end() });
-    expect(ofContainers(old)).toMatchObject([{ kind: 'instance-failing', sinceMs: nowMs - 500 }]);
-    expect(ofContainers({ ...old, phase: 'running', startedAtMs: nowMs - 400 })).toHaveLength(1);
-    expect(ofContainers({ ...old, phase: 'running', startedAtMs: nowMs - 9_000 })).toEqual([]);
-    expect(ofContainers({ ...old, lastEnd: end({ signal: 15, exitCode: null }) })).toEqual([]);
-  });
 });
 
 describe('a host', () => {
@@ -180,10 +172,10 @@ describe('a host', () => {
   });
 
   it.each(['scheduler_load', 'scheduler', 'query'])('advises to check the load after a time limit in %s', (part) => {
-    const adviceFor = (message: string) =>
-      ofNode({ verwalter: { errors: { [part]: message }, roles: [], held: null } })[0]?.advice;
-    expect(adviceFor('scheduler/v1: time limit of 5000 ms exceeded')).toMatch(/^Check the CPU load/);
-    expect(adviceFor('main.lua:3: no number')).toContain('Correct');
+    const adviceFor = (limits: NonNullable<NodeFacts['verwalter']['limits']>) =>
+      ofNode({ verwalter: { errors: { [part]: 'it fails' }, limits, roles: [], held: null } })[0]?.advice;
+    expect(adviceFor({ [part]: 'time' as const })).toMatch(/^Check the CPU load/);
+    expect(adviceFor({})).toContain('Correct');
   });
 
   it('reports disks and memory by their level and by their trend', () => {
@@ -290,29 +282,12 @@ describe('a cluster', () => {
 
 describe('reports of the hosts', () => {
   const asked = { hostname: 'b', liveness: 'alive', knownSince: 0, report: null } as const;
-  const old = {
-    hostname: 'b',
-    treeRunning: false,
-    failedRoles: ['web'],
-    errors: ['scheduler: main.lua: bad', 'lithos: /etc/lithos/processes/a.yaml: bad', 'strange'],
-    containers: [],
-  } as unknown as NodeReport;
 
   it('are missing if an agent does not answer, but not of one that has just joined or is gone', () => {
     expect(reportFindings([asked], nowMs)).toMatchObject([{ kind: 'agent-silent', host: 'b' }]);
     expect(reportFindings([{ ...asked, knownSince: nowMs - 3_000 }], nowMs)).toEqual([]);
     expect(reportFindings([{ ...asked, liveness: 'dead' }], nowMs)).toEqual([]);
-  });
-
-  it('of agents of version 0.1.0 have no problems, so these are found here', () => {
-    expect(reportFindings([{ ...asked, report: { ...old, problems: [] } }], nowMs)).toEqual([]);
-    const found = reportFindings([{ ...asked, report: old }], nowMs);
-    expect(found.map(({ kind, host }) => `${kind} ${host}`)).toEqual([
-      'tree-silent b',
-      'render-failed b',
-      'scheduler-error b',
-      'config-refused b',
-    ]);
+    expect(reportFindings([{ ...asked, report: {} as NodeReport }], nowMs)).toEqual([]);
   });
 });
 

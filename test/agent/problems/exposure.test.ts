@@ -64,11 +64,11 @@ describe('the private files of a folder', () => {
 });
 
 describe('the problem', () => {
-  function findings(image: string, spec: object = {}, facts: Parameters<typeof exposureFindings>[0] = {}) {
+  function findings(image: string, spec: object = {}) {
     const chat = { release: 2, since: 1000, specs: { r2: { image: 'now', ...spec } }, old_files: { image: 'old' } };
     const exposures = [{ app: 'chat', image, path: '/docs', files: ['config.json', 'server.js'] }];
     const held = { apps: { chat } } as unknown as AppsState;
-    return exposureFindings({ ...facts, apps: { host: [], router: [], state: null, held, exposures } });
+    return exposureFindings({ apps: { host: [], router: [], state: null, held, exposures } });
   }
 
   it('names the files by their URL path', () => {
@@ -78,13 +78,6 @@ describe('the problem', () => {
         message: 'chat has source or private files, which the router withholds: /docs/config.json, /docs/server.js',
       },
     ]);
-  });
-
-  it('waits for the end of an upgrade from version 0.4.0', () => {
-    const beside = (version: string) => findings('now', {}, { peers: [{ liveness: 'alive', version }] });
-    expect([beside('0.4.0').length, beside('0.5.1').length]).toEqual([0, 1]);
-    const delays = [500, 2000].map((startedAtMs) => findings('now', {}, { startedAtMs })[0]?.afterMs);
-    expect(delays).toEqual([0, 180_000]);
   });
 
   it('includes a folder that version 0.5.0 has published after a warning', () => {

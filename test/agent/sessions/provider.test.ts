@@ -40,7 +40,7 @@ it.each([
   const records = recordsWith({ 'members/ben@example.com': { person: 'admins', group: 'ops', at: 1 } });
   const routes = peopleRoutes({
     ...{ records: { ...records, set: async () => [] }, configDir: '/nonexistent' },
-    ...{ hasKey: true, clusterName: 'c', members: () => [], nowMs: () => 1 },
+    ...{ hasKey: true, clusterName: 'c', nowMs: () => 1 },
   } as unknown as PeopleOptions);
   const change = routes.find(({ method, path }) => method === 'POST' && path === peoplePath);
   const request = { principal, body: { name: 'admins', remove: true, ...more } } as unknown as HttpRequest;
@@ -101,16 +101,16 @@ describe('an account of the provider', () => {
 });
 
 describe('the addresses and groups of a person', () => {
-  const change = (fields: object, version = '0.5.0') =>
+  const change = (fields: object) =>
     changePerson(
       { name: 'anna', role: 'view', ...fields },
-      { records: recordsWith(), cluster: 'c', members: [{ hostname: 'h2', version }], sign: null, nowMs: 5 },
+      { records: recordsWith(), cluster: 'c', sign: null, nowMs: 5 },
     ).changes['people/anna'];
 
   it('stay until a request names others', () => {
     expect(change({ groups: ['qa'] })).toMatchObject({ emails: ['anna@example.com'], groups: ['qa'] });
     expect(change({ emails: [] })).not.toHaveProperty('emails');
-    expect(change({}, '0.4.0')).toMatchObject({ emails: ['anna@example.com'] });
+    expect(change({})).toMatchObject({ emails: ['anna@example.com'] });
   });
 
   it('do not revive sessions when they are given again', () => {
@@ -118,7 +118,7 @@ describe('the addresses and groups of a person', () => {
     const digests = () => providerTokens(records).map(({ digest }) => digest);
     const [, ofMember] = digests();
     for (const groups of [[], ['dev']]) {
-      const circumstances = { records, cluster: 'c', members: [], sign: null, nowMs: 5 };
+      const circumstances = { records, cluster: 'c', sign: null, nowMs: 5 };
       const { changes } = changePerson({ name: 'developers', role: 'act', groups }, circumstances);
       records = recordsWith({ 'people/developers': changes['people/developers'] ?? null });
     }
@@ -126,13 +126,12 @@ describe('the addresses and groups of a person', () => {
     expect(digests()).not.toContain(ofMember);
   });
 
-  it('are refused if they are malformed or taken, or if a host is too old', () => {
+  it('are refused if they are malformed or taken', () => {
     for (const emails of [['*@example.com'], ['anna'], 'anna@example.com'])
       expect(() => change({ emails })).toThrow('such as anna@example.com');
     expect(() => change({ groups: [''] })).toThrow('groups');
     expect(() => change({ groups: ['dev'] })).toThrow('already belongs to developers');
     expect(() => change({ name: 'developers', emails: ['ANNA@example.com'] })).toThrow('already belongs to anna');
-    expect(() => change({ groups: ['qa'] }, '0.4.0')).toThrow('h2 has version 0.4.0');
     expect(() => change({ name: 'ben@example.com', remove: true })).toThrow('users logout ben@example.com');
   });
 });

@@ -1,12 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { forecastRoute } from '../../../src/agent/apps/forecast-route.ts';
 import type { Forecast } from '../../../src/apps/forecast/api.ts';
 import { outlookOf, survives } from '../../../src/apps/forecast/outlook.ts';
 import type { IngressView, RouterView } from '../../../src/apps/ingress/api.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import type { BackupsView } from '../../../src/apps/storage/backup/api.ts';
 import { outlookLines } from '../../../src/cli/cluster/nodes/check/text.ts';
-import type { HttpRequest } from '../../../src/http/route.ts';
 import { shopWith, web } from '../../apps/scheduled.ts';
 import { programOf, releaseOf } from '../../support/model-cluster.ts';
 import { modelCommands } from '../../support/model-commands.ts';
@@ -66,15 +64,6 @@ describe('stellwerk hosts check', () => {
     expect(await exits(4, 'hosts check h2')).toMatch(/partly unknown.*shop\/web.*own scheduler places the role cache/s);
     await exits(4, 'hosts drain h2 --plan');
     await exits(0, 'hosts check h1');
-  });
-
-  it('names a leader that is too old', async () => {
-    const leader = () => ({ hostname: 'h2', version: '0.4.0' });
-    const route = forecastRoute({ leader, askLeader: () => null, grounds: () => null });
-    expect(await route.handle({ query: new URLSearchParams('host=h1') } as HttpRequest)).toMatchObject({
-      status: 409,
-      json: { error: expect.stringMatching(/leader h2 has version 0.4.0.*upgrade it to 0.5.0/) },
-    });
   });
 });
 

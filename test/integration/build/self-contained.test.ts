@@ -103,7 +103,10 @@ describe('an installation without node_modules', () => {
       });
       return [reply.status, await reply.json()];
     };
-    expect(await ask('endless')).toEqual([500, { error: expect.stringContaining('within one library call') }]);
+    expect(await ask('endless')).toEqual([
+      500,
+      { error: expect.stringContaining('within one library call'), code: 'internal' },
+    ]);
     expect(await ask('again')).toEqual([200, { path: '/again' }]);
     // The shutdown writes a snapshot, which needs the addon.
     const exitCode = new Promise((resolve) => agent?.once('exit', resolve));

@@ -39,7 +39,7 @@ it('tries a changed scheduler again if its dry run has exceeded the time limit',
     writeFileSync(join(configDir, 'scheduler/v1/main.lua'), `return { scheduler = function() end } -- ${comment}`);
   mkdirSync(join(configDir, 'scheduler/v1'), { recursive: true });
   write('first');
-  const refusals = ['scheduler/v1: time limit of 5000 ms exceeded (in a dry run over the recorded round 1)'];
+  const refusals = [{ error: 'the dry run takes too long', limit: 'time' as const }];
   const configuration = openConfiguration({
     library: appsLibrary,
     configDir,

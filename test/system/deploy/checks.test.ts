@@ -49,7 +49,7 @@ describe.skipIf(skipped(obstacle === null, 'checks and hints', obstacle ?? ''))(
     await succeed(run(['secrets', 'set', 'API_KEY'], 'made-up'));
     await succeed(run(['deploy', '--no-wait']));
     const detail = expect.stringMatching(
-      /^fails its check: the command ended with code 1: cat: can't open '\/tmp\/up'/,
+      /^fails its check: the command ended with code 1: «cat: can't open '\/tmp\/up'/,
     );
     await expect.poll(() => instanceOf('worker'), patiently).toMatchObject({ state: 'starting', detail });
     await inside('echo > /tmp/up');

@@ -47,7 +47,7 @@ describe.skipIf(skipped(reason === null, 'NAT and IPv6', reason ?? '')).each([
       const { self, peers } = await host.get<{ self: PeerView; peers: readonly PeerView[] }>('/v1/peers');
       expect([self, ...peers].map(({ addr }) => addr).sort()).toEqual(cluster.hosts.map(({ addr }) => addr));
       expect(await host.get('/status')).toMatchObject({
-        gossip: { encrypted: true, unencrypted: [] },
+        gossip: { encrypted: true },
         peer_tls: { unencrypted: [], blocked: [] },
       });
     }

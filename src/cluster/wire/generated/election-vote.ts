@@ -47,7 +47,7 @@ schedule(obj?:Stamp):Stamp|null {
 }
 
 /**
- * Version of the candidate's list of removed nodes; absent before 0.2.0.
+ * Version of the candidate's list of removed nodes.
  */
 forgotten():bigint {
   const offset = this.bb!.__offset(this.bb_pos, 12);
