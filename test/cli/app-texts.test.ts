@@ -64,9 +64,13 @@ const shop: MeasuredApp = {
     },
   ],
   runs: [],
+  jobRuns: [],
   releases: [],
   updates: [],
+  idleVolumes: [],
+  storage: [],
   warnings: [],
+  hints: [],
   usage: {
     times: [now],
     missing: ['web3'],

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { Release } from '../../src/apps/model/release.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { variablesOf } from '../../src/cli/apps/variables/environment.ts';
 import { variableLines } from '../../src/cli/apps/variables/text.ts';
 import { Shop } from '../apps/scheduled.ts';
@@ -21,7 +20,6 @@ const release: Release = releaseOf('a', {
 describe('the variables of a program', () => {
   it('are those that the scheduler gives it', async () => {
     const shop = new Shop(1);
-    shop.host('h1').more = { level: ownLevel };
     await shop.deploy(release);
     const { specs, doors = {} } = shop.state.apps.shop ?? {};
     const facts = { release, variables: [], about: specs?.r1?.variables ?? {}, ports: doors, showsValues: true };
@@ -54,7 +52,7 @@ describe('the variables of a program', () => {
     ]);
   });
 
-  it('have no values for a viewer, even if an older agent has sent them', () => {
+  it('have no values for a viewer, even if the agent has sent them', () => {
     expect(variablesOf({ ...small, showsValues: false }).map(({ value }) => value)).toEqual([null, null, null]);
   });
 });

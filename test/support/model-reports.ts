@@ -21,6 +21,7 @@ export function reportRoutes(
   const answers: Readonly<Record<string, (request: HttpRequest) => unknown>> = {
     '/v1/ready': () => ({ ready: true }),
     '/v1/schedule': () => scheduleOf(model),
+    '/v1/drained': () => ({}),
     '/v1/overview': () => overviewOf(model),
     [ingressPath]: () => ({ routers: [], addresses: [], providers: [], dns: null, domains: [], publicKey: null }),
     '/v1/sync/ready': () => uploads.placed(),

@@ -9,6 +9,7 @@ import { statusText } from '../../src/cli/cluster/scheduler/status-text.ts';
 import { commandLine } from '../../src/cli/program/command-lines.ts';
 import { agentUrl } from '../../src/client/target.ts';
 import { readTokens } from '../../src/http/access/token.ts';
+import { json, type Route } from '../../src/http/route.ts';
 import { verwalterRoutes } from '../../src/verwalter/api/routes.ts';
 import { untilPasses } from '../support/until.ts';
 import { type OneNode, startOneNode } from './one-node.ts';
@@ -22,6 +23,15 @@ const scheduler = `return { scheduler = function(input)
   end
   return { schedule = { state = { seen = input.runtime.app } }, actions = answers }
 end }`;
+
+/** An agent has it beside the routes of verwalter. */
+const problems: Route = {
+  method: 'GET',
+  path: '/v1/problems',
+  access: 'read',
+  summary: 'from the test',
+  handle: () => json({ problems: [] }),
+};
 
 let worker: Awaited<ReturnType<typeof bundleWorker>>;
 let node: OneNode;
@@ -37,7 +47,7 @@ beforeAll(async () => {
     },
     workerUrl: worker.url,
     http: { tokens: readTokens('viewer view look\nops act press\n', 'tokens') },
-    routes: (verwalter, peers) => verwalterRoutes(verwalter, { version: '0.0.1', peers }),
+    routes: (verwalter, peers) => [...verwalterRoutes(verwalter, { version: '0.0.1', peers }), problems],
   });
   await untilPasses(() => expect(node.verwalter.status().scheduleStatus).toBe('ok'));
 });

@@ -54,7 +54,7 @@ export function appLines(app: MeasuredApp, now: number): readonly string[] {
     ...[
       ...(app.standby && !isNotable(app.standby) ? [standbyText(app.standby, now)] : []),
       ...notesOf(app, now),
-      ...(app.hints ?? []),
+      ...app.hints,
     ].map((note) => `  ${note}`),
     ...(app.stopped ? [] : processes)
       .flatMap((each) => scalingNotes(name, each, (ms) => clockText(ms, now)))

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { appNamed, appsView, appView } from '../../apps/deployment/cluster/requests.ts';
-import { lateHosts, lateLines, requireOfHosts, spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
+import { lateHosts, lateLines, spreadAction } from '../../apps/deployment/cluster/spread-action.ts';
 import { lossWarnings, writtenOf } from '../../apps/deployment/cluster/written.ts';
 import { KillWatch } from '../../apps/deployment/start/kill-watch.ts';
 import { instancesOf, remaining } from '../../apps/model/progress.ts';
@@ -50,9 +50,7 @@ export function startCommand(): Command {
 }
 
 async function stop({ cluster, print }: Session, app: string, { deadline, yes }: StopOptions): Promise<number> {
-  const all = await appsView(cluster, app);
-  const before = appNamed(all, app);
-  if (!before.stopped) requireOfHosts(cluster, all, 'app-stops');
+  const before = appNamed(await appsView(cluster, app), app);
   const lost = (await writtenOf(cluster, app)).instances.filter(({ isKept }) => !isKept);
   warn(...lossWarnings(app, lost, 'The stop'));
   if (lost.length > 0 && !yes) await confirm('Stop anyway?');

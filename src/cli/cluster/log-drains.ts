@@ -106,7 +106,6 @@ async function addDrain({ cluster, print }: Session, given: string | undefined, 
     ...(test ? [`${added.origin} has accepted a test line.`] : []),
     `The drain ${added.name} is ${added.replaced ? 'changed' : 'stored'}. It gets ${contentText({ apps, requests })}.`,
     ...added.unknownApps.map((app) => `There is no app ${app} at present.`),
-    ...added.olderHosts.map((host) => `${host} sends nothing until it is upgraded.`),
   );
   return exits.fine;
 }

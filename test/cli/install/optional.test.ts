@@ -17,7 +17,7 @@ function findingsFor(choices: object, sandbox: string) {
   return switchedOff({ configDir, lithosMaster });
 }
 
-it('doctor names what a host of version 0.2.0 lacks', () => {
+it('doctor names what a host lacks that has never made these choices', () => {
   // The advice for the tunnel depends on a trial that needs root.
   const isRoot = process.getuid?.() === 0;
   expect(findingsFor(isRoot ? { http: 80 } : { tunnel: true }, 'door-network: {}').map(({ fix }) => fix)).toEqual([

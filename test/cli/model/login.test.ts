@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { providerPath } from '../../../src/agent/access/provider/api.ts';
 import { publishedUi } from '../../../src/apps/model/published-ui.ts';
-import { ownLevel } from '../../../src/base/host-capabilities.ts';
 import { appLines } from '../../../src/cli/apps/status-text.ts';
 import { json, type Route } from '../../../src/http/route.ts';
 import { ModelCluster } from '../../support/model-cluster.ts';
@@ -10,7 +9,7 @@ import { modelCommands } from '../../support/model-commands.ts';
 /** The web UI gets no certificate, so `ui publish` does not visit it, and exits with 4. */
 async function published() {
   const model = new ModelCluster(1);
-  for (const host of model.hosts.values()) host.more = { level: ownLevel, proxies: '10.0.0.2' };
+  for (const host of model.hosts.values()) host.more = { proxies: '10.0.0.2' };
   const ui = () =>
     publishedUi(model.state, () => [{ domain: '', source: 'acme', notAfter: null, problem: 'it fails' }]);
   const answers = {

@@ -1,7 +1,7 @@
 // `jobs cancel`, `jobs suspend` and `jobs resume`.
 
 import { appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
-import { lateLines, requireOfHosts, spreadAction } from '../../../apps/deployment/cluster/spread-action.ts';
+import { lateLines, spreadAction } from '../../../apps/deployment/cluster/spread-action.ts';
 import type { AppView, InstanceView, JobRunView } from '../../../apps/model/api.ts';
 import { detachedJob } from '../../../apps/model/job-state.ts';
 import { attachedRuns, endText, runName } from '../../../apps/model/job-view.ts';
@@ -16,7 +16,6 @@ import { nextText } from './text.ts';
 export async function cancel(session: Session, selection: Selection, { deadline }: WaitOptions): Promise<number> {
   const { cluster, print } = session;
   const [app, job] = [selection.app.name, selection.job ?? jobIn(selection).name];
-  requireOfHosts(cluster, selection.all, 'job-control');
   const attached = attachedRun(selection);
   if (attached !== undefined) return endAttached(session, app, attached, deadline);
   const meant = cancelledRun(selection);
@@ -101,7 +100,6 @@ function cancelledRun(selection: Selection): JobRunView | undefined {
 export async function setSuspension(session: Session, selection: Selection, suspended: boolean): Promise<number> {
   const { cluster, print } = session;
   const [app, job] = [selection.app.name, wholeJobIn(selection).name];
-  if (suspended || selection.all.earlier === undefined) requireOfHosts(cluster, selection.all, 'job-control');
   const { view, late } = await spreadAction(cluster, app, { action: suspended ? 'suspend-job' : 'resume-job', job });
   const [name, now] = [`${app}/${job}`, view?.jobs.find((each) => each.name === job)];
   const next = view?.stopped ? 'the app is stopped' : now && nextText(now, Date.now());

@@ -26,7 +26,7 @@ export async function followRuns(cluster: Cluster, followed: Followed): Promise<
   let hasLog = true;
   for (; ; await clock.sleep(lookMs)) {
     const view = await appView(cluster, app, '');
-    const runs = view?.jobRuns?.filter(isMeant) ?? [];
+    const runs = view?.jobRuns.filter(isMeant) ?? [];
     const goesOn = view !== null && hasSuccessor(view);
     for (const run of runs.toReversed()) {
       const log = logs.has(run.run) ? logs.get(run.run) : runLog(cluster, app, run, json);

@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto';
 import { appView } from '../../../apps/deployment/cluster/requests.ts';
-import { requireOfHosts, spreadAction } from '../../../apps/deployment/cluster/spread-action.ts';
-import type { AppsView, AppView, JobAction, JobRunView } from '../../../apps/model/api.ts';
+import { spreadAction } from '../../../apps/deployment/cluster/spread-action.ts';
+import type { AppView, JobAction, JobRunView } from '../../../apps/model/api.ts';
 import { hintsFor } from '../../../apps/model/hints.ts';
 import { endText, isQueued, runName } from '../../../apps/model/job-view.ts';
 import { clockOf } from '../../../client/clock.ts';
@@ -26,7 +26,7 @@ const startMs = 90_000;
 
 export async function runJob(session: Session, selection: Selection, { detach, json }: RunOptions): Promise<number> {
   const [app, job] = [selection.app.name, wholeJobIn(selection).name];
-  const run = await started(session, selection.all, app, { action: 'run-job', job });
+  const run = await started(session, app, { action: 'run-job', job });
   if (detach) return printStart(session, app, run);
   tell(
     `${app}/${runName(run)} on ${run.host}. It continues if this command ends; to end it:  stellwerk jobs cancel ${app}/${job}`,
@@ -54,22 +54,20 @@ export interface DetachedProgram {
 
 export async function runDetached(
   session: Session,
-  all: Partial<AppsView>,
   app: string,
   { argv, release, complain }: DetachedProgram,
 ): Promise<number> {
-  const run = await started(session, all, app, { action: 'run-detached', argv, ...(release && { release }) });
+  const run = await started(session, app, { action: 'run-detached', argv, ...(release && { release }) });
   if (run.cause?.code !== 'not-started') return printStart(session, app, run);
   complain(`${app}/${runName(run)} ${run.text}`);
   return (await import('../../cluster/containers/exec.ts')).notStarted;
 }
 
 /** Returns the run as soon as its program has started or ended, or after a time in which it should have. */
-async function started({ cluster }: Session, all: Partial<AppsView>, app: string, start: Start): Promise<JobRunView> {
-  requireOfHosts(cluster, all, 'job-control');
+async function started({ cluster }: Session, app: string, start: Start): Promise<JobRunView> {
   const token = randomBytes(8).toString('hex');
   await spreadAction(cluster, app, { ...start, token });
-  const runIn = (view: AppView | null): JobRunView | undefined => view?.jobRuns?.find((each) => each.token === token);
+  const runIn = (view: AppView | null): JobRunView | undefined => view?.jobRuns.find((each) => each.token === token);
   const run = runIn(
     await poll(
       clockOf(cluster),

@@ -1,7 +1,7 @@
 // Finds the app, the job and the run that the arguments name.
 
 import { appNamed, appNames, appsView } from '../../../apps/deployment/cluster/requests.ts';
-import type { AppsView, AppView, JobRunView, JobView } from '../../../apps/model/api.ts';
+import type { AppView, JobRunView, JobView } from '../../../apps/model/api.ts';
 import { detachedJob } from '../../../apps/model/job-state.ts';
 import { stageApp } from '../../../apps/model/stages.ts';
 import { UsageError } from '../../../client/exits.ts';
@@ -23,17 +23,13 @@ export function parseName(words: readonly string[]): Name {
 }
 
 export interface Selection extends Omit<Name, 'app'> {
-  readonly all: Partial<AppsView>;
   readonly app: AppView;
 }
 
 /** A single word is a job of the project folder, or else an app. */
 export async function select(session: Session, name: Name, stage: string | undefined): Promise<Selection> {
   const { cluster, appOr, ownApp } = session;
-  const load = async (app: string) => {
-    const all = await appsView(cluster, app);
-    return { all, app: appNamed(all, app) };
-  };
+  const load = async (app: string) => ({ app: appNamed(await appsView(cluster, app), app) });
   const { job, run } = name;
   if (name.app !== undefined || job === undefined || run !== undefined)
     return { ...name, ...(await load(await appOr(name.app))) };

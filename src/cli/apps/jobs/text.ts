@@ -18,7 +18,7 @@ function momentText(ms: number, now: number): string {
   return text.slice(text.startsWith(timeText(now).slice(0, 10)) ? 11 : 0, 16);
 }
 
-export function lastText({ jobRuns = [] }: AppView, { name, running, last }: JobView, now: number): string {
+export function lastText({ jobRuns }: AppView, { name, running, last }: JobView, now: number): string {
   const active = jobRuns.find(({ job, end }) => job === name && end === null);
   if (active !== undefined) return activeText(active, now);
   if (running) return 'runs now';
@@ -64,7 +64,7 @@ function zoneText(ms: number, timeZone: string | undefined): string {
 }
 
 /** The detached runs that are under way, and the newest one if it has failed recently. */
-export function detachedRows({ jobRuns = [] }: AppView, now: number): readonly (readonly [string, string])[] {
+export function detachedRows({ jobRuns }: AppView, now: number): readonly (readonly [string, string])[] {
   return jobRuns
     .filter(({ job }) => job === detachedJob)
     .filter(({ end, outcome }, index) => end === null || (index === 0 && isFailure(outcome) && now - end < recentMs))

@@ -103,7 +103,7 @@ export async function change(
     );
   const logins = changesLogins(options) ? (accepted(await cluster.get(providerPath)) as ProviderView) : null;
   const rights = wishedRights(former, options, Date.now());
-  const keys = remove ? [] : wishedKeys(former ?? {}, keyFile, options);
+  const keys = remove ? [] : wishedKeys(former?.keys ?? [], keyFile, options);
   const dropped = (former?.keys ?? []).filter((key) => !keys.includes(key));
   const lost = dropped.map(fingerprintOf);
   if (removeKey !== undefined && lost.length === 0 && !stolen)

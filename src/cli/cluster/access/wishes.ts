@@ -1,5 +1,5 @@
 // What the options of `stellwerk users` make of a person.
-import type { Logins, PersonView } from '../../../agent/access/people-api.ts';
+import type { Logins } from '../../../agent/access/people-api.ts';
 import type { RightsOptions } from '../../../agent/access/wished-rights.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
@@ -47,7 +47,7 @@ export function fingerprintsIn(named: string): readonly string[] {
 }
 
 export function wishedKeys(
-  { keys: had = [] }: Pick<PersonView, 'keys'>,
+  had: readonly string[],
   keyFile: string | undefined,
   { addKey, removeKey }: KeyOptions,
 ): readonly string[] {

@@ -146,7 +146,7 @@ async function execute(
   // The two options may stand on different sides of the name.
   if (terminal) throw new UsageError('a detached run has no terminal; omit -t');
   const { runDetached } = await import('../../apps/jobs/run.ts');
-  return runDetached(session, view, named, { ...program, release });
+  return runDetached(session, named, { ...program, release });
 }
 
 /** A further line if the missing program has the name of a process or job. A program of that name comes first. */

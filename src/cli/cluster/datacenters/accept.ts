@@ -29,7 +29,7 @@ export interface AcceptOptions {
 /** The site that dials tries every 5 s. */
 const connectMs = 20_000;
 
-/** Null: no leader answers, the version has no standbys, or the user may not see them. */
+/** Null: no leader answers, or the user may not see them. */
 export async function standbysOf(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<StandbysView | null> {
   return (await optional<StandbysView>(cluster, standbyPath)) ?? null;
 }

@@ -1,7 +1,6 @@
 // `sites switch` and `sites takeover`. The scheduler does the work, and these commands follow it.
 
 import { ActionRefused, appNamed, appsView, appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
-import { requireOfHosts } from '../../../apps/deployment/cluster/spread-action.ts';
 import { lossWarnings, writtenOf } from '../../../apps/deployment/cluster/written.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { shortfallLines } from '../../../apps/model/process-notes.ts';
@@ -33,11 +32,8 @@ function tell(...lines: readonly string[]): void {
   process.stderr.write(plainText(lines));
 }
 
-async function pairedApp({ cluster }: Session, name: string): Promise<AppView> {
-  const all = await appsView(cluster, name);
-  const app = appNamed(all, name);
-  if (app.standby === undefined) requireOfHosts(cluster, all, 'standby');
-  return app;
+async function appIn({ cluster }: Session, name: string): Promise<AppView> {
+  return appNamed(await appsView(cluster, name), name);
 }
 
 function stepOf({ site, switching, handed, role, lack, volumes }: StandbyView): string {
@@ -57,7 +53,7 @@ export async function switchSite(
   { deadline }: SwitchOptions,
 ): Promise<number> {
   const { cluster, print } = session;
-  const before = await pairedApp(session, name);
+  const before = await appIn(session, name);
   const isCancel = before.standby?.site !== site;
   const lost = isCancel ? [] : (await writtenOf(cluster, name)).instances;
   const { revision, repeated } = await sendAction(cluster, name, { action: 'site-switch', site }, silenceMs);
@@ -139,7 +135,7 @@ export async function takeOver(
   { empty, mixed, yes, deadline }: TakeoverOptions,
 ): Promise<number> {
   const { cluster, print } = session;
-  const { standby } = await pairedApp(session, name);
+  const { standby } = await appIn(session, name);
   if (standby?.role === 'standby' && !standby.isHeard && !yes) {
     const unknown =
       standby.volumes.length > 0 ? ' This site lacks a current copy, so its data may be old or missing.' : '';

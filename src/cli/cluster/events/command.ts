@@ -42,7 +42,7 @@ export function eventsCommand(): Command {
     text: ['Times are those of this machine. Each host keeps the events of the whole cluster for at least 30 days.'],
     exitStatus: [
       ['0', 'success'],
-      ['1', 'the agent refused the request, or its version has no timeline'],
+      ['1', 'the agent refused the request'],
       ['2', 'wrong options'],
       ['3', 'no agent answered'],
     ],

@@ -76,7 +76,7 @@ export async function appFindings(options: AgentOptions): Promise<readonly Findi
 /** What the tree knows without a trial, such as a missing memory controller. */
 export async function treeFaults({ lithosMaster }: AgentOptions): Promise<readonly Finding[]> {
   try {
-    const { faults = [] } = await treeAt(lithosMaster).status();
+    const { faults } = await treeAt(lithosMaster).status();
     return faults.map(({ feature, detail, fix }) => ({ feature, available: false, detail, fix }));
   } catch {
     // `appFindings` reports a tree that does not answer.

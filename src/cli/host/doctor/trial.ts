@@ -92,7 +92,7 @@ function isLimited(cgroup: string | null): boolean {
 
 /** The status of the container once it accepts connections or has ended. */
 async function settled(master: MasterConfig, tree: TreeClient): Promise<ContainerStatus | null> {
-  const { containers, problems, refused = {} } = await tree.status();
+  const { containers, problems, refused } = await tree.status();
   const container = containers.find(({ name }) => name === trialInstance);
   if (container === undefined) {
     const problem = problems.find(({ file }) => file.includes(trialSandbox))?.message;

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync, rmSync, statSync } from 'node:fs';
 import { readKeys } from '../../../agent/access/identity.ts';
-import { gossipStatusClient } from '../../../agent/peers/gossip-status.ts';
+import { peerLink } from '../../../agent/peers/link.ts';
 import { removedKind } from '../../../agent/removal/follow.ts';
 import { masterOf } from '../../../apps/setup/host-files.ts';
 import { volumesDirOf, volumesIn } from '../../../apps/storage/backup/state/volumes.ts';
@@ -71,18 +71,21 @@ export async function examineCopy(
   return { role, record, member };
 }
 
+/** A blocked port for TLS uses up a part of it. */
+const askMs = 10_000;
+const maxAnswerBytes = 256 * 1024;
+
 /** False also if no member tells. */
 async function isRemoved(
   { host }: MachineRecord,
   member: string | undefined,
   options: AgentConfig['options'],
 ): Promise<boolean> {
-  const client = gossipStatusClient(
-    options.peerTls,
-    options.clusterKeyFile === undefined ? [] : readKeys(options.clusterKeyFile),
-  );
-  const answer = member && (await client?.get(member, '/v1/forgotten').catch(() => null));
-  client?.stop();
+  if (member === undefined || options.clusterKeyFile === undefined) return false;
+  const [mode, keys] = [options.peerTls, readKeys(options.clusterKeyFile)];
+  const link = peerLink({ mode, keys, cluster: { members: () => [] }, storageDir: null, log: () => {} });
+  const answer = await link.http.getJson(member, '/v1/forgotten', askMs, maxAnswerBytes).catch(() => null);
+  await link.stop();
   return (
     (answer as { readonly nodes?: readonly { readonly id: string }[] } | null)?.nodes?.some(
       ({ id }) => id === host.id,

@@ -4,7 +4,7 @@ import { markdownTable } from '../../../base/markdown-table.ts';
 import { markdownText } from '../../../base/markdown-text.ts';
 import { withWaiting } from '../../remote/options.ts';
 import { commandLine } from '../command-lines.ts';
-import { type CurrentName, isProgramName, mainGroups, otherGroups, summaries } from '../names.ts';
+import { type CommandName, isProgramName, mainGroups, otherGroups, summaries } from '../names.ts';
 
 const common = withWaiting(new Command()).options;
 
@@ -17,7 +17,7 @@ const marks = {
 
 export async function commandTables(): Promise<Readonly<Record<string, string>>> {
   const groups = Object.entries({ ...mainGroups, ...otherGroups }).map(async ([title, group]) => {
-    const rows = await Promise.all((Object.keys(group) as CurrentName[]).map(rowsOfName));
+    const rows = await Promise.all((Object.keys(group) as CommandName[]).map(rowsOfName));
     return `## ${title}\n\n${markdownTable(['`stellwerk …`', 'purpose', 'options'], rows.flat())}`;
   });
   return { 'common options': commonTable(), commands: (await Promise.all(groups)).join('\n\n') };
@@ -31,7 +31,7 @@ function commonTable(): string {
   return markdownTable(['option', 'part of', 'meaning'], rows);
 }
 
-async function rowsOfName(name: CurrentName): Promise<readonly (readonly string[])[]> {
+async function rowsOfName(name: CommandName): Promise<readonly (readonly string[])[]> {
   // The pages of the parts describe their commands.
   if (isProgramName(name) && name !== 'cantal-agent')
     return [[`[\`${name}\`](${name}.md)`, purposeOf(summaries[name]), '']];
