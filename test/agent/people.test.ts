@@ -92,7 +92,7 @@ it('distrust spares what another key has signed, and the images of earlier relea
 });
 
 it('distrust includes the releases that a host has signed for the browser of that person', () => {
-  const release = { number: 1, id: 'r1', at: 10, images: 'db', by: 'ben', note: 'secret KEY (web UI)' };
+  const release = { number: 1, id: 'r1', at: 10, images: 'db', by: 'ben', occasion: { code: 'browser' } };
   const apps = [{ name: 'shop', release: 1, releases: [release] } as unknown as AppState];
   const count = (since: number, person: string) => signedBy([], since, [], apps, person).releases.length;
   expect([count(0, 'ben'), count(11, 'ben'), count(0, 'anna')]).toEqual([1, 0, 0]);

@@ -19,7 +19,7 @@ export interface Answers {
 
 export const noAnswers: Answers = { answeredMs: new Map(), memory: new Map() };
 
-/** An agent that refuses is not silent, whatever its version. It has no cluster key (403), or no alerts (404). */
+/** An agent that refuses is not silent. It has no cluster key (403), or no alerts (404). */
 export function isRefusal(error: unknown): boolean {
   return error instanceof PeerError && (error.status === 403 || error.status === 404);
 }

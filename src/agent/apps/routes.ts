@@ -154,6 +154,8 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
           domain: null,
           apps: [],
           names: [],
+          architectures: {},
+          strict: [],
           idleVolumes: [],
           ...(options.isScheduleLost() && { isLost: true }),
         } satisfies AppsView);

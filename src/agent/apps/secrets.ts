@@ -1,7 +1,6 @@
 import type { SecretsView } from '../../apps/model/api.ts';
 import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
 import { isHeldBack, type StandbyState } from '../../apps/model/standby.ts';
-import type { AppsState } from '../../apps/model/state.ts';
 import { secretsKind, storedSecrets } from '../../apps/model/stored-secrets.ts';
 import { isObject } from '../../base/json.ts';
 import { mayAct, refusalFor } from '../../http/access/rights.ts';
@@ -16,24 +15,17 @@ export const maxBytes = 40 * 1024;
 export const tooLarge = `the sealed secrets of an app may have at most ${maxBytes / 1024} KiB`;
 
 /** Empty if the agent cannot read the key. */
-export function saltingOf(
-  state: AppsState | null,
-  keyFile: string,
-  app: string,
-): Pick<SecretsView, 'salt' | 'usedHashes'> {
+export function saltingOf(keyFile: string, app: string): Pick<SecretsView, 'salt'> {
   const read = readPrivateKeys(keyFile);
   const [key] = 'keys' in read ? read.keys : [];
-  if (key === undefined) return {};
-  const wires = JSON.stringify(state?.apps[app]?.specs ?? {}).matchAll(/"v2:[^:"]{8}:[^:"]{8}:([^:"]{8}):/g);
-  const usedHashes = [...new Set([...wires].map(([, hash = '']) => hash))];
-  return { salt: Buffer.from(saltOf(key, app)).toString('base64'), usedHashes };
+  return key === undefined ? {} : { salt: Buffer.from(saltOf(key, app)).toString('base64') };
 }
 
 export function secretRoutes(
   records: Pick<RecordStore, 'all' | 'set' | 'unverified'>,
   publicKey: () => string | null,
   nowMs: () => number,
-  salting: (app: string) => Pick<SecretsView, 'salt' | 'usedHashes'> = () => ({}),
+  salting: (app: string) => Pick<SecretsView, 'salt'> = () => ({}),
   standbyOf: (app: string) => StandbyState | undefined = () => undefined,
 ): readonly Route[] {
   return [

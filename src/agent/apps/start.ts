@@ -382,7 +382,7 @@ export function startApps(options: AppsOptions, { stops, warn }: Stops): Apps {
         records,
         () => settings()?.secrets_key ?? null,
         Date.now,
-        (app) => saltingOf(state(), keyFileOf(options.configDir, 'secrets'), app),
+        (app) => saltingOf(keyFileOf(options.configDir, 'secrets'), app),
         (app) => state()?.apps[app]?.standby,
       ),
       secretReleaseRoute(derived),

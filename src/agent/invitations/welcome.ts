@@ -13,8 +13,8 @@ export interface Welcome {
   readonly options: JsonObject;
   /** "ip:port" of cluster hosts, starting with the responding host. */
   readonly join: readonly string[];
-  /** Each "ip:port" of the responding host. Null, like `seenAs`: its version does not tell. */
-  readonly addresses: readonly string[] | null;
+  /** Each "ip:port" of the responding host. */
+  readonly addresses: readonly string[];
   /** The first of these addresses belongs to a NAT. */
   readonly isBehindNat: boolean;
   /** The IP address from which the request came. */
@@ -53,7 +53,7 @@ export function readWelcome(value: Json): Welcome | null {
   if (!isTexts(keys) || !isTexts(join) || !isTexts(hosts) || !isObject(options) || keys.length === 0) return null;
   const ownScheduler = value.ownScheduler === true;
   const seen = {
-    addresses: isTexts(value.addresses) ? value.addresses : null,
+    addresses: isTexts(value.addresses) ? value.addresses : [],
     isBehindNat: value.isBehindNat === true,
     seenAs: typeof value.seenAs === 'string' && isIP(value.seenAs) !== 0 ? value.seenAs : null,
   };

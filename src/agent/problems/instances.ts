@@ -111,7 +111,7 @@ function failingSince(container: ContainerFacts, nowMs: number): number | null {
   // If this lasts, the app's own problem reports it.
   if (awaitsKeeper(lastEnd)) return null;
   const isUp = phase === 'running';
-  if (!told) return null;
+  if (told === null) return null;
   const isCertain = told.ends > 1 || lastEnd?.failure != null;
   return isCertain || (!isUp && nowMs - told.sinceMs >= downMs) ? told.sinceMs : null;
 }

@@ -183,7 +183,7 @@ export async function treeFacts(
   if (ask === null) return { kind: 'absent', status: null };
   try {
     const status = await ask();
-    const { version, containers, problems, kills = [], disks = [], faults = [], paths, freezes, overflows } = status;
+    const { version, containers, problems, kills, disks, faults, paths, freezes, overflows } = status;
     const { crowdings, nameServerFailures } = status.doors ?? {};
     return {
       kind: 'answers',

@@ -64,8 +64,8 @@ describe('the private files of a folder', () => {
 });
 
 describe('the problem', () => {
-  function findings(image: string, spec: object = {}) {
-    const chat = { release: 2, since: 1000, specs: { r2: { image: 'now', ...spec } }, old_files: { image: 'old' } };
+  function findings(image: string) {
+    const chat = { release: 2, since: 1000, specs: { r2: { image: 'now' } }, old_files: { image: 'old' } };
     const exposures = [{ app: 'chat', image, path: '/docs', files: ['config.json', 'server.js'] }];
     const held = { apps: { chat } } as unknown as AppsState;
     return exposureFindings({ apps: { host: [], router: [], state: null, held, exposures } });
@@ -78,10 +78,6 @@ describe('the problem', () => {
         message: 'chat has source or private files, which the router withholds: /docs/config.json, /docs/server.js',
       },
     ]);
-  });
-
-  it('includes a folder that version 0.5.0 has published after a warning', () => {
-    expect(findings('now', { publicFolders: ['/docs'] })).toHaveLength(1);
   });
 
   it('spares a former release, and one that does not serve yet', () => {

@@ -9,7 +9,7 @@ export interface Polled<T> {
   /** The previous response, for rates. */
   readonly before: T | null;
   readonly problem: string | null;
-  /** This version of the agent does not serve the path. */
+  /** The agent does not serve the path. */
   readonly missing: boolean;
   readonly latencyMs: number | null;
 }

@@ -27,7 +27,7 @@ function byApp<T extends { readonly app?: string | null }>(list: readonly T[], s
 }
 
 export function apps(view: AppsView, sees: Sees): AppsView {
-  const { apps, names = [], idleVolumes = [] } = view;
+  const { apps, names, idleVolumes } = view;
   return {
     ...view,
     apps: apps.filter(({ name }) => sees(name)),

@@ -134,7 +134,7 @@ describe('the files of a host', () => {
     writeChoices(configDir, choices);
     const common = { keys: ['00'], options: {}, join: [], hosts: [] };
     expect(readWelcome({ ...common, ...configWelcome(configDir) })?.apps).toEqual({ keys, choices });
-    expect(readWelcome({ ...common, firstScheduler: false })).toMatchObject({ apps: null, ownScheduler: true });
+    expect(readWelcome({ ...common, ownScheduler: true })).toMatchObject({ apps: null, ownScheduler: true });
   });
 });
 
