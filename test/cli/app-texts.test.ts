@@ -42,7 +42,12 @@ function processOn(name: string, hosts: readonly string[], more: Partial<Process
 
 const web = processOn('web', ['web2', 'web1', 'web2']);
 const db = processOn('db', ['web2'], { volumes: [{ name: 'data', host: 'web2', bytes: 2150 * mebibyte }] });
-const full = { ...web, wanted: 4, unplaced: { web2: 'drained: kernel update', web1: '210 MiB free of 3.5 GiB' } };
+const full: ProcessView = {
+  ...web,
+  wanted: 4,
+  unplaced: { web2: 'drained: kernel update', web1: '210 MiB free of 3.5 GiB' },
+  obstacles: { web2: ['drained'], web1: ['memory'] },
+};
 const shop: MeasuredApp = {
   name: 'shop',
   revision: 1,
@@ -107,7 +112,8 @@ describe('the status of an app', () => {
 
   it('does not blame the room if every host has another reason', () => {
     const unplaced = { web1: 'its agent is down', web2: 'the volume "data" is on web1' };
-    expect(unplacedLines('shop', { ...full, unplaced }, 3, null)[0]).toBe(
+    const obstacles = { web1: ['lost'], web2: ['volume'] } as const;
+    expect(unplacedLines('shop', { ...full, unplaced, obstacles }, 3, null)[0]).toBe(
       'shop/web: 3 of 4. No host can take one more:',
     );
   });
@@ -120,12 +126,15 @@ describe('the status of an app', () => {
       '  web has not used more than 181 MiB in the last hour: memory: 256Mi would do.',
     ]);
     expect(unplacedLines('shop', full, 3, 250 * mebibyte)).toHaveLength(3);
-    expect(unplacedLines('shop', { ...full, unplaced: { web1: 'lost' } }, 3, mebibyte)).toHaveLength(2);
+    const lost: ProcessView = { ...full, unplaced: { web1: 'lost' }, obstacles: { web1: ['lost'] } };
+    expect(unplacedLines('shop', lost, 3, mebibyte)).toHaveLength(2);
   });
 
   it('does not blame the room of the hosts for a volume that cannot be used', () => {
     const reason = 'the volume "data" is now called "store": deploy with that name';
-    expect(unplacedLines('shop', { ...full, unplaced: { web1: reason, web2: reason } }, 3, mebibyte)).toEqual([
+    const unplaced = { web1: reason, web2: reason };
+    const obstacles = { web1: ['volume'], web2: ['volume'] } as const;
+    expect(unplacedLines('shop', { ...full, unplaced, obstacles }, 3, mebibyte)).toEqual([
       `shop/web: 3 of 4, because ${reason}.`,
     ]);
   });
