@@ -7,7 +7,7 @@ import { isObject } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { storedList } from '../../../formats/stored-file.ts';
-import { formats } from '../../../formats/table.ts';
+import { formats, NewerFormat } from '../../../formats/table.ts';
 import { type Known, type KnownCluster, nothingKnown } from './known.ts';
 
 export function clustersFile(): string {
@@ -35,9 +35,8 @@ export function readKnown(): Known {
     const clusters = storedList('clusters', file, 'clusters').map(clusterIn);
     return { current: typeof file.current === 'string' ? file.current : null, clusters };
   } catch (error) {
-    throw new UsageError(
-      `${clustersFile()}: ${errorText(error)}\nCorrect or delete this file, or use --to ssh://USER@HOST`,
-    );
+    const fix = error instanceof NewerFormat ? 'Until then,' : 'Correct or delete this file, or';
+    throw new UsageError(`${clustersFile()}: ${errorText(error)}\n${fix} use --to ssh://USER@HOST`);
   }
 }
 
