@@ -1,7 +1,16 @@
 // The codes that accompany messages. Programs decide by these, so the wording of a message can change.
 
 /** Why a host cannot take an instance. */
-export type ObstacleCode = 'lost' | 'unreported' | 'volume' | 'drained' | 'memory' | 'cpu' | 'image-pending' | 'other';
+export type ObstacleCode =
+  | 'lost'
+  | 'unreported'
+  | 'volume'
+  | 'drained'
+  | 'memory'
+  | 'cpu'
+  | 'image-pending'
+  | 'outdated'
+  | 'other';
 
 export interface Unplaced {
   /** By host: the reason, for people. */
@@ -10,8 +19,30 @@ export interface Unplaced {
   readonly obstacles?: Readonly<Record<string, readonly ObstacleCode[]>> | undefined;
 }
 
-/** Why the scheduler refuses an action. A refusal gets a code when a program must tell it from others. */
-export type RefusalCode = 'no-app' | 'no-action' | 'site-answers';
+/** Why the scheduler refuses an action or a plan. Each refusal has one. */
+export type RefusalCode =
+  | 'no-app'
+  | 'no-action'
+  | 'invalid'
+  | 'not-found'
+  | 'forbidden'
+  | 'limit'
+  // The action contradicts the present state.
+  | 'conflict'
+  // Something else is under way.
+  | 'busy'
+  // It needs a host, a volume or an image that is missing.
+  | 'unavailable'
+  | 'no-place'
+  // The message names an option that accepts the loss or the risk.
+  | 'needs-consent'
+  | 'locked'
+  | 'stopped'
+  // Another site is in charge of the app.
+  | 'other-site'
+  | 'site-answers'
+  | 'older-command'
+  | 'newer-format';
 
 export type CauseCode =
   | 'not-started'
@@ -22,6 +53,15 @@ export type CauseCode =
   | 'stopped'
   | 'start-unknown'
   | 'overdue'
+  | 'cancelled'
+  | 'missed'
+  | 'host-lost'
+  | 'no-place'
+  | 'no-volume'
+  | 'no-snapshot'
+  | 'waited'
+  | 'unconfirmed'
+  | 'more-errors'
   // Ports and checks.
   | 'no-port'
   | 'loopback-only'
@@ -36,9 +76,10 @@ export type CauseCode =
   | 'command-timeout'
   | Misfit['code']
   // The message names its fix.
-  | 'explained';
+  | 'explained'
+  | 'other';
 
-/** Why an instance is not ready, or has ended. */
+/** Why an instance is not ready or has ended, or why a run or an update has failed. */
 export interface Cause {
   readonly code: CauseCode;
   /** The path of `check-timeout`, or the domain of `domain-refused`. */

@@ -7,6 +7,7 @@ import type { Mark } from '../../src/apps/model/mark.ts';
 import type {
   EnvFileRecord,
   ImageOrigin,
+  Occasion,
   Program,
   Release,
   ReleaseProcess,
@@ -60,7 +61,15 @@ type Each<T> = T[keyof T];
 
 const flag = optional(oneOf(true));
 const obstacles = optional(
-  table(list(oneOf('lost', 'unreported', 'volume', 'drained', 'memory', 'cpu', 'image-pending', 'other'))),
+  table(list(oneOf('lost', 'unreported', 'volume', 'drained', 'memory', 'cpu', 'image-pending', 'outdated', 'other'))),
+);
+const occasion = optional(
+  record<Occasion>({
+    code: oneOf('browser', 'upgrade', 'undo'),
+    database: optional(text),
+    engine: optional(text),
+    version: optional(text),
+  }),
 );
 const cause = optional(
   record<Cause>({
@@ -72,6 +81,16 @@ const cause = optional(
       'stopped',
       'start-unknown',
       'overdue',
+      'cancelled',
+      'missed',
+      'host-lost',
+      'no-place',
+      'no-volume',
+      'no-snapshot',
+      'waited',
+      'unconfirmed',
+      'more-errors',
+      'other',
       'no-port',
       'loopback-only',
       'wrong-port',
@@ -154,7 +173,6 @@ const releaseProcess = record<ReleaseProcess>({
   plainImage: optional(text),
   database: optional(
     record<At<ReleaseProcess, 'database'>>({
-      followsImage: flag,
       engine: text,
       version: optional(text),
       password: optional(text),
@@ -191,12 +209,13 @@ const routerOptions = record<At<Release, 'router'>>({
 
 const release = record<LoadedRelease>({
   variables: optional(table(text)),
-  format: oneOf(1),
+  format: oneOf(1, 2),
   app: text,
   by: text,
   commit: optional(text),
   uncommitted: flag,
   note: optional(text),
+  occasion,
   source: optional(oneOf('compose')),
   sourceFiles: optional(list(text)),
   ignoredFiles: optional(list(text)),
@@ -246,7 +265,6 @@ const release = record<LoadedRelease>({
   redirects: list(text),
   static: table(text),
   confirmedFolders: optional(list(text)),
-  publicFolders: optional(list(text)),
   limits: record({ bodyBytes: number, timeMs: number }),
   tls: oneOf('auto', 'own', 'off'),
   router: optional(routerOptions),
@@ -280,6 +298,7 @@ const keptRelease = record<KeptRelease>({
   lineage: optional(record<At<KeptRelease, 'lineage'>>({ at: number, ancestors: text })),
   uncommitted: flag,
   note: optional(text),
+  occasion,
   images: text,
   prepare: flag,
   served: flag,
@@ -388,7 +407,6 @@ const instance = record<InstanceState>({
   stand_in: optional(list(text)),
   finished: flag,
   sleep_after: optional(number),
-  older_host: optional(text),
   asleep: optional(number),
   waking: flag,
   sleep_obstacle: optional(text),
@@ -649,7 +667,7 @@ const app = record<AppState>({
   feedback: optional(table(feedback)),
   regression: optional(regression),
   volumes: table(text),
-  identities: optional(table(volume)),
+  identities: table(volume),
   backup_stops: optional(
     table(record<BackupStop>({ token: text, volumes: list(text), granted: flag, obstacle: optional(text) })),
   ),
@@ -665,7 +683,6 @@ const host = record<HostState>({
   proxies: optional(text),
   address: text,
   router: optional(number),
-  level: optional(number),
   strict: flag,
   architecture: optional(text),
   stopped: flag,
@@ -694,6 +711,7 @@ export const validateAppsState = validator(
   record<AppsState>({
     apps: table(app),
     drill: flag,
+    format: optional(number),
     hosts: table(host),
     removed: optional(table(host)),
     domain: optional(text),

@@ -26,7 +26,7 @@ export function processOf(image: string, more: Partial<ReleaseProcess> = {}): Re
 export function releaseOf(image: string, more: Partial<Release> = {}): Release {
   const app = more.app ?? 'shop';
   return {
-    format: 1,
+    format: 2,
     app,
     by: 'anna',
     image,
@@ -60,6 +60,11 @@ export interface ModelHost {
 /** A key of a button, for what the agent adds to its action: the rights of the sender. */
 export const besideButton = Symbol('beside the button');
 
+const noRequests: Omit<RequestCounts, 'since'> = {
+  ...{ requests: 0, errors: 0, requests_before: 0, errors_before: 0 },
+  ...{ timeouts: 0, accepted: 0, refused: 0, accepted_before: 0, refused_before: 0 },
+};
+
 type Entry = { image: string; instances?: number; 'keep-files'?: { run: number } };
 type Nodes = Record<string, { roles: Record<string, { processes?: Record<string, Entry> }> }>;
 
@@ -72,12 +77,14 @@ export class ModelCluster {
   parents: readonly JsonObject[] = [];
   runner: Parameters<typeof runInput>[0]['runner'] = { run: runWithApps };
   leader = 'h1';
+  /** The version of each host that has an older one than the leader. */
+  outdated: Record<string, string> | undefined;
   /** 2027-01-15, 08:00 UTC. */
   nowMs = 1_800_000_000_000;
   /** What a host reports about an instance. */
   behave: (image: string, name: string) => InstanceFacts = () => ({ ready: true, port: 3000 });
   /** Of each router during a watch. */
-  requests: Omit<RequestCounts, 'since'> | null = { requests: 0, errors: 0, requests_before: 0, errors_before: 0 };
+  requests: Partial<RequestCounts> | null = {};
 
   constructor(count: number, memory = 2 ** 34) {
     for (let index = 1; index <= count; index++) {
@@ -116,6 +123,8 @@ export class ModelCluster {
     const input = {
       now: this.nowMs,
       current_host: this.leader,
+      current_id: this.leader,
+      outdated: this.outdated,
       parents: this.parents,
       actions: Object.fromEntries(
         buttons.map((button, index) => [index + 1, { ...Reflect.get(button, besideButton), button }]),
@@ -170,6 +179,8 @@ export class ModelCluster {
     return {
       address: `10.0.0.${name.slice(1)}`,
       router: 80,
+      architecture: 'amd64',
+      sightings: {},
       problem: undefined,
       applied: { doors: serial, roles: serial, routes: serial },
       instances: Object.fromEntries(
@@ -178,14 +189,24 @@ export class ModelCluster {
           { ...(runs?.get(instance) && { run: runs.get(instance) }), ...this.behave(image, instance) } as InstanceFacts,
         ]),
       ),
-      volumes: undefined,
+      // It carries out each claim at once, and keeps no folder of a volume that has left.
+      volumes: Object.fromEntries(
+        Object.values(this.state.apps).flatMap((app) =>
+          Object.entries(app.identities).flatMap(([volume, { host, id, generation, used = 0 }]) =>
+            host === name ? [[`${app.name}/${volume}`, { id, generation, used, state: 'original' } as const]] : [],
+          ),
+        ),
+      ),
       requests: Object.fromEntries(
         apps.flatMap((app) => {
           const [update] = app.updates;
           if (!requests || update?.phase !== 'watch') return [];
           // A router has the routes of the release that serves, and counts nothing else.
           const routed = specOf(app, app.release)?.routes.flatMap(({ process }) => process ?? []) ?? [];
-          return routed.map((process) => [`${app.name}/${process}`, { since: update.entered, ...requests }]);
+          return routed.map((process) => [
+            `${app.name}/${process}`,
+            { since: update.entered, ...noRequests, ...requests },
+          ]);
         }),
       ),
       disk: 2 ** 34,

@@ -37,7 +37,7 @@ export function obeyed(host: string, facts: AppFacts, applied: Applied): AppFact
   const stored: Record<string, StoredFacts> = { ...facts.keeper?.volumes };
   const leases: Record<string, true> = {};
   for (const app of Object.values(state.apps)) {
-    for (const [name, identity] of Object.entries(app.identities ?? {})) {
+    for (const [name, identity] of Object.entries(app.identities)) {
       const [key, { id, generation, claim, pending, lease, moving, inspection }] = [`${app.name}/${name}`, identity];
       const report = (more: Partial<StoredFacts>): void => {
         stored[key] = { snapshots: '', ...stored[key], ...more };

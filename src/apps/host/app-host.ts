@@ -1,6 +1,5 @@
 import { splitAddr } from '../../base/address.ts';
 import { errorText } from '../../base/error-text.ts';
-import { reportedLevel } from '../../base/host-capabilities.ts';
 import type { JsonObject } from '../../base/json.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
@@ -123,7 +122,7 @@ export class AppHost {
     );
     const unconfirmed = confirmation && (await tree().confirm(confirmation).catch(errorText));
     const uncleaned = confirmed && (await this.#cleaner.pass(confirmed, settings).catch(errorText));
-    const volumes = status?.checksVolumes
+    const volumes = status
       ? await this.#volumes.pass(tree(), { state: confirmed, hostId: peers.self.id, hash, status, nowMs })
       : undefined;
     const renderErrors = new Map(isRendered ? roles.map(({ role, error }) => [role, error]) : []);
@@ -141,8 +140,6 @@ export class AppHost {
       ...(status?.publishing?.problems ?? []),
     ].filter((text) => typeof text === 'string');
 
-    // Instances without volumes would look like the report of an older tree, which checks no identities.
-    const lacksVolumes = volumes !== undefined && volumes.copies === undefined;
     const facts: AppFacts = {
       ...this.#ownFacts(settings, status, hasDoors),
       problem,
@@ -152,7 +149,8 @@ export class AppHost {
         hasDoors && withoutFiles.length > 0
           ? { serial, except: Object.fromEntries(withoutFiles.map((app) => [app, true])) }
           : undefined,
-      instances: instances === null || lacksVolumes ? undefined : instances,
+      // A leader of the preceding release would adopt any folder of a host that reports instances without volumes.
+      instances: (volumes?.copies && instances) ?? undefined,
       volumes: volumes?.copies,
       requests: this.#watched.count(state, router, hasDoors, Date.now()),
       load: this.#measurements.load(),
@@ -201,7 +199,6 @@ export class AppHost {
       proxies: settings.router && proxiesText(settings.router.trusted_proxies),
       acme: settings.acme?.url !== undefined || undefined,
       ...this.#architectures,
-      ...reportedLevel(status),
       strict: this.#isStrict || undefined,
       publishing: publishingFacts(status, settings.router),
       tunnel: settings.tunnel && tunnelFacts(hasDoors ? this.table : null, status?.tunnel),

@@ -22,7 +22,7 @@ export function dueConfirmation(
   { isCurrent, isRemoved, isCleared = true, state, roles, locals = [] }: Rendered,
   tree: Pick<TreeStatus, 'boot' | 'containers'> | null,
 ): Confirmation | 'outdated' | null {
-  if (tree?.boot === undefined) return null;
+  if (tree === null) return null;
   const { boot, containers } = tree;
   if (isRemoved) return (boot.isWaiting || boot.isAlone) && !boot.isRefused ? 'outdated' : null;
   if (!isCurrent || (boot.isWaiting && !isCleared)) return null;

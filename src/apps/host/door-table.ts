@@ -1,11 +1,10 @@
 import { isIPv4 } from 'node:net';
 import { hashText } from '../../base/canonical-json.ts';
-import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import type { Door, DoorTable, NamedProcess, Publication } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, appsOf, containerName, type InstanceState } from '../model/state.ts';
 import { type ByApp, keptByApp } from './by-app.ts';
-import { type NameTableInput, namedProcesses, publications, sideDoorsOf } from './name-table.ts';
+import { type NameTableInput, namedProcesses, publications } from './name-table.ts';
 import { doorSleep } from './sleep.ts';
 import { tunnelTable } from './tunnel.ts';
 import { isClosed, wayTo } from './ways.ts';
@@ -81,16 +80,14 @@ export function doorTable(
     serving: (app, name) => serving(app, name, dead, (each) => each.port ?? each.ports),
   };
   const apps = appsOf(state);
-  const numbers = new Set(apps.flatMap((app) => Object.values(app.doors)));
   const common = JSON.stringify([hostname, [...others], [...dead.keys()], [...compared]]);
-  const parts = apps.map((app) => {
-    const sideDoors = sideDoorsOf(app, numbers);
-    return byApp(app, `${common}${sideDoors}`, () => ({
+  const parts = apps.map((app) =>
+    byApp(app, common, () => ({
       doors: doorsOf(app),
-      names: namedProcesses(app, sideDoors, forNames),
+      names: namedProcesses(app, forNames),
       published: publications(app),
-    }));
-  });
+    })),
+  );
   const [doors, names] = [parts.flatMap((each) => each.doors), parts.flatMap((each) => each.names)];
   const used = new Set([...doors, ...names.flatMap(({ ports }) => ports)].flatMap((each) => Object.keys(each.remote)));
   const own = state.hosts[hostname]?.address ?? '';
@@ -101,9 +98,7 @@ export function doorTable(
     ...(isIPv4(own) ? { address: own } : {}),
     hosts: addresses.flatMap(({ open }) => open),
     ...(closed.length > 0 && { closed }),
-    ways: otherNames.flatMap(
-      (name) => (can(levelOfHost(state.hosts[name]), 'test-door') && others.get(name)?.address) || [],
-    ),
+    ways: otherNames.flatMap((name) => others.get(name)?.address || []),
     ...(tunnel && { tunnel }),
     lost: addresses.flatMap(({ name, open, closed }) => {
       const isLost = nowMs - (dead.get(name) ?? nowMs) >= resetAfterMs && !open.some((each) => used.has(each));

@@ -1,6 +1,6 @@
 import { errorText } from '../../base/error-text.ts';
-import { can, levelOfVersion } from '../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
+import { precedingLevel } from '../../formats/preceding.ts';
 import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
@@ -97,10 +97,11 @@ export class FactExchange {
     if (leadership.role !== 'follower' || this.#isSending) return;
     const key = `${epoch} ${leadership.leaderId} ${text}`;
     if (key === this.#sent.key && performance.now() < this.#sent.untilMs) return;
-    const { addr, version } = peers.members().find(({ id }) => id === leadership.leaderId) ?? {};
-    if (addr === undefined || !can(levelOfVersion(version), 'apps')) return;
+    const { addr } = peers.members().find(({ id }) => id === leadership.leaderId) ?? {};
+    if (addr === undefined) return;
     this.#isSending = true;
-    const failure = await http.postJson(addr, path, { id: peers.self.id, epoch, facts }, timeoutMs, 4096).then(
+    const sent = { ...facts, apps: facts.apps && { ...facts.apps, ...precedingLevel } };
+    const failure = await http.postJson(addr, path, { id: peers.self.id, epoch, facts: sent }, timeoutMs, 4096).then(
       () => null,
       (cause: Error) => cause,
     );

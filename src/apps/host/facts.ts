@@ -106,7 +106,7 @@ export interface KeeperFacts {
   readonly unmounted?: true | undefined;
   /** By `APP/VOLUME`. */
   readonly volumes: Table<StoredFacts>;
-  /** It answers the `inspection` of a volume. */
+  /** Without it, a leader of the preceding release asks for no `inspection` of a volume. */
   readonly verifies?: true;
   /** By the token of an open order. */
   readonly orders?: Table<OrderReport> | undefined;

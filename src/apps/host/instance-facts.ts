@@ -1,6 +1,5 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
 import type { Cause } from '../../base/codes.ts';
-import { interruptedText } from '../../base/older-hosts.ts';
 import { awaitsKeeper, type ContainerEnd, type ContainerStatus } from '../../lithos/tree/status.ts';
 import type { Engine } from '../databases/engine.ts';
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
@@ -66,7 +65,7 @@ export function needsNoPort({ port, check }: CheckedProcess): boolean {
 
 /** The project has not asked for the HEALTHCHECK of its image, so it must also run in a sandbox that forbids exec. */
 export function commandOf({ allowsExec }: ContainerStatus, { checkCommand }: CheckedProcess): CheckCommand | null {
-  return checkCommand === undefined || (checkCommand.ofImage && allowsExec === false) ? null : checkCommand;
+  return checkCommand === undefined || (checkCommand.ofImage && !allowsExec) ? null : checkCommand;
 }
 
 /** `process` is undefined for a job. */
@@ -105,7 +104,7 @@ function whileRunning(
 ): InstanceFacts {
   const { network, startedAtMs, allowsExec } = container;
   const hasCommand = commandOf(container, process) !== null;
-  if (hasCommand && allowsExec === false && !check?.hasPassed) {
+  if (hasCommand && !allowsExec && !check?.hasPassed) {
     return {
       fatal: true,
       detail: 'cannot run its check: the host needs allow-exec: true in /etc/lithos/sandboxes/app@.yaml',
@@ -150,7 +149,7 @@ function awaitedPortText({ preferredPort }: CheckedProcess, listens: readonly st
 function portProblem(process: CheckedProcess, listens: readonly string[]): InstanceFacts | null {
   const { port } = process;
   const ports = reachablePorts(listens);
-  // Without routes, this happens only under a tree of version 0.2.0. Later ones choose the lowest port.
+  // This happens only with routes. Otherwise the tree chooses the lowest port.
   if (port === 'find' && ports.length > 1) {
     return {
       fatal: true,
@@ -172,13 +171,13 @@ function reachablePorts(listens: readonly string[]): readonly number[] {
 }
 
 export function endCause(end: ContainerEnd | null): Cause {
-  if (end?.failure) return { code: end.failure.message === interruptedText ? 'crashed' : 'not-started' };
+  if (end?.failure) return { code: end.failure.code === 'interrupted' ? 'crashed' : 'not-started' };
   return { code: end?.oomKilled ? 'out-of-memory' : end?.exitCode === 0 ? 'exited' : 'crashed' };
 }
 
 /** The rest of a sentence that begins with "has ended". */
 export function endText(end: ContainerEnd | null, memoryLimit?: Program['memoryLimit']): string {
-  if (end?.failure?.message === interruptedText) return 'without a result, for example by a restart of its host';
+  if (end?.failure?.code === 'interrupted') return 'without a result, for example by a restart of its host';
   if (end?.failure) return `before its start: ${end.failure.message}`;
   if (end?.oomKilled) return memoryLimit === 'none' ? 'because its host ran out of memory' : 'at its memory limit';
   if (end?.signal) return `by signal ${end.signal}`;

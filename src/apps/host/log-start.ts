@@ -1,10 +1,9 @@
 // The last step before a database gets its clients: the keeper begins to keep its log, and moves that out of the pool.
 // It cannot come earlier, because initdb refuses a folder with a mount point, and does not log its own work.
 
-import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import { loggedVolumeOf } from '../databases/logged.ts';
 import type { ReleaseProcess } from '../model/release.ts';
-import { type AppState, type AppsState, storageOf, volumesOf } from '../model/state.ts';
+import { type AppState, storageOf, volumesOf } from '../model/state.ts';
 import type { VolumeState } from '../storage/model/state.ts';
 import type { KeptVolume } from '../storage/pool/api.ts';
 import type { LogKeeper } from '../storage/pool/log/api.ts';
@@ -12,19 +11,13 @@ import type { LogKeeper } from '../storage/pool/log/api.ts';
 /** A keeper that dies during each move must not keep the database from serving. */
 const againMs = 10 * 60_000;
 
-/** A host with an older version would drop what snapshots say about their log. */
-export function canKeepLogs(state: AppsState | null): boolean {
-  return state !== null && Object.values(state.hosts).every((host) => can(levelOfHost(host), 'volume-logs'));
-}
-
-/** Whether a database serves without a kept log, because it has started before its release or its cluster allowed one. */
+/** Whether a database serves without a kept log, because it has started before its release allowed one. */
 export function awaitsLog(
-  state: AppsState | null,
   { app, volume, identity }: { readonly app: AppState; readonly volume: string; readonly identity: VolumeState },
   { live }: KeptVolume,
 ): boolean {
   const isCurrent = live?.obstacle === null && live.identity?.generation === identity.generation && !identity.lost;
-  if (!isCurrent || live.log !== undefined || identity.claim || !canKeepLogs(state)) return false;
+  if (!isCurrent || live.log !== undefined || identity.claim) return false;
   return Object.values(app.instances).some((each) => each.ready && !each.kind && volumesOf(app, each).includes(volume));
 }
 
@@ -37,11 +30,11 @@ export interface StartedDatabase {
 /** Returns whether the container was stopped. A failure only leaves the log where it is, and the keeper reports that. */
 export type LogStart = (database: StartedDatabase, isAdmitted: boolean) => Promise<boolean>;
 
-export function logStart(keeper: Pick<LogKeeper, 'keepLog' | 'moveLog'>, state: () => AppsState | null): LogStart {
+export function logStart(keeper: Pick<LogKeeper, 'keepLog' | 'moveLog'>): LogStart {
   const triedAtMs = new Map<string, number>();
   return async ({ app, container, process }, isAdmitted) => {
     const name = process ? loggedVolumeOf(process.database, process.volumes) : null;
-    if (name === null || !canKeepLogs(state())) return false;
+    if (name === null) return false;
     const [volume, nowMs] = [`${app.name}/${name}`, performance.now()];
     if (storageOf(app, name)?.log) await keeper.keepLog(volume).catch(() => {});
     // The move restarts the database, so it waits for a start without clients.

@@ -12,14 +12,7 @@ export interface NameTableInput {
   readonly remote: (instances: readonly InstanceState[]) => NamedPort['remote'];
 }
 
-type SideDoors = readonly (readonly [key: string, number: number])[];
-
-/** A leader of version 0.2.0 keeps the side doors without knowing them, and may give their numbers to doors. */
-export function sideDoorsOf(app: AppState, doors: ReadonlySet<number>): SideDoors {
-  return Object.entries(app.side_doors ?? {}).filter(([, number]) => !doors.has(number));
-}
-
-export function namedProcesses(app: AppState, sideDoors: SideDoors, input: NameTableInput): readonly NamedProcess[] {
+export function namedProcesses(app: AppState, input: NameTableInput): readonly NamedProcess[] {
   const names = new Set(Object.values(app.specs).flatMap(({ processes }) => Object.keys(processes)));
   const local = Object.entries(app.instances).filter(
     ([, { host, kind, stopping }]) => host === input.hostname && !kind && !stopping,
@@ -28,24 +21,19 @@ export function namedProcesses(app: AppState, sideDoors: SideDoors, input: NameT
     sandbox: sandboxOf(app.name),
     name,
     local: local.filter(([, { process }]) => process === name).map(([each]) => containerName(app.name, each)),
-    ports: namedPorts(app, name, sideDoors, input),
+    ports: namedPorts(app, name, input),
   }));
 }
 
-function namedPorts(
-  app: AppState,
-  name: string,
-  sideDoors: SideDoors,
-  { serving, remote }: NameTableInput,
-): readonly NamedPort[] {
+function namedPorts(app: AppState, name: string, { serving, remote }: NameTableInput): readonly NamedPort[] {
   const [instances, door] = [serving(app, name), app.doors[name]];
-  // The port behind the door needs no side door, so it is also reachable on hosts with version 0.2.0.
+  // The port behind the door needs no side door.
   const ofDoor = [...new Set(instances.flatMap(({ port }) => port ?? []))].flatMap((port): readonly NamedPort[] =>
     door === undefined
       ? []
       : [{ protocol: 'tcp', port, door, remote: remote(instances.filter((each) => each.port === port)) }],
   );
-  const others = sideDoors.flatMap(([key, number]) => {
+  const others = Object.entries(app.side_doors ?? {}).flatMap(([key, number]) => {
     const [process, text = ''] = key.split(':');
     if (process !== name) return [];
     return { ...parsePort(text), door: number, remote: remote(instances.filter(({ ports }) => ports?.includes(text))) };

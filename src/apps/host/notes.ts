@@ -16,11 +16,10 @@ import type { KeeperList } from '../storage/pool/api.ts';
 /** Figures of a host that only people need. They would change the schedule too often. */
 export interface HostNotes {
   readonly volumes: VolumeSizes;
-  /** Version 0.2.0 omits it. */
+  /** Absent while the tree does not answer, like `kills`. */
   readonly copies?: VolumeCopies | undefined;
-  /** Version 0.2.0 omits it. */
   readonly copying?: CopyNotes;
-  /** By `APP/VOLUME`. Version 0.4.0 omits it. */
+  /** By `APP/VOLUME`. Absent if there is none. */
   readonly logs?: Readonly<Record<string, LogNote>>;
   readonly refused: readonly {
     readonly app: string;
@@ -28,7 +27,6 @@ export interface HostNotes {
     readonly target: string;
     readonly count: number;
   }[];
-  /** Version 0.2.0 omits the field. */
   readonly kills?: readonly Kill[] | undefined;
 }
 
@@ -49,7 +47,7 @@ export async function ownNotes(
   status: TreeStatus | null,
   kept: Pick<KeeperList, 'volumes'> | null,
 ): Promise<HostNotes> {
-  const [volumes, copies] = await Promise.all([tree.volumes(), status?.checksVolumes && tree.copies()]);
+  const [volumes, copies] = await Promise.all([tree.volumes(), status ? tree.copies() : undefined]);
   const logs = logNotes(kept ?? { volumes: {} });
   const own = { volumes: withCharges(volumes, kept), copies, refused: refusedOf(status), kills: status?.kills };
   return { ...own, ...(Object.keys(logs).length > 0 && { logs }) };

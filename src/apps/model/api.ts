@@ -5,7 +5,7 @@ import type { AppSites } from './app-sites.ts';
 import type { ScalingView } from './autoscale.ts';
 import type { CopiedAccess, CopiedDataAction } from './copied-data.ts';
 import type { EndedRun, JobState, QueuedRun, RunOutcome } from './job-state.ts';
-import type { Release } from './release.ts';
+import type { Occasion, Release } from './release.ts';
 import type { StageWishes } from './stages.ts';
 import type { StandbyWish } from './standby.ts';
 import type { StandbyView } from './standby-view.ts';
@@ -530,6 +530,7 @@ export interface ReleaseView {
   /** Its files differ from `commit`. */
   readonly uncommitted?: true;
   readonly note: string | null;
+  readonly occasion?: Occasion;
   readonly state: 'deploying' | 'serving' | 'served' | 'failed' | 'superseded';
   /** It depends on a stolen key. Its state is `failed`. */
   readonly distrusted?: true;
@@ -678,8 +679,6 @@ export interface SecretsView {
   readonly unverified: readonly string[];
   /** In Base64, for `sealSecret`. Only for those who may act on the app. */
   readonly salt?: string;
-  /** With `salt`: the hashes of the values in the releases in use. */
-  readonly usedHashes?: readonly string[];
 }
 
 /** GET /v1/apps/APP/usage?seconds=60&points=1: measurements of all hosts, by process. Null means unknown. */

@@ -3,7 +3,7 @@
 import { formatDuration } from '../../base/durations.ts';
 import type { AppView, InstanceView, JobRunView, JobView } from './api.ts';
 import { siteOfJobs } from './app-sites.ts';
-import { detachedJob, type EndedRun, type JobState } from './job-state.ts';
+import { detachedJob } from './job-state.ts';
 import { jobTimesOf } from './job-times.ts';
 import { type AppState, type InstanceState, specOf } from './state.ts';
 
@@ -12,7 +12,7 @@ export function jobViews(app: AppState): readonly JobView[] {
   return Object.entries(app.jobs).map(([name, job]) => {
     const { timer, last, upcoming, suspended, queued } = job;
     const { timeoutMs, retries } = specOf(app, app.release)?.jobs[name] ?? {};
-    const isCancelled = historyOf(job).find(({ outcome }) => outcome !== 'missed')?.outcome === 'cancelled';
+    const isCancelled = job.history?.find(({ outcome }) => outcome !== 'missed')?.outcome === 'cancelled';
     return {
       name,
       ...jobTimesOf(timer.at),
@@ -29,19 +29,13 @@ export function jobViews(app: AppState): readonly JobView[] {
   });
 }
 
-/** Newest first. A leader of version 0.3.0 records only the last run, without its number. */
-export function historyOf({ history = [], last }: JobState): readonly EndedRun[] {
-  if (last === undefined || history.some(({ end }) => end >= last.end)) return history;
-  return [{ start: last.start, end: last.end, outcome: last.ok ? 'done' : 'failed', text: last.text }, ...history];
-}
-
 /** Newest first. */
 export function jobRunViews({ instances, jobs, detached = [] }: AppState): readonly JobRunView[] {
   return [
     ...Object.values(instances)
       .filter(({ kind, argv, leaving }) => (kind === 'job' || argv !== undefined) && !leaving)
       .map(activeRun),
-    ...Object.entries(jobs).flatMap(([job, state]) => historyOf(state).map((run) => ({ job, ...run }))),
+    ...Object.entries(jobs).flatMap(([job, { history = [] }]) => history.map((run) => ({ job, ...run }))),
     ...detached.map((run) => ({ job: detachedJob, ...run })),
   ].sort((a, b) => b.start - a.start || (b.run ?? 0) - (a.run ?? 0));
 }

@@ -2,7 +2,6 @@
 import { siteOfJobs } from './app-sites.ts';
 import { isFailure, type JobState } from './job-state.ts';
 import { jobTimesOf } from './job-times.ts';
-import { historyOf } from './job-view.ts';
 import { reasonsText } from './process-text.ts';
 import type { AppState, InstanceState } from './state.ts';
 
@@ -54,7 +53,7 @@ function obstacle(title: string, { timer, unplaced, suspended }: JobState): Foun
 
 function failure(title: string, job: JobState, active: InstanceState | undefined): Found {
   const { failures = 0 } = job;
-  const last = failures === 0 ? undefined : historyOf(job).find(({ outcome }) => isFailure(outcome));
+  const last = failures === 0 ? undefined : job.history?.find(({ outcome }) => isFailure(outcome));
   if (last === undefined || (failures === 1 && !isRare(job, last.start))) return null;
   const once = last.attempt === undefined ? '. Its run' : ` in ${last.attempt} attempts. The last one`;
   const text = `${title} has failed${failures > 1 ? ` ${failures} times in a row. The last run` : once} ${last.text}.`;

@@ -3,6 +3,7 @@
 
 import type { Cause, Misfit, ObstacleCode } from '../../base/codes.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
+import { presentAppsState, stateKey } from '../../formats/apps-state.ts';
 import type { Removal, VolumeOrder } from '../storage/model/orders.ts';
 import type { BackupStop, VolumeState } from '../storage/model/state.ts';
 import type { AppView, JobAction, Lineage, UpdateView } from './api.ts';
@@ -13,10 +14,12 @@ import type { FeedbackState, RegressionState } from './feedback.ts';
 import type { ActiveRun, EndedRun, JobState } from './job-state.ts';
 import type { Mark } from './mark.ts';
 import { sandboxOf } from './names.ts';
-import type { Release, VolumeStorage } from './release.ts';
+import type { Occasion, Release, VolumeStorage } from './release.ts';
 import type { Silence } from './sighting.ts';
 import { type Expiry, labelOf } from './stages.ts';
 import type { EndedPair, StandbyState } from './standby.ts';
+
+export { stateKey };
 
 type Table<T> = Readonly<Record<string, T>>;
 
@@ -302,6 +305,7 @@ export interface KeptRelease {
   readonly lineage?: Lineage;
   readonly uncommitted?: true;
   readonly note?: string;
+  readonly occasion?: Occasion;
   /** IDs, separated by spaces. */
   readonly images: string;
   readonly prepare?: true;
@@ -472,13 +476,12 @@ export interface ProcessState {
   readonly answer?: { readonly status: number; readonly location?: string; readonly routed?: true };
 }
 
-/** In `state` of the schedule. */
-export const stateKey = 'stellwerk/apps';
-
-/** Null: the scheduler does not use stellwerk/apps. */
+/** Null: the scheduler does not use stellwerk/apps. Throws `NewerFormat`. */
 export function appsStateOf(schedule: JsonObject | undefined): AppsState | null {
   const state = isObject(schedule?.state) ? schedule.state[stateKey] : undefined;
-  return isObject(state) && isObject(state.apps) && isObject(state.hosts) ? (state as unknown as AppsState) : null;
+  return isObject(state) && isObject(state.apps) && isObject(state.hosts)
+    ? (presentAppsState(state) as unknown as AppsState)
+    : null;
 }
 
 export function appsOf(state: AppsState | null): readonly AppState[] {

@@ -266,7 +266,7 @@ function oneOffState({ instances, updates: [update] }: AppState, name: string): 
 }
 
 function releaseView(app: AppState, release: KeptRelease, changes: ReleaseView['changes']): ReleaseView {
-  const { number, id, by, at, commit = null, note = null, distrusted, uncommitted, lineage } = release;
+  const { number, id, by, at, commit = null, note = null, distrusted, uncommitted, lineage, occasion } = release;
   const state = releaseState(app, release);
   return {
     number,
@@ -276,6 +276,7 @@ function releaseView(app: AppState, release: KeptRelease, changes: ReleaseView['
     commit,
     note,
     state,
+    ...(occasion && { occasion }),
     ...(lineage && { lineage }),
     ...(uncommitted && { uncommitted }),
     ...(distrusted && { distrusted }),

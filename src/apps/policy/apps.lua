@@ -15,6 +15,7 @@ local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local leftovers = require 'stellwerk/apps/leftovers'
 local orders = require 'stellwerk/apps/orders'
+local preceding = require 'stellwerk/apps/preceding'
 local rebalance = require 'stellwerk/apps/rebalance'
 local releases = require 'stellwerk/apps/releases'
 local replace = require 'stellwerk/apps/replace'
@@ -29,16 +30,15 @@ local tunnels = require 'stellwerk/apps/tunnels'
 local ui = require 'stellwerk/apps/ui'
 local update = require 'stellwerk/apps/update'
 local volumes = require 'stellwerk/apps/volumes'
-local wanted = require 'stellwerk/apps/wanted'
 local written = require 'stellwerk/apps/written'
 local apps = {}
 
 --- Returns `{ schedule, actions }`. Buttons of other roles are ignored.
 function apps.schedule(input)
   local round = rounds.begin(input)
+  preceding.begin(round)
   images.begin(round)
   for _, app in pairs(round.apps) do
-    wanted.keep_numbers(round, app)
     volumes.observe(round, app)
     instances.observe(round, app)
     backups.observe(round, app)
@@ -73,7 +73,7 @@ function apps.schedule(input)
         restarts.step(round, app)
       end
       releases.prune(round, app)
-      sleep.allow(round, app)
+      sleep.allow(app)
     end
     leftovers.keep_names(app)
   end
@@ -84,7 +84,9 @@ function apps.schedule(input)
   doors.assign(round)
   tunnels.step(round)
   ui.step(round)
-  return { schedule = roles.schedule(round), actions = answers }
+  local schedule = roles.schedule(round)
+  preceding.finish(round, schedule)
+  return { schedule = schedule, actions = answers }
 end
 
 apps.others = roles.others

@@ -1,5 +1,6 @@
 // The values that the scheduler shares with TypeScript. `npm run generate` writes them to apps/constants.lua.
-import { unmountedPrefix } from '../../base/older-hosts.ts';
+import { precedingLevel } from '../../formats/preceding.ts';
+import { formats } from '../../formats/table.ts';
 import { doorAddress, doorPorts } from '../../lithos/doors/api.ts';
 import { tunnelNetwork } from '../../lithos/tunnel/api.ts';
 import { maxSites } from '../model/app-sites.ts';
@@ -36,13 +37,15 @@ export const luaConstants: Readonly<Record<string, string | number>> = {
   max_priority: maxPriority,
   max_retries: maxRetries,
   max_sites: maxSites,
+  preceding_level: precedingLevel.level,
   preparation_ms: preparationMs,
+  release_format: formats.release.number,
   stage_user: stageUser,
+  state_format: formats['apps-state'].number,
   state_key: stateKey,
   stopped_format: stoppedRefusal('%s', '%s'),
   stopped_with_reason_format: stoppedRefusal('%s', '%s', '%s'),
   tunnel_addresses: 2 ** (32 - Number(tunnelNetwork.split('/')[1])) - 2,
-  unmounted_prefix: unmountedPrefix,
   usual_prepare_ms: usualPrepareMs,
   usual_stop_ms: usualStopMs,
 };

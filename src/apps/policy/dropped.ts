@@ -1,6 +1,6 @@
 // Finds the apps that a scheduler has left out although nobody removed them, and keeps their state.
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
-import { stateKey as key } from '../model/state.ts';
+import { stateKey as key, presentSchedule } from '../../formats/apps-state.ts';
 
 /** Any scheduler can write these values, so none of them has a certain form. */
 function objectAt(value: Json | undefined, ...path: readonly string[]): JsonObject | undefined {
@@ -58,7 +58,7 @@ export function droppedApps(parents: readonly JsonObject[], next: JsonObject): r
 }
 
 export function keepApps(parents: readonly JsonObject[], next: JsonObject): JsonObject {
-  return withStoppedInstances(withMissingApps(parents, next));
+  return withStoppedInstances(withMissingApps(parents.map(presentSchedule), next));
 }
 
 /** Nothing observes the instances of an app without a role, so `status` would count them as ready. */
@@ -68,8 +68,11 @@ function withStoppedInstances(schedule: JsonObject): JsonObject {
   const apps = { ...objectAt(schedule, 'state', key, 'apps') };
   for (const { name, app } of stopped) {
     const instances = Object.entries(objectAt(app, 'instances') ?? {}).map(([id, instance]) => {
-      const { ready: _ready, asleep: _asleep, cause: _cause, ...rest } = objectAt(instance) ?? {};
-      return [id, { ...rest, detail: 'was stopped, because the scheduler does not run this app' }];
+      const { ready: _ready, asleep: _asleep, ...rest } = objectAt(instance) ?? {};
+      return [
+        id,
+        { ...rest, detail: 'was stopped, because the scheduler does not run this app', cause: { code: 'stopped' } },
+      ];
     });
     apps[name] = { ...app, instances: Object.fromEntries(instances) };
   }

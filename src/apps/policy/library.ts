@@ -4,8 +4,6 @@ import after from './apps/after.lua';
 import autoscale from './apps/autoscale.lua';
 import avoid from './apps/avoid.lua';
 import backups from './apps/backups.lua';
-import capabilities from './apps/capabilities.lua';
-import codes from './apps/codes.lua';
 import connections from './apps/connections.lua';
 import constants from './apps/constants.lua';
 import controls from './apps/controls.lua';
@@ -25,7 +23,6 @@ import former from './apps/former.lua';
 import guards from './apps/guards.lua';
 import halt from './apps/halt.lua';
 import handover from './apps/handover.lua';
-import hostnames from './apps/hostnames.lua';
 import images from './apps/images.lua';
 import instances from './apps/instances.lua';
 import isolated from './apps/isolated.lua';
@@ -42,6 +39,7 @@ import pairing from './apps/pairing.lua';
 import place from './apps/place.lua';
 import plan from './apps/plan.lua';
 import ports from './apps/ports.lua';
+import preceding from './apps/preceding.lua';
 import priority from './apps/priority.lua';
 import progress from './apps/progress.lua';
 import promote from './apps/promote.lua';
@@ -92,8 +90,6 @@ const steps = {
   autoscale,
   avoid,
   backups,
-  capabilities,
-  codes,
   connections,
   constants,
   controls,
@@ -113,7 +109,6 @@ const steps = {
   guards,
   halt,
   handover,
-  hostnames,
   images,
   instances,
   isolated,
@@ -130,6 +125,7 @@ const steps = {
   place,
   plan,
   ports,
+  preceding,
   priority,
   progress,
   promote,

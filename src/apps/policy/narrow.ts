@@ -1,6 +1,7 @@
 // Takes the settled apps out of the input of a round, and puts their part of the last schedule into its result.
 import { isDeepStrictEqual } from 'node:util';
 import { isObject, type Json, type JsonObject, objectOf } from '../../base/json.ts';
+import { formats } from '../../formats/table.ts';
 import type { Narrowed } from '../../verwalter/policy.ts';
 import { type AppState, type AppsState, appsStateOf, specOf, stateKey } from '../model/state.ts';
 import { admissionOf } from './admission.ts';
@@ -12,16 +13,21 @@ type Place = readonly [path: readonly string[], isSettled: (key: string) => bool
 /** Of 5 000 numbers. When they run short, it matters how many each app has. */
 const maxDoors = 4_000;
 
+function isPresent({ state }: JsonObject): boolean {
+  return objectOf(objectOf(state)[stateKey]).format === formats['apps-state'].number;
+}
+
 /** Null: a round with this input must handle all apps. */
 function groundsOf(input: JsonObject): Grounds | null {
   const [parent, ...others] = Array.isArray(input.parents) ? input.parents : [];
-  const state = isObject(parent) && others.length === 0 ? appsStateOf(parent) : null;
+  // The omitted apps stay as they are stored, so only a whole round converts them.
+  const state = isObject(parent) && others.length === 0 && isPresent(parent) ? appsStateOf(parent) : null;
   if (state === null) return null;
   const peers = Object.entries(objectOf(input.peers)).map(([id, peer]) => {
     const { hostname, liveness } = objectOf(peer);
     return [id, hostname, liveness];
   });
-  const cluster = [input.current_host, input.current_id, input.drained, peers];
+  const cluster = [input.current_host, input.current_id, input.drained, input.outdated, peers];
   return { state, hosts: objectOf(input.hosts) as unknown as Grounds['hosts'], cluster };
 }
 

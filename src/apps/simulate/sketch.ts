@@ -9,7 +9,7 @@ export const sketchImage = 'simulated';
 export function sketchRelease({ processes }: Manifest, app: string): Release {
   const lasting = processes.filter(({ keys }) => !keys.once);
   return {
-    format: 1,
+    format: 2,
     app,
     by: 'simulation',
     image: sketchImage,

@@ -1,5 +1,4 @@
 // A host for apps that starts what the schedule says, and measures its load with the meter of a real agent.
-import { ownLevel } from '../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { rolesOfNode } from '../../verwalter/render/variables.ts';
 import type { VirtualNode } from '../../verwalter/simulate/cluster.ts';
@@ -86,11 +85,12 @@ export class VirtualHost {
       apps: {
         address: hostname,
         router: 80,
-        level: ownLevel,
+        architecture: 'amd64',
+        sightings: {},
         problem: undefined,
         applied: { doors: serial, roles: serial, routes: serial },
         instances: Object.fromEntries(instances),
-        volumes: undefined,
+        volumes: {},
         requests: {},
         load: this.#meter.facts(),
         disk: undefined,

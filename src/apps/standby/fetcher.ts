@@ -9,7 +9,7 @@ import type { Signer } from '../../sync/push/signer.ts';
 import { type UploadOptions, upload } from '../../sync/push/upload.ts';
 import { imagePath, releasePath } from '../model/missing-images.ts';
 import type { AppState } from '../model/state.ts';
-import { packRelease } from '../project/image/pack-release.ts';
+import { packReleaseAsIs } from '../project/image/pack-release.ts';
 import { type CredentialSources, sealedRelease, storeCredentials } from './credentials.ts';
 import { imageIdPattern, readCredentials, type SiteProtocol, toldText } from './protocol.ts';
 import { originOf } from './report.ts';
@@ -112,7 +112,7 @@ export class Fetcher {
 
   async #fetchRelease(app: string, origin: string, signal: AbortSignal): Promise<void> {
     const { release: opened } = await this.#site.call('release', { app, origin });
-    const { id, scan } = packRelease(sealedRelease(this.#sources, app, opened));
+    const { id, scan } = packReleaseAsIs(sealedRelease(this.#sources, app, opened));
     await this.#upload({ path: releasePath(app, id), scan }, signal);
     this.files = { ...this.files, [origin]: id };
   }

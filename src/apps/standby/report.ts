@@ -1,6 +1,5 @@
 // What this site tells the other one about their pairs, and which of its apps it accepts.
 
-import { can, levelOfHost } from '../../base/host-capabilities.ts';
 import { ownEntry } from '../../base/own-entry.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { PairedVolume, PairReport, StandbyState, ToldSettings, Unpaired } from '../model/standby.ts';
@@ -16,11 +15,6 @@ export function pairsOf(state: AppsState | null, site?: string): readonly Paired
   return appsOf(state).filter(
     (app): app is PairedApp => app.standby !== undefined && (site ?? app.standby.site) === app.standby.site,
   );
-}
-
-/** They would start an app in both sites. */
-export function olderHosts(state: AppsState | null): readonly string[] {
-  return Object.entries(state?.hosts ?? {}).flatMap(([name, host]) => (can(levelOfHost(host), 'standby') ? [] : name));
 }
 
 export function originOf({ origin, id }: KeptRelease): string {
@@ -178,8 +172,6 @@ function conflictOf({ state, here, site, roles, told }: Viewpoint, name: string)
   const [app, offer] = [ownEntry(state.apps, name), told?.apps[name]];
   const { standby } = app ?? {};
   if (standby?.site === site && standby.pair === offer?.pair) return null;
-  const older = olderHosts(state);
-  if (older.length > 0) return `A standby needs version 0.4.0 on ${older.join(', ')} in ${here}.`;
   const purge = `stellwerk apps remove ${name} --volumes`;
   if (standby?.site === site && standby.role === 'standby' && !standby.handed) {
     // A site that was installed anew must not replace the only copy with its empty volumes.

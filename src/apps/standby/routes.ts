@@ -18,8 +18,6 @@ export interface StandbyRouteOptions {
   readonly secretsKeyFile: string;
   readonly publicKey: () => string | null;
   readonly here: () => string | null;
-  /** The hosts whose version lacks standbys. */
-  readonly older: () => readonly string[];
   /** That of the leader. */
   readonly view: () => Promise<StandbysView | null>;
   /** Null unless this host leads. */
@@ -95,7 +93,6 @@ async function change(options: StandbyRouteOptions, wish: PartnerChange): Promis
   if (here === null) return problem(409, 'this cluster is no site yet. Link it first: stellwerk sites name NAME');
   if (here === site) return problem(400, `this cluster is the site ${site} itself; name the other one`);
   if (publicKey === null) return problem(409, 'this host is not set up for apps (stellwerk setup)');
-  if (options.older().length > 0) return problem(409, `a standby needs version 0.4.0 on ${options.older().join(', ')}`);
   const created =
     wish.key === undefined && (before === undefined || wish.newKey) ? randomBytes(32).toString('hex') : undefined;
   const key = wish.key ?? created;

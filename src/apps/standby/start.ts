@@ -25,7 +25,7 @@ import { isCleared } from './clearance.ts';
 import { pairView, partnerFacts } from './facts.ts';
 import { readPartners } from './partners.ts';
 import { Partnership, type PartnershipOptions } from './partnership.ts';
-import { olderHosts, type PairedApp, pairsOf } from './report.ts';
+import { type PairedApp, pairsOf } from './report.ts';
 import { ownRouters } from './routers.ts';
 import { leaderViewPath, standbyRoutes } from './routes.ts';
 
@@ -235,7 +235,6 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
     routes: standbyRoutes({
       ...{ records, secretsKeyFile, view, ownView, here: sites.name },
       publicKey: () => options.settings()?.secrets_key ?? null,
-      older: () => olderHosts(options.state()),
       send: async (site, call, body) =>
         (await partnerships.get(site)?.tunnel.send({ call, body })) ??
         problem(502, `this host has no connection to the site ${site}`),

@@ -30,7 +30,7 @@ export function parsePeriod(query: URLSearchParams): Period | { readonly error: 
   return { seconds, points, ...(until !== null && { until: Number(until) }), ...(metric !== null && { metric }) };
 }
 
-/** Whether the period needs the archive, which agents of version 0.2.0 do not have. */
+/** Whether the period needs the archive. */
 export function isLong({ seconds, until }: Period): boolean {
   return seconds > historySeconds || until !== undefined;
 }

@@ -32,7 +32,6 @@ export async function measureUsage(
   const ask = (rules: Rules) =>
     isLong(query) ? askRuleByRule(remote, rules) : remote.queryByHost(rules, deadlineMs, 'ask');
   const [only, ...others] = query.isTrafficOnly ? [] : Object.keys(query.apps);
-  // Older agents refuse the details, and must still answer the rest.
   const [{ byHost, missing }, detailed] = await Promise.all([
     ask(usageRules(query)),
     only === undefined || others.length > 0 ? null : ask(detailRules(only, query)),

@@ -4,6 +4,7 @@ import { type InputResult, runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { SchedulerRequest, SchedulerRun } from '../scheduler/engine.ts';
 import type { SchedulerSources } from '../scheduler/sources.ts';
+import { hasAnswers, hasSchedule, inputToReplay } from './compare.ts';
 
 export interface ReplaySettings {
   /** If null, each round uses its recorded scheduler. */
@@ -37,7 +38,7 @@ export function replayer(settings: ReplaySettings, run: Run): (round: RecordedRo
   return async (round) => {
     const recorded = { id: round.id, timestamp: round.timestamp, recordedHash: round.hash, recordedError: round.error };
     const sources = settings.sources ?? round.scheduler;
-    const input = settings.chain && chained !== null ? withParent(round.input, chained) : round.input;
+    const input = settings.chain && chained !== null ? withParent(inputToReplay(round), chained) : inputToReplay(round);
     if (sources === null) {
       const error = 'its scheduler was not recorded; name one with --scheduler';
       return { ...recorded, hash: null, error, differs: 'error', moves: [] };
@@ -46,7 +47,7 @@ export function replayer(settings: ReplaySettings, run: Run): (round: RecordedRo
     const { outcome } = result;
     if (outcome.ok) chained = outcome;
     const moves =
-      outcome.ok && settings.diff && outcome.hash !== round.hash && round.output !== null
+      outcome.ok && settings.diff && round.output !== null && !hasSchedule(round, outcome)
         ? diffSchedules(round.output, outcome.data)
         : [];
     const key = movesKey(moves);
@@ -74,14 +75,10 @@ function difference(round: RecordedRound, { outcome, log }: InputResult): Replay
   const isLimited = round.limit !== undefined;
   if (!outcome.ok) return !round.ok && (outcome.error === round.error || isLimited) ? null : 'error';
   if (!round.ok) return isLimited ? null : 'error';
-  if (outcome.hash !== round.hash) return 'schedule';
-  if (!sameJson(outcome.answers, round.answers)) return 'answers';
-  if (!sameJson(outcome.warnings, round.warnings)) return 'warnings';
+  if (!hasSchedule(round, outcome)) return 'schedule';
+  if (!hasAnswers(round, outcome.answers)) return 'answers';
+  if (JSON.stringify(outcome.warnings) !== JSON.stringify(round.warnings)) return 'warnings';
   return log === round.log ? null : 'log';
-}
-
-function sameJson(a: unknown, b: unknown): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
 }
 
 function withParent(input: JsonObject, { hash, data }: { hash: string; data: JsonObject }): JsonObject {

@@ -1,6 +1,8 @@
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { type Output, readOutput } from '../../datacenters/report.ts';
+import { presentSchedulerInput } from '../../formats/apps-state.ts';
 import type { ExceededLimit } from '../../formats/recording.ts';
+import { NewerFormat } from '../../formats/table.ts';
 import type { SchedulerRun } from '../scheduler/engine.ts';
 import { checkOutput } from '../scheduler/output.ts';
 import type { SchedulerRunner } from '../scheduler/runner.ts';
@@ -38,12 +40,20 @@ export interface InputRun {
   readonly strictSchedule: boolean;
 }
 
-/** Runs the scheduler on a current or recorded input and checks its output. */
+/** Runs the scheduler on a current or recorded input and checks its output. The result has the input as it was stored. */
 export async function runInput(parts: InputRun): Promise<InputResult> {
   const { input, hosts = hostsOf(input) } = parts;
+  let present: JsonObject;
+  try {
+    present = presentSchedulerInput(input);
+  } catch (error) {
+    // A failed round leaves the schedule as it is.
+    if (!(error instanceof NewerFormat)) throw error;
+    return { input, durationMs: 0, log: error.message, outcome: { ok: false, error: error.message } };
+  }
   const run = await parts.runner.run({
     sources: parts.sources,
-    input,
+    input: present,
     seed: typeof input.seed === 'number' ? Math.trunc(input.seed) : 0,
     strict: parts.strictScheduler,
   });

@@ -1,5 +1,6 @@
 import type { JsonObject } from '../../base/json.ts';
 import type { RecordedRound, RoundHead } from '../recording/recorded-round.ts';
+import { hasSchedule, inputToReplay } from '../replay/compare.ts';
 import type { RoundResult } from '../round/round.ts';
 import { type RoundFailure, runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
@@ -50,18 +51,18 @@ export async function dryRun(options: DryRunOptions): Promise<DryRunResult> {
       if (options.untilFailed === true) break;
       continue;
     }
-    if (outcome.hash !== round.hash) changedRounds++;
+    if (!hasSchedule(round, outcome)) changedRounds++;
     moves ??= diffSchedules(round.output ?? {}, outcome.data);
   }
   return { rounds, failed, changedRounds, moves: moves ?? [] };
 }
 
 async function runRecorded(options: DryRunOptions, round: RecordedRound): Promise<RoundResult['outcome']> {
-  const { outcome } = await runInput({ ...options, input: round.input });
+  const { outcome } = await runInput({ ...options, input: inputToReplay(round) });
   if (outcome.ok || options.runtime === undefined) return outcome;
   if (JSON.stringify(options.runtime) === JSON.stringify(round.input.runtime)) return outcome;
   // A new scheduler may depend on metadata that was deployed with it.
-  const again = await runInput({ ...options, input: { ...round.input, runtime: options.runtime } });
+  const again = await runInput({ ...options, input: { ...inputToReplay(round), runtime: options.runtime } });
   return again.outcome.ok ? again.outcome : outcome;
 }
 

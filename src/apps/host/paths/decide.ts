@@ -13,7 +13,7 @@ export interface PathOffer {
   readonly cause: string | null;
 }
 
-/** `declined`: it has an older version. `silent`: it is down, or its ports are blocked. */
+/** `declined`: its answer is no offer. `silent`: it is down, or its ports are blocked. */
 export type Answer = PathOffer | 'declined' | 'silent';
 
 /** A number is a TCP port of the agent. */

@@ -1,5 +1,4 @@
 --- Applies the buttons of apps and of the role `hosts`. A handler returns its answer; an `error` has changed nothing.
-local codes = require 'stellwerk/apps/codes'
 local connections = require 'stellwerk/apps/connections'
 local controls = require 'stellwerk/apps/controls'
 local copied = require 'stellwerk/apps/copied'
@@ -44,39 +43,39 @@ local actions = {}
 
 local run_lease_ms, longest_text = 120000, 1000
 
-local function refusal(text, ...) return { error = text:format(...) } end
-local function not_yet(text, ...) return { error = text:format(...), retry = true } end
+local function refusal(code, text, ...) return { code = code, error = text:format(...) } end
+local function not_yet(code, text, ...) return { code = code, error = text:format(...), retry = true } end
 local function text_of(value, default) return type(value) == 'string' and #value <= longest_text and value or default end
 
 local function kept_release(round, app, number, check)
   local release = releases.find(app, number)
-  if release and release.distrusted then return nil, refusal('r%d of %s depends on a key that was stolen. Deploy the project again.', number, app.name) end
+  if release and release.distrusted then return nil, refusal('forbidden', 'r%d of %s depends on a key that was stolen. Deploy the project again.', number, app.name) end
   local spec = release and (releases.spec(app, number) or releases.file(round, app.name, release.id))
   if spec and not shape.problem(spec) then
     local problem = check and check(app, number, spec) or naming.problem(app, spec, number)
-    return not problem and spec or nil, problem and { error = problem }
+    return not problem and spec or nil, problem and { code = 'conflict', error = problem }
   end
   local served = func.map(func.filter(app.releases, function(each) return each.served end), function(each) return 'r' .. each.number end)
-  return nil, refusal('%s has no release r%s. It has: %s.', app.name, tostring(number), served[1] and table.concat(served, ', ') or 'none')
+  return nil, refusal('not-found', '%s has no release r%s. It has: %s.', app.name, tostring(number), served[1] and table.concat(served, ', ') or 'none')
 end
 
 local function process_of(app, name)
   local processes = app.release and releases.spec(app, app.release).processes or {}
-  if (processes[name or ''] or {}).once then return nil, refusal('%s is a one-off: it runs once in each deployment, and has no instances.', name) end
+  if (processes[name or ''] or {}).once then return nil, refusal('invalid', '%s is a one-off: it runs once in each deployment, and has no instances.', name) end
   if processes[name or ''] then return processes[name] end
-  return nil, refusal('%s has no process %s. It has: %s.', app.name, tostring(name), next(processes) and table.concat(func.keys(processes), ', ') or 'none')
+  return nil, refusal('not-found', '%s has no process %s. It has: %s.', app.name, tostring(name), next(processes) and table.concat(func.keys(processes), ', ') or 'none')
 end
 
 --- Returns a refusal, or nil and the addresses that the release takes from other apps.
 local function admit(round, app, spec, sender)
-  if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end
+  if transfer.interrupts(app) then return not_yet('busy', 'A volume of %s is being moved.', app.name) end
   local refused = sites.refusal(app, spec)
   if refused then return refused end
   local planned = plan.of(round, app, spec, 0, sender)
-  if planned.refusal then return { error = planned.refusal, retry = planned.retry } end
+  if planned.refusal then return { code = planned.code, error = planned.refusal, retry = planned.retry } end
   for _, image in ipairs(releases.images(spec)) do
     if #func.filter(round.host_list, function(host) return round:has_image(host, app, image) end) == 0 then
-      return not_yet('No host has all images of this release of %s.', app.name)
+      return not_yet('unavailable', 'No host has all images of this release of %s.', app.name)
     end
   end
   return nil, planned.takes
@@ -95,7 +94,7 @@ local of_app = {}
 local function admitted(round, app, wish, sender)
   local spec, refused, takes
   if type(wish) == 'string' then
-    spec, refused = releases.file(round, app.name, wish), not_yet('The leader does not have this release of %s.', app.name)
+    spec, refused = releases.file(round, app.name, wish), not_yet('unavailable', 'The leader does not have this release of %s.', app.name)
   else
     spec, refused = kept_release(round, app, wish)
   end
@@ -111,14 +110,14 @@ function of_app.deploy(round, app, button, sender)
   local substitute = kept.substitute_of(app, wish, button)
   if is_known and repeated(app, substitute or wish) then return repeated(app, substitute or wish) end
   local guarded = guards.refusal(round, app, button) or guards.overtaken(app, button)
-  if guarded then return { error = guarded } end
+  if guarded then return guarded end
   local serving = releases.find(app, app.release)
   if serving and serving.id == wish then wish = serving.number end
   local spec, refused, takes = admitted(round, app, substitute or wish, sender)
   refused = refused or type(wish) == 'number' and kept.refusal(app, wish, spec, button) or nil
   -- An upgrade may have ended since the command has compared the versions.
   local former = spec and not button.allowVersionChange and leftovers.former_database(app, nil, spec)
-  refused = refused or former and { error = former } or written.release_refusal(app, button, spec)
+  refused = refused or former and { code = 'conflict', error = former } or written.release_refusal(app, button, spec)
   if refused then return refused end
   local added = substitute and kept.add(round, app, wish, substitute, spec, text_of(button.by, nil))
     or type(wish) == 'string' and releases.add(round, app, wish, spec, text_of(button.by, nil))
@@ -140,13 +139,13 @@ function of_app.switch(round, app, button, sender)
   local wish = button.release
   if repeated(app, wish) and not app.halt then return repeated(app, wish) end
   local guarded = guards.refusal(round, app, {})
-  local refused = button.token ~= nil and halt.lapsed(app, button.token) or button.token == nil and halt.refusal(app) or guarded and { error = guarded }
+  local refused = button.token ~= nil and halt.lapsed(app, button.token) or button.token == nil and halt.refusal(app) or guarded
   if refused then return refused end
-  if app.release ~= button.from or releases.update(app) then return refusal('Another deployment of %s has come first.', app.name) end
+  if app.release ~= button.from or releases.update(app) then return refusal('conflict', 'Another deployment of %s has come first.', app.name) end
   local spec
   spec, refused = admitted(round, app, wish, sender)
   for name, process in pairs(spec and spec.processes or {}) do
-    if (process.database or {}).version and not app.volumes[process.volumes[1] or ''] then return refusal('The volume of %s does not exist.', name) end
+    if (process.database or {}).version and not app.volumes[process.volumes[1] or ''] then return refusal('not-found', 'The volume of %s does not exist.', name) end
   end
   refused = refused or app.halt and halt.start(round, app)
   if refused and refused.error then return refused end
@@ -169,7 +168,7 @@ function of_app.rollback(round, app, button, sender)
   -- While a rollback runs, another one without a number is a repetition.
   local number = button.to or update and (update.careful and update.from or not update.careful and update.release)
     or button.withData and saving.harmed_release(app) or app.previous
-  if not number then return refusal('%s has no earlier release that has served.', app.name) end
+  if not number then return refusal('not-found', '%s has no earlier release that has served.', app.name) end
   local id = kept.substitute_of(app, number, button)
   local again = repeated(app, id or number)
   if again and (not button.withData or saving.is_repeated(app.updates[1], button.token)) then return again end
@@ -177,12 +176,12 @@ function of_app.rollback(round, app, button, sender)
   if id and spec then spec, refused = admitted(round, app, id, { roles = sender.roles }) end
   refused = refused or kept.refusal(app, number, spec, button) or admit(round, app, spec, { roles = sender.roles })
   if refused then return refused end
-  if not releases.find(app, number).served then return refusal('r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
+  if not releases.find(app, number).served then return refusal('conflict', 'r%d has never served. To try it again: stellwerk deploy --release r%d', number, number) end
   local unused = leftovers.unused(app, spec)
-  if unused[1] and button.careful then return { error = table.concat(unused, '\n'), unused = unused } end
+  if unused[1] and button.careful then return { code = 'needs-consent', error = table.concat(unused, '\n'), unused = unused } end
   local snapshots, lack
   if button.withData then snapshots, lack = saving.snapshots_of(round, app, number, spec) end
-  if lack then return { error = lack } end
+  if lack then return { code = 'unavailable', error = lack } end
   refused = written.release_refusal(app, button, spec) or snapshots and saving.inspect(round, app, snapshots)
   if refused then return refused end
   leftovers.adopt(round, app, spec)
@@ -215,9 +214,9 @@ function of_app.scale(_, app, button)
     return {}
   end
   if math.type(count) ~= 'integer' or count < 0 or count > shape.most_instances then
-    return refusal('instances must be a whole number from 0 to %d.', shape.most_instances)
+    return refusal('invalid', 'instances must be a whole number from 0 to %d.', shape.most_instances)
   end
-  if count > 1 and #process.volumes > 0 then return refusal('%s has a volume, so it can have only one instance.', button.process) end
+  if count > 1 and #process.volumes > 0 then return refusal('limit', '%s has a volume, so it can have only one instance.', button.process) end
   local scaled = { count = count, by = text_of(button.by, 'unknown'), manifest = process.instances, range = sizes.range_key(process) }
   app.scaled[button.process] = (process.autoscale or count ~= process.instances) and scaled or nil
   return {}
@@ -232,7 +231,7 @@ end
 
 function of_app.pause(round, app, button)
   local message = text_of(button.message or '')
-  if not message then return refusal('message must be a text of at most %d bytes.', longest_text) end
+  if not message then return refusal('invalid', 'message must be a text of at most %d bytes.', longest_text) end
   app.paused = { message = message, since = round.now }
   return {}
 end
@@ -246,12 +245,12 @@ function of_app.remove(round, app, button)
   local refused = not button.volumes and written.refusal(app, button, function() return true end)
   if refused then return refused end
   for volume, name in pairs(button.volumes and app.volumes or {}) do
-    if round:host(name).silent then return refusal('The volume "%s" is on %s, whose agent is down. Start that agent first.', volume, name) end
+    if round:host(name).silent then return refusal('unavailable', 'The volume "%s" is on %s, whose agent is down. Start that agent first.', volume, name) end
     if round.hosts[name] and not round.hosts[name].alive then
-      return refusal('The volume "%s" is on %s, which is lost. Wait for that host, or run stellwerk hosts remove %s.', volume, name, name)
+      return refusal('unavailable', 'The volume "%s" is on %s, which is lost. Wait for that host, or run stellwerk hosts remove %s.', volume, name, name)
     end
   end
-  if transfer.interrupts(app) then return not_yet('A volume of %s is being moved.', app.name) end
+  if transfer.interrupts(app) then return not_yet('busy', 'A volume of %s is being moved.', app.name) end
   transfer.cancel(round, app, func.keys(app.identities), 'the app was removed')
   for volume, name in pairs(button.volumes and app.volumes or {}) do app.volumes[volume] = round.hosts[name] and name end
   updates.cancel(round, app, nil)
@@ -278,17 +277,17 @@ for _, name in ipairs { 'promote', 'reinstate-volume', 'unremove-volume' } do of
 
 function of_app.run(round, app, button, sender)
   local number = button.release or app.release
-  if not number then return refusal('No release of %s serves. Name one with --release.', app.name) end
+  if not number then return refusal('not-found', 'No release of %s serves. Name one with --release.', app.name) end
   local spec, refused = kept_release(round, app, number)
   if refused then return refused end
   local unreachable = connections.refusal(round, app, spec, sender, {})
-  if unreachable then return { error = unreachable } end
-  if not spec.shell then return refusal('The image of r%d cannot run programs.', number) end
+  if unreachable then return { code = 'forbidden', error = unreachable } end
+  if not spec.shell then return refusal('conflict', 'The image of r%d cannot run programs.', number) end
   refused = transfer.refusal(app, spec.shell)
   if refused then return refused end
   variables.load_release(round, app, number, spec)
   local instance, reasons, lacks_image = jobs.start(round, app, 'run', 'run', number)
-  if not instance then return { error = place.text(spec.shell, reasons), retry = lacks_image } end
+  if not instance then return { code = 'no-place', error = place.text(spec.shell, reasons), retry = lacks_image } end
   instance.expires, instance.by = round.now + run_lease_ms, text_of(button.by, nil)
   return { container = instances.container(app, instance), host = instance.host }
 end
@@ -313,10 +312,9 @@ end
 
 of_app['run-bare'] = function(round, app, button)
   local process, refused = process_of(app, button.process)
-  refused = refused or isolated.lacks_version(round)
   if refused then return refused end
   local instance, reasons, lacks_image = jobs.start(round, app, 'run', 'run', app.release, button.process)
-  if not instance then return { error = place.text(process, reasons), retry = lacks_image } end
+  if not instance then return { code = 'no-place', error = place.text(process, reasons), retry = lacks_image } end
   instance.expires, instance.reason = round.now + run_lease_ms, 'it tests a backup of ' .. button.process
   return { container = instances.container(app, instance), host = instance.host }
 end
@@ -329,7 +327,7 @@ local function lease(ms)
         return {}
       end
     end
-    return ms == 0 and {} or refusal('%s has ended.', tostring(button.container))
+    return ms == 0 and {} or refusal('not-found', '%s has ended.', tostring(button.container))
   end
 end
 of_app['keep-run'], of_app['end-run'] = lease(run_lease_ms), lease(0)
@@ -341,9 +339,9 @@ local function on_hosts(round, button)
   if button.action == 'connection' then
     return connections.decide(round, nil, button)
   elseif button.action == 'domain' then
-    if not shape.is_domain(button.name) then return refusal('%s is not a domain name in lower case.', tostring(button.name)) end
+    if not shape.is_domain(button.name) then return refusal('invalid', '%s is not a domain name in lower case.', tostring(button.name)) end
     local displaced = ui.displaced_by(round, button.name)
-    if displaced then return refusal('The app %s would get the address of the web UI. Move the UI first: stellwerk ui publish DOMAIN', displaced) end
+    if displaced then return refusal('conflict', 'The app %s would get the address of the web UI. Move the UI first: stellwerk ui publish DOMAIN', displaced) end
     round.state.domain = button.name
   elseif button.action == 'publish-ui' then
     return ui.publish(round, button)
@@ -351,7 +349,7 @@ local function on_hosts(round, button)
     return ui.check(round)
   elseif button.action == 'stop-rest' then
     local host = round.hosts[button.host or '']
-    if not host or not host.drained then return not_yet('%s is not drained.', tostring(button.host)) end
+    if not host or not host.drained then return not_yet('conflict', '%s is not drained.', tostring(button.host)) end
     host.stopped = true
     if round.state.hosts[host.name] then round.state.hosts[host.name].stopped = true end
   else
@@ -386,27 +384,28 @@ local function on_app(round, name, button, roles)
   if app.removed then
     local parent = (round.input.parents or {})[1]
     if parent and (parent.roles or {})[name] then
-      return action == 'plan' and button.release and refusal('%s is a name that the scheduler of this cluster uses. Set another name in stellwerk.yaml.', name) or nil
+      return action == 'plan' and button.release and refusal('conflict', '%s is a name that the scheduler of this cluster uses. Set another name in stellwerk.yaml.', name) or nil
     end
     if action == 'plan' or action == 'deploy' or action == 'promote' or action == 'copy-data' or action == 'connection' then
       local problem = entries.name_problem(round, name)
-      if problem then return { error = problem } end
+      if problem then return { code = 'invalid', error = problem } end
     elseif not of_removed_app[action or ''] or not round.apps[name] then
-      return of_app[action or ''] and { error = ('There is no app %s.'):format(name), code = codes.given(round, 'no-app') }
+      return of_app[action or ''] and refusal('no-app', 'There is no app %s.', name)
     end
   end
   -- It changes nothing in the app, which need not exist.
   if action == 'connection' then return of_app.connection(round, app, button) end
   local held_back = pairing.refusal(round, app, tostring(action))
-  if held_back then return action == 'plan' and { refusal = held_back.error, retry = held_back.retry, processes = json.array {} } or held_back end
+  if held_back then return action == 'plan' and { code = held_back.code, refusal = held_back.error, retry = held_back.retry, processes = json.array {} } or held_back end
   if action == 'plan' then
-    local planned, guarded = plan.of(round, app, button.release, tonumber(button.bytes or 0) or 0, sender), guards.refusal(round, app, button)
-    guarded = app.halt and halt.refusal(app).error or guarded
-    guarded = guarded or not planned.refusal and pairing.problem(round, app, button.release, button.standby)
-    if guarded then planned.refusal, planned.retry = guarded, nil end
+    local planned = plan.of(round, app, button.release, tonumber(button.bytes or 0) or 0, sender)
+    local guarded = plan.from_older_command(button.release) or halt.refusal(app) or guards.refusal(round, app, button)
+    local unpaired = not (guarded or planned.refusal) and pairing.problem(round, app, button.release, button.standby)
+    guarded = guarded or unpaired and { code = 'conflict', error = unpaired }
+    if guarded then planned.code, planned.refusal, planned.retry = guarded.code, guarded.error, nil end
     return planned
   end
-  if not of_app[action or ''] then return { error = ('An app has no action %s.'):format(tostring(action)), code = codes.given(round, 'no-action') } end
+  if not of_app[action or ''] then return refusal('no-action', 'An app has no action %s.', tostring(action)) end
   local former_sites = app.sites
   local answer = of_app[action](round, app, button, sender)
   if not answer.error then

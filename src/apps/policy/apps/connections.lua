@@ -1,5 +1,4 @@
 --- Decides which processes of other apps and which networks an app may reach.
-local capabilities = require 'stellwerk/apps/capabilities'
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
@@ -161,20 +160,17 @@ end
 function connections.decide(round, role, button)
   local name, target = button.app, button.target
   if type(name) ~= 'string' or #name > 32 or not name:find '^[%l%d][%l%d_-]*$' then
-    return { error = tostring(name) .. ' cannot be the name of an app.' }
+    return { code = 'invalid', error = tostring(name) .. ' cannot be the name of an app.' }
   end
   local is_valid = type(target) == 'string' and #target <= 100 and (target:find '^[%d.]+/%d+$' or target:find '^[%l%d][%l%d_-]*/[%w_.-]+$')
   if not is_valid or owner_of(target) ~= role then
-    return { error = 'The target must be APP/PROCESS, or a network such as 10.0.3.0/24.' }
+    return { code = 'invalid', error = 'The target must be APP/PROCESS, or a network such as 10.0.3.0/24.' }
   end
-  if role == name then return { error = 'The processes of one app always reach each other.' } end
-  -- An older leader would forget the decision.
-  local outdated = capabilities.refusal(round.state.hosts, 'connections')
-  if outdated then return outdated end
+  if role == name then return { code = 'invalid', error = 'The processes of one app always reach each other.' } end
   local all, key = round.state.connections or {}, name .. ' ' .. target
   local decided = func.filter(func.values(all), function(each) return owner_of(each.target) == role and not each.ended end)
   if not all[key] and #decided >= most_decisions then
-    return { error = ('%s can have at most %d such decisions.'):format(role or 'Networks', most_decisions) }
+    return { code = 'limit', error = ('%s can have at most %d such decisions.'):format(role or 'Networks', most_decisions) }
   end
   local by = type(button.by) == 'string' and #button.by <= 100 and button.by or 'unknown'
   all[key] = { app = name, target = target, allowed = button.allowed == true, by = by, at = math.max(round.now, (all[key] or { at = 0 }).at + 1) }
@@ -194,8 +190,7 @@ function connections.forget(round, app)
     kept[key] = not (is_obsolete or each.app == app.name or each.allowed and (each.app == app.name .. '_' or owner_of(each.target) == app.name))
       and each or nil
   end
-  -- Beside an older host, nobody could allow them again.
-  for name, caller in pairs(capabilities.have_all(round.state.hosts, 'connections') and round.apps or {}) do
+  for name, caller in pairs(round.apps) do
     for target in pairs(name ~= app.name and not caller.removing and targets_in(round, caller, app.name) or {}) do
       local key, decided = name .. ' ' .. target, decision(round, name, target)
       if not decided or decided.allowed then

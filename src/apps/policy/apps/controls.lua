@@ -1,5 +1,4 @@
 --- The actions with which people start, cancel and suspend jobs, and start detached runs. Each can be repeated.
-local capabilities = require 'stellwerk/apps/capabilities'
 local drill = require 'stellwerk/apps/drill'
 local func = require 'stellwerk/func'
 local halt = require 'stellwerk/apps/halt'
@@ -29,11 +28,6 @@ local most_argv_bytes, most_detached = 8192, 10
 ---@return string
 local function sender_of(button) return type(button.by) == 'string' and #button.by <= 100 and button.by or 'unknown' end
 
---- An older leader would forget the result, the token or the suspension, and an older host cannot start a detached run.
----@param round Round
----@return Answer?
-local function older_hosts(round) return capabilities.refusal(round.state.hosts, 'job-control') end
-
 ---@param app AppState
 ---@param button JobButton
 ---@return JobState?
@@ -48,7 +42,8 @@ end
 ---@return Answer
 local function no_job(app, button)
   local names = next(app.jobs) and table.concat(func.keys(app.jobs), ', ') or 'none'
-  return { error = ('%s has no job %s. It has: %s.'):format(app.name, type(button.job) == 'string' and button.job or 'of this name', names) }
+  local text = '%s has no job %s. It has: %s.'
+  return { code = 'not-found', error = text:format(app.name, type(button.job) == 'string' and button.job or 'of this name', names) }
 end
 
 --- The answer to a request whose token is invalid or has started a run before, or nil.
@@ -59,7 +54,7 @@ end
 ---@return Answer?
 local function earlier_answer(app, name, history, token)
   if token == nil then return nil end
-  if type(token) ~= 'string' or #token > 64 then return { error = 'token must be a text of at most 64 bytes.' } end
+  if type(token) ~= 'string' or #token > 64 then return { code = 'invalid', error = 'token must be a text of at most 64 bytes.' } end
   for _, instance in pairs(app.instances) do
     if instance.process == name and instance.token == token then return { repeated = true, run = instance.index, host = instance.host } end
   end
@@ -76,16 +71,20 @@ end
 function controls.run(round, app, button)
   local job, name = job_of(app, button), button.job
   if not job then return no_job(app, button) end
-  local answer = earlier_answer(app, name, job.history, button.token) or older_hosts(round) or halt.refusal(app)
+  local answer = earlier_answer(app, name, job.history, button.token) or halt.refusal(app)
   if answer then return answer end
   local site = sites.of_jobs(app)
-  if site then return { error = ('The jobs of %s run in the site %s. Run: stellwerk jobs run %s/%s --to %s'):format(app.name, site, app.name, name, site) } end
-  if drill.is_on(round) then return { error = 'This cluster is a drill, which runs no jobs.' } end
+  if site then
+    local text = 'The jobs of %s run in the site %s. Run: stellwerk jobs run %s/%s --to %s'
+    return { code = 'other-site', error = text:format(app.name, site, app.name, name, site) }
+  end
+  if drill.is_on(round) then return { code = 'forbidden', error = 'This cluster is a drill, which runs no jobs.' } end
   local active, title = runs.active(app, name), app.name .. '/' .. name
   if active and (active.result or active.cancel) then
-    return { error = ('%s.%d on %s has not stopped yet.'):format(title, active.index, active.host), retry = true }
+    return { code = 'busy', error = ('%s.%d on %s has not stopped yet.'):format(title, active.index, active.host), retry = true }
   elseif active then
-    return { error = ('%s is already running on %s. To end that run: stellwerk jobs cancel %s.%d'):format(title, active.host, title, active.index) }
+    local text = '%s is already running on %s. To end that run: stellwerk jobs cancel %s.%d'
+    return { code = 'busy', error = text:format(title, active.host, title, active.index) }
   end
   local program = releases.spec(app, app.release).jobs[name]
   answer = transfer.refusal(app, program)
@@ -93,7 +92,7 @@ function controls.run(round, app, button)
   ---@type InstanceState?, table<string, string>, any
   local instance, reasons, lacks_image = jobs.start(round, app, 'job', name, app.release)
   if not instance then
-    return { error = place.text(program, reasons), retry = (lacks_image or plan.awaits_report(round)) and true or nil }
+    return { code = 'no-place', error = place.text(program, reasons), retry = (lacks_image or plan.awaits_report(round)) and true or nil }
   end
   instance.by, instance.token = sender_of(button), button.token
   runs.give_up(job)
@@ -101,15 +100,13 @@ function controls.run(round, app, button)
 end
 
 --- Cancels the run with this number, and its retries. A later run of the job is left alone.
----@param round Round
+---@param _ Round
 ---@param app AppState
 ---@param button JobButton
 ---@return Answer
-function controls.cancel(round, app, button)
+function controls.cancel(_, app, button)
   local number, job = button.run, job_of(app, button)
-  if math.type(number) ~= 'integer' then return { error = 'run must be the number of a run.' } end
-  local refused = older_hosts(round)
-  if refused then return refused end
+  if math.type(number) ~= 'integer' then return { code = 'invalid', error = 'run must be the number of a run.' } end
   for _, instance in pairs(app.instances) do
     local is_meant = instance.process == button.job and (instance.first or instance.index) <= number and number <= instance.index
     if is_meant and runs.has_history(instance) and not (instance.result or instance.cancel) then
@@ -130,8 +127,7 @@ end
 function controls.suspend(round, app, button)
   local job = job_of(app, button)
   if not job then return no_job(app, button) end
-  local refused, was_suspended = older_hosts(round), job.suspended and true
-  if refused then return refused end
+  local was_suspended = job.suspended and true
   job.suspended = job.suspended or { by = sender_of(button), since = round.now }
   job.failures, job.failing, job.missed, job.queued = nil, nil, nil, job.queued and not job.queued.attempt and job.queued or nil
   return { repeated = was_suspended }
@@ -168,12 +164,14 @@ end
 ---@return Run
 function controls.detached(run)
   return function(round, app, button, sender)
-    local answer = earlier_answer(app, 'run', app.detached, button.token) or older_hosts(round)
+    local answer = earlier_answer(app, 'run', app.detached, button.token)
     if answer then return answer end
     local argv = words_of(button.argv)
-    if not argv then return { error = ('The program and its arguments must be texts of at most %d KiB together.'):format(most_argv_bytes >> 10) } end
+    if not argv then
+      return { code = 'invalid', error = ('The program and its arguments must be texts of at most %d KiB together.'):format(most_argv_bytes >> 10) }
+    end
     if #func.filter(func.values(app.instances), function(each) return each.argv and not each.result end) >= most_detached then
-      return { error = ('%s already has %d detached runs. See: stellwerk jobs history %s/run'):format(app.name, most_detached, app.name) }
+      return { code = 'limit', error = ('%s already has %d detached runs. See: stellwerk jobs history %s/run'):format(app.name, most_detached, app.name) }
     end
     answer = run(round, app, button, sender)
     if answer.error then answer.retry = answer.retry or plan.awaits_report(round) or nil end

@@ -91,7 +91,8 @@ end
 function copied.refusal(round, app)
   local record = releases.held(app) and record_of(app)
   local behind = record and round:behind(record.mark, 'routes', app)[1]
-  return behind and { error = ('The router of %s has not restricted %s yet. See stellwerk status.'):format(behind, app.name), retry = true } or nil
+  local text = 'The router of %s has not restricted %s yet. See stellwerk status.'
+  return behind and { code = 'busy', error = text:format(behind, app.name), retry = true } or nil
 end
 
 --- Call it when the stage has accepted a new release. A release that only repeats the serving one, as that for a secret
@@ -122,11 +123,11 @@ end
 ---@return Answer
 function copied.announce(round, app, button, sender)
   local from = button.from
-  if not domains.production_of(app.name) then return { error = app.name .. ' is no stage.' } end
-  if app.removing then return { error = app.name .. ' is being removed. Try again when that is complete.' } end
+  if not domains.production_of(app.name) then return { code = 'invalid', error = app.name .. ' is no stage.' } end
+  if app.removing then return { code = 'busy', error = app.name .. ' is being removed. Try again when that is complete.' } end
   -- The record shows the restrictions of the source.
   if from ~= nil and not (type(from) == 'string' and #from <= 32 and from ~= app.name and domains.may_act(sender, from)) then
-    return { error = 'from must be another app on which you may act.' }
+    return { code = 'forbidden', error = 'from must be another app on which you may act.' }
   end
   copied.add(round, app, from)
   return {}
@@ -139,8 +140,10 @@ end
 ---@return Answer
 function copied.set_password(round, app, button)
   local record, hash = record_of(app), button.hash
-  if type(hash) ~= 'string' or #hash ~= 33 or not hash:find '^{SHA}[%w+/]+=$' then return { error = 'hash must be {SHA} and a digest in Base64.' } end
-  if not record or record.access ~= 'closed' and record.password ~= hash then return { error = app.name .. ' needs no password.' } end
+  if type(hash) ~= 'string' or #hash ~= 33 or not hash:find '^{SHA}[%w+/]+=$' then
+    return { code = 'invalid', error = 'hash must be {SHA} and a digest in Base64.' }
+  end
+  if not record or record.access ~= 'closed' and record.password ~= hash then return { code = 'conflict', error = app.name .. ' needs no password.' } end
   record.password = hash
   copied.follow(round, app)
   return {}

@@ -122,7 +122,7 @@ local function load_of(round)
   if round.copy_load then return round.copy_load end
   round.copy_load = {}
   for _, app in pairs(round.apps) do
-    for _, identity in pairs(app.identities or {}) do
+    for _, identity in pairs(app.identities) do
       for name in pairs(identity.copies or {}) do round.copy_load[name] = (round.copy_load[name] or 0) + 1 end
     end
   end
@@ -161,7 +161,7 @@ local function copies_for_log(round, app, group, identity)
   local log, hosts = identity.log, func.keys(identity.copies or {})
   if not (log and log.exposed) then return 0 end
   local failed = log.waiting and log.host or log.state ~= 'synchronous' and log.ended and log.ended.count > 1 and log.ended.host
-  local function is_able(host) return host.name ~= identity.host and host.name ~= failed and durability.can_receive(app, group, host) end
+  local function is_able(host) return host.name ~= identity.host and host.name ~= failed and promote.can_take_over(app, group, host) end
   local able = func.filter(round.host_list, function(host) return is_able(host) and not stored.keeper(host).obstacle end)
   local has_copy = func.filter(able, function(host) return (identity.copies or {})[host.name] ~= nil end)[1]
   return #hosts + (able[1] and not has_copy and round:reached(log.exposed + exposed_ms) and 1 or 0)

@@ -30,10 +30,6 @@ function damage.refusal(host, app, name, snapshot)
   return text:format(snapshot, name, host.name, app.name, name, snapshot)
 end
 
----@param host Host
----@return boolean
-local function can_read(host) return (stored.keeper(host) or {}).verifies ~= nil end
-
 ---@param round Round
 ---@return string
 local function new_token(round) return ('%x-%x'):format(round.now // 1, math.random(0, 0xffffff)) end
@@ -46,7 +42,7 @@ local function new_token(round) return ('%x-%x'):format(round.now // 1, math.ran
 ---@return boolean
 function damage.is_reading(round, app, name, host)
   local inspection = app.identities[name].inspection
-  if not inspection or not can_read(host) or (inspection.host or host.name) ~= host.name then return false end
+  if not inspection or not stored.keeper(host) or (inspection.host or host.name) ~= host.name then return false end
   return stored.on(host, app, name).inspected ~= inspection.token and not round:reached(inspection.at + read_ms)
 end
 
@@ -59,7 +55,7 @@ end
 ---@return boolean
 function damage.inspect(round, app, name, host, snapshot)
   local identity = app.identities[name]
-  if not (identity and can_read(host)) then return false end
+  if not (identity and stored.keeper(host)) then return false end
   local before = identity.inspection
   if not (before and before.host == host.name and before.snapshot == snapshot) then
     identity.inspection = { token = new_token(round), at = round.now, host = host.name, snapshot = snapshot }
@@ -70,7 +66,7 @@ end
 --- The answer to an action that waits for `damage.inspect`.
 ---@param host Host
 ---@return Answer
-function damage.not_yet(host) return { error = ('%s is reading the snapshot. Try again in a moment.'):format(host.name), retry = true } end
+function damage.not_yet(host) return { code = 'busy', error = ('%s is reading the snapshot. Try again in a moment.'):format(host.name), retry = true } end
 
 --- Has all hosts read their copies of a lost volume, once for each loss.
 ---@param round Round
@@ -79,7 +75,7 @@ function damage.not_yet(host) return { error = ('%s is reading the snapshot. Try
 local function inspect_copies(round, app, name)
   local identity = app.identities[name]
   for _, host in ipairs(not identity.inspection and (identity.lost or identity.away) and round.host_list or {}) do
-    if can_read(host) and stored.on(host, app, name).replicas then
+    if stored.keeper(host) and stored.on(host, app, name).replicas then
       identity.inspection = { token = new_token(round), at = round.now }
       return
     end

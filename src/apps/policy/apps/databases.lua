@@ -1,5 +1,4 @@
 --- Keeps a database with its data when the release changes. It knows no engine.
-local codes = require 'stellwerk/apps/codes'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local databases = {}
@@ -31,7 +30,7 @@ function databases.note_filled(round, app, spec)
     local volume, from = process.volumes[1], former and former.volumes[1]
     if volume and from and volume ~= from then filled[volume] = { at = round.now, from = from, process = name } end
   end
-  app.filled = codes.given(round, next(filled) and filled)
+  app.filled = next(filled) and filled or nil
 end
 
 return databases

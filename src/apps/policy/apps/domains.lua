@@ -1,5 +1,4 @@
 --- Decides which app has an address: who may claim it, and which app serves it after a move.
-local capabilities = require 'stellwerk/apps/capabilities'
 local constants = require 'stellwerk/apps/constants'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
@@ -23,7 +22,7 @@ local most_delegations = 100
 
 --- What the sender of an action may do, and asks for.
 ---@class Sender
----@field roles? string[]|'all' The apps on which it may act. An agent of version 0.2.0 does not tell.
+---@field roles? string[]|'all' The apps on which it may act. Absent if the scheduler itself acts.
 ---@field take_from? any `takeFrom` of the button.
 
 --- The app whose stage this one is, or nil. `stagePattern` of src/http/access/covered-roles.ts describes the name.
@@ -263,11 +262,6 @@ local function givers_of(round, app, sender)
   local givers = {}
   for _, name in ipairs(type(sender.take_from) == 'table' and sender.take_from or {}) do
     if type(name) ~= 'string' or not round.apps[name] or name == app.name then return nil, ('--take-from: there is no other app %s.'):format(tostring(name)) end
-    for host, known in pairs(round.state.hosts) do
-      if not capabilities.has(known, 'take-from') then
-        return nil, ('--take-from needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(host)
-      end
-    end
     if not may_act(sender, name) then return nil, ('--take-from needs the right to act on both %s and %s.'):format(name, app.name) end
     givers[name] = true
   end
@@ -294,9 +288,6 @@ end
 local function stage_problem(round, app, spec, sender)
   local name = domains.production_of(app.name)
   if not name then return nil end
-  for host, known in pairs(round.state.hosts) do
-    if not capabilities.has(known, 'stages') then return ('A stage needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(host) end
-  end
   for _, giver in ipairs(type(sender.take_from) == 'table' and sender.take_from or {}) do
     if giver == name then return 'A stage cannot take addresses from production.' end
   end
@@ -430,23 +421,27 @@ end
 ---@return Answer
 function domains.delegate(round, app, button)
   local address, to = button.address, button.to
-  if type(address) ~= 'string' or #address > 500 or not address:find '^[%l%d*_][%g]*$' then return { error = 'The address must be DOMAIN or DOMAIN/PATH.' } end
+  if type(address) ~= 'string' or #address > 500 or not address:find '^[%l%d*_][%g]*$' then
+    return { code = 'invalid', error = 'The address must be DOMAIN or DOMAIN/PATH.' }
+  end
   if type(to) ~= 'string' or #to > 32 or not (to:find '^[%l%d][%l%d-]*$' or domains.production_of(to)) then
-    return { error = tostring(to) .. ' cannot be the name of an app.' }
+    return { code = 'invalid', error = tostring(to) .. ' cannot be the name of an app.' }
   end
   local delegated = func.copy(app.delegated or {})
   local apps = func.filter(delegated[address] or {}, function(each) return each ~= to end)
   if button.remove then
-    if #apps == #(delegated[address] or {}) then return { error = ('%s has not delegated %s to %s.'):format(app.name, address, to) } end
+    if #apps == #(delegated[address] or {}) then return { code = 'not-found', error = ('%s has not delegated %s to %s.'):format(app.name, address, to) } end
   else
     local domain, path = address:match '^([^/]*)(.*)$'
     local stranger = { name = '' }
     local claim, held = { domain = domain, path = path ~= '' and path or '/' }, holdings(round)
     local needs_consent = missing_consent(round, stranger, held, claim, {})
     if not needs_consent or missing_consent(round, stranger, held, claim, { roles = { app.name } }) then
-      return { error = ('%s does not belong to the app %s.'):format(address, app.name) }
+      return { code = 'forbidden', error = ('%s does not belong to the app %s.'):format(address, app.name) }
     end
-    if #func.keys(delegated) + #apps >= most_delegations then return { error = ('An app has at most %d delegations.'):format(most_delegations) } end
+    if #func.keys(delegated) + #apps >= most_delegations then
+      return { code = 'limit', error = ('An app has at most %d delegations.'):format(most_delegations) }
+    end
     apps[#apps + 1] = to
   end
   delegated[address] = apps[1] and apps or nil

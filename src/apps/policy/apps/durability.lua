@@ -1,7 +1,6 @@
 --- `durability`: a host with a copy also receives the log of the volume, and commits wait for it. This module chooses that
 -- host and records whether it has all commits. The hosts vote before commits stop waiting, so safety does not depend on the
 -- times here. src/apps/storage/model/durability.ts has the fields.
-local capabilities = require 'stellwerk/apps/capabilities'
 local constants = require 'stellwerk/apps/constants'
 local drill = require 'stellwerk/apps/drill'
 local func = require 'stellwerk/func'
@@ -25,12 +24,6 @@ local longest_strict_pause_ms = 4000
 --- A receiver that fails later than this has worked.
 local proven_ms = 60000
 
----@param app AppState
----@param group Group
----@param host Host
----@return boolean
-function durability.can_receive(app, group, host) return capabilities.has(host.facts, 'volume-logs') and promote.can_take_over(app, group, host) end
-
 --- Why a volume could not get its first receiver, or nil. One that has the key already can be deployed during a fault.
 ---@param round Round
 ---@param app AppState
@@ -38,7 +31,7 @@ function durability.can_receive(app, group, host) return capabilities.has(host.f
 ---@param group Group
 ---@return string?
 local function first_obstacle(round, app, name, group)
-  local identity = (app.identities or {})[name]
+  local identity = app.identities[name]
   if identity and identity.log then return nil end
   if identity and not stored.has_snapshots(round, identity) then
     return ('but it has no snapshots on %s. See "stellwerk volumes list", or remove the key.'):format(identity.host)
@@ -64,9 +57,6 @@ function durability.refusal(round, app, spec)
       local subject = ('The database with the volume "%s" has the key durability'):format(name)
       if round.host_count < least_hosts then
         return ('%s, which needs at least %d hosts. The cluster has %d. Add hosts, or remove the key.'):format(subject, least_hosts, round.host_count)
-      end
-      for _, host in ipairs(func.keys(round.state.hosts)) do
-        if not capabilities.has(round.state.hosts[host], 'volume-logs') then return ('%s. Upgrade %s first.'):format(subject, host) end
       end
       local without = func.filter(func.keys(round.state.hosts), function(host) return not round.state.hosts[host].pool end)
       if round.host_count - #without < least_hosts then
@@ -188,7 +178,7 @@ end
 local function best_receiver(round, app, name, group, avoided)
   local copies = app.identities[name].copies or {}
   local able = func.filter(func.keys(copies), function(host)
-    return copies[host] == 'current' and durability.can_receive(app, group, round:host(host))
+    return copies[host] == 'current' and promote.can_take_over(app, group, round:host(host))
   end)
   return func.filter(able, function(host) return host ~= avoided end)[1] or able[1]
 end
@@ -209,7 +199,7 @@ local function end_of(round, app, name, group, log)
   local has_other = (best_receiver(round, app, name, group, log.host) or log.host) ~= log.host
   if host.facts and host.facts.shutting_down and (has_other or not log.strict) then return 'unfit' end
   if not (has_other and log.exposed and round:reached(log.exposed + patience_ms)) then return nil end
-  if log.waiting or not durability.can_receive(app, group, host) then return 'unfit' end
+  if log.waiting or not promote.can_take_over(app, group, host) then return 'unfit' end
   local is_running = instances.holder(app, { volumes = { name } }, function(instance) return instance.ready end)
   return log.state ~= 'synchronous' and is_running and round:reached(log.chosen + join_ms) and 'slow' or nil
 end
@@ -256,7 +246,7 @@ local function tend(round, app, name, group, log)
     log.state, log.since = 'synchronous', round.now
     round:note(app, ('%s has every commit of the volume "%s"'):format(log.host, name))
   end
-  local is_covered = log.state == 'synchronous' and not log.waiting and durability.can_receive(app, group, receiver)
+  local is_covered = log.state == 'synchronous' and not log.waiting and promote.can_take_over(app, group, receiver)
   log.exposed = not is_covered and (log.exposed or round.now) or nil
 end
 

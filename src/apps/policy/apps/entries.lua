@@ -10,7 +10,7 @@ local kept_actions = 5
 ---@return AppState
 function entries.new(name)
   return { name = name, removed = true, changed = 0, revision = 0, numbered = 0, runs = 0, releases = json.array {}, updates = json.array {},
-    specs = {}, instances = {}, processes = {}, jobs = {}, doors = {}, scaled = {}, doubled = {}, volumes = {}, identities = {} }
+    specs = {}, instances = {}, processes = {}, jobs = {}, doors = {}, scaled = {}, volumes = {}, identities = {} }
 end
 
 --- Why no new app can have this name, or nil.

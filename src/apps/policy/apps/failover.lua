@@ -1,7 +1,6 @@
 --- `failover: auto`: a copy takes over when the host of its volume is lost. A container with such a volume runs only
 -- while its host has a lease, and a failover begins a new one. src/apps/storage/replication/lease.ts ensures that two leases
 -- never overlap, so safety does not depend on the times in this module.
-local capabilities = require 'stellwerk/apps/capabilities'
 local constants = require 'stellwerk/apps/constants'
 local copies = require 'stellwerk/apps/copies'
 local damage = require 'stellwerk/apps/damage'
@@ -29,9 +28,6 @@ function failover.refusal(round, spec)
     local is_auto = stored.settings(spec, name).failover
     if is_auto and round.host_count < least_hosts then
       return ('The volume "%s" has failover: auto, which needs at least %d hosts. The cluster has %d.'):format(name, least_hosts, round.host_count)
-    end
-    for host, known in pairs(is_auto and round.state.hosts or {}) do
-      if not capabilities.has(known, 'failover') then return ('The volume "%s" has failover: auto. Upgrade %s first.'):format(name, host) end
     end
     for _, other in ipairs(is_auto and promote.group(spec, { name }).volumes or {}) do
       if not stored.settings(spec, other).failover then

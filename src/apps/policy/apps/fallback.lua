@@ -1,5 +1,4 @@
 --- Notes which hosts could take the programs of a lost volume, so that the advice for it names only what `move` accepts.
-local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
@@ -68,19 +67,12 @@ local function survey(round, app, name)
   return { host = best, obstacles = obstacles }
 end
 
---- No host of version 0.3.0 reads the result, and the recorded rounds of that version must give the same schedules.
----@param round Round
----@return boolean
-local function has_readers(round)
-  return func.filter(round.host_list, function(host) return capabilities.has(host.facts, 'volume-orders') end)[1] ~= nil
-end
-
 --- Call it after all placements of the round.
 ---@param round Round
 function fallback.step(round)
   for _, app in pairs(round.apps) do
-    for name, identity in pairs(app.identities or {}) do
-      identity.fallback = (identity.lost or identity.away) and has_readers(round) and survey(round, app, name) or nil
+    for name, identity in pairs(app.identities) do
+      identity.fallback = (identity.lost or identity.away) and survey(round, app, name) or nil
     end
   end
 end

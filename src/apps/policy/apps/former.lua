@@ -27,7 +27,7 @@ end
 function former.purge(_, app)
   local update = releases.update(app)
   if update and update.phase ~= 'serve' and update.release ~= app.release then
-    return { error = ('r%d of %s is being deployed. Repeat this command when that has ended.'):format(update.release, app.name) }
+    return { code = 'busy', error = ('r%d of %s is being deployed. Repeat this command when that has ended.'):format(update.release, app.name) }
   end
   app.old_files, app.purged = nil, app.release
   return { release = app.release }

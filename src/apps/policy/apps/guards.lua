@@ -1,5 +1,4 @@
 --- Keeps the wrong release from serving: locks, the history of the project, and releases of a stolen key.
-local capabilities = require 'stellwerk/apps/capabilities'
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local pairing = require 'stellwerk/apps/pairing'
@@ -23,10 +22,11 @@ local longest_text = 1000
 local function text_of(value) return type(value) == 'string' and value ~= '' and #value <= longest_text and value or nil end
 
 ---@param app AppState
----@return string?
+---@return Answer?
 local function lock_problem(app)
   local lock = app.lock
-  return lock and ('%s is locked by %s: %s\nTo release the lock: stellwerk apps unlock %s'):format(app.name, lock.by, lock.reason, app.name)
+  local text = '%s is locked by %s: %s\nTo release the lock: stellwerk apps unlock %s'
+  return lock and { code = 'locked', error = text:format(app.name, lock.by, lock.reason, app.name) }
 end
 
 --- A new stage goes by production. A removed app counts while it has volumes.
@@ -43,7 +43,7 @@ end
 ---@param round Round
 ---@param app AppState
 ---@param button GuardButton
----@return string?
+---@return Answer?
 local function history_problem(round, app, button)
   local known, given = known_project(round, app), text_of(button.history)
   if not known or not given or button.unrelated == true then return nil end
@@ -52,22 +52,22 @@ local function history_problem(round, app, button)
   end
   local last = releases.find(known, known.release) or known.releases[1]
   local origin = last and (' (r%d by %s%s)'):format(last.number, last.by, last.note and ': ' .. last.note or '') or ''
-  return ('The app %s comes from another git repository%s, which has no commit in common with this one.\n'
-    .. 'For a separate app, set another name in stellwerk.yaml. To give this project the secrets and volumes of %s, add --allow-unrelated-histories.')
-    :format(known.name, origin, app.name)
+  local text = 'The app %s comes from another git repository%s, which has no commit in common with this one.\n'
+    .. 'For a separate app, set another name in stellwerk.yaml. To give this project the secrets and volumes of %s, add --allow-unrelated-histories.'
+  return { code = 'needs-consent', error = text:format(known.name, origin, app.name) }
 end
 
 --- Why the app takes no deployment now, or nil. A rollback is always possible.
 ---@param round Round
 ---@param app AppState
 ---@param button GuardButton
----@return string?
+---@return Answer?
 function guards.refusal(round, app, button) return lock_problem(app) or history_problem(round, app, button) end
 
 --- A refusal if a release has come since the sender has checked its own. That one could undo a commit or a secret unasked.
 ---@param app AppState
 ---@param button GuardButton
----@return string?
+---@return Answer?
 function guards.overtaken(app, button)
   if type(button.over) ~= 'table' then return nil end
   local checked, update = { [button.release or ''] = true }, releases.update(app)
@@ -76,8 +76,8 @@ function guards.overtaken(app, button)
     ---@type KeptRelease?
     local other = releases.find(app, number)
     if other and not checked[other.id] then
-      return ('r%d of %s by %s has come first%s. Nothing was changed. Repeat the command, which then compares with that release.')
-        :format(number, app.name, other.by, other.note and ' (' .. other.note .. ')' or '')
+      local text = 'r%d of %s by %s has come first%s. Nothing was changed. Repeat the command, which then compares with that release.'
+      return { code = 'conflict', error = text:format(number, app.name, other.by, other.note and ' (' .. other.note .. ')' or '') }
     end
   end
   return nil
@@ -101,9 +101,8 @@ function guards.history_of(button) return text_of(button.history) or button.unre
 ---@return Answer
 function guards.lock(round, app, button)
   local reason, by = text_of(button.reason), text_of(button.by) or 'unknown'
-  if not reason then return { error = ('reason must be a text of 1 to %d bytes.'):format(longest_text) } end
-  if not capabilities.have_all(round.state.hosts, 'locks') then return { error = 'A lock needs version 0.4.0 on all hosts. Upgrade them first.' } end
-  if app.lock and app.lock.by ~= by then return { error = lock_problem(app) } end
+  if not reason then return { code = 'invalid', error = ('reason must be a text of 1 to %d bytes.'):format(longest_text) } end
+  if app.lock and app.lock.by ~= by then return lock_problem(app) --[[@as Answer]] end
   app.lock = { by = by, reason = reason, since = app.lock and app.lock.since or round.now }
   local update = releases.update(app)
   return { note = update and ('The update to r%d has begun, and continues.'):format(update.release) }
@@ -129,7 +128,7 @@ function guards.distrust(updates)
   return function(round, app, button)
     local numbers, update = {}, releases.update(app)
     for _, number in ipairs(type(button.releases) == 'table' and button.releases or {}) do numbers[number] = true end
-    local failure = { text = 'it depends on a key that was stolen' }
+    local failure = { text = 'it depends on a key that was stolen', cause = { code = 'cancelled' } }
     local stops = numbers[app.release or update and update.release or 0]
     if update and (stops or numbers[update.release] or numbers[update.from or 0]) then
       update.failure = update.failure or (stops or numbers[update.release]) and failure or nil

@@ -1,6 +1,5 @@
 --- `apps stop` and `apps start`. A stopped app keeps its release and everything that follows from it, and has no instances.
 local after = require 'stellwerk/apps/after'
-local capabilities = require 'stellwerk/apps/capabilities'
 local constants = require 'stellwerk/apps/constants'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
@@ -23,9 +22,9 @@ local lease_ms = 120000
 function halt.refusal(app)
   local stop = app.halt
   if stop and stop.reason then
-    return { error = constants.stopped_with_reason_format:format(app.name, stop.by, stop.reason) }
+    return { code = 'stopped', error = constants.stopped_with_reason_format:format(app.name, stop.by, stop.reason) }
   end
-  return stop and { error = constants.stopped_format:format(app.name, stop.by, app.name) }
+  return stop and { code = 'stopped', error = constants.stopped_format:format(app.name, stop.by, app.name) }
 end
 
 --- Stops the app without a lease, whatever it is doing.
@@ -57,12 +56,9 @@ function halt.stop(round, app, button)
   local update = releases.update(app)
   if update then
     local way_back = app.release and not update.failure and (', or end it: stellwerk rollback %s'):format(app.name) or '.'
-    return { error = ('r%d of %s is being deployed. Wait for that%s'):format(update.release, app.name, way_back) }
+    return { code = 'busy', error = ('r%d of %s is being deployed. Wait for that%s'):format(update.release, app.name, way_back) }
   end
-  if not app.release then return { error = ('No release of %s serves, so there is nothing to stop.'):format(app.name) } end
-  -- An older leader would start the app again.
-  local outdated = capabilities.refusal(round.state.hosts, 'app-stops')
-  if outdated then return outdated end
+  if not app.release then return { code = 'not-found', error = ('No release of %s serves, so there is nothing to stop.'):format(app.name) } end
   local by = type(button.by) == 'string' and #button.by <= 100 and button.by or 'unknown'
   halt.impose(round, app, by, token ~= nil)
   if token then
@@ -78,7 +74,7 @@ end
 ---@return Answer?
 function halt.lapsed(app, token)
   local holds = app.halt and token ~= nil and app.halt.token == token
-  return not holds and { error = ('The stop of %s has ended, or somebody else has taken it over.'):format(app.name) } or nil
+  return not holds and { code = 'conflict', error = ('The stop of %s has ended, or somebody else has taken it over.'):format(app.name) } or nil
 end
 
 ---@param round Round
@@ -180,7 +176,9 @@ end
 function halt.start(round, app, button)
   if not app.halt or button and button.token and halt.lapsed(app, button.token) then return { repeated = true } end
   for name in pairs(app.parked or {}) do
-    if app.instances[name] and is_present(round, app, app.instances[name]) then return { error = app.name .. ' is still stopping.', retry = true } end
+    if app.instances[name] and is_present(round, app, app.instances[name]) then
+      return { code = 'busy', error = app.name .. ' is still stopping.', retry = true }
+    end
   end
   for name, instance in pairs(app.parked or {}) do
     -- It returns even if others have taken its room, because no other host has its files.

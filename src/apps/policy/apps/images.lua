@@ -1,6 +1,5 @@
 --- In a large cluster, a host has only the images of some apps. This module writes `state.images`, from which each host
 -- computes what it needs (src/apps/host/image-needs.ts).
-local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local images = {}
 
@@ -42,7 +41,6 @@ local function limited(hosts, before)
   return kept
 end
 
---- A leader of version 0.2.0 would wait for images that no host fetches, and any host may become the leader.
 ---@param round Round
 function images.begin(round)
   local before = round.state.images or { refusing = {}, awaited = {} }
@@ -50,8 +48,7 @@ function images.begin(round)
   if round.host_count <= holder_count then return end
   ---@type ImagesState
   local state = { zones = {}, unable = {}, refusing = {}, awaited = before.awaited }
-  for name, known in pairs(round.state.hosts) do
-    if not capabilities.has(known, 'image-holders') then return end
+  for name in pairs(round.state.hosts) do
     local host = round.hosts[name]
     -- A host that does not report keeps its zone, so that its images stay where they are.
     state.zones[name] = host.labels.zone and tostring(host.labels.zone) or not host.has_reported and (before.zones or {})[name] or nil

@@ -1,8 +1,5 @@
 --- The life of one instance: it starts, becomes ready, leaves the doors of all hosts, drains and ends.
-local capabilities = require 'stellwerk/apps/capabilities'
-local codes = require 'stellwerk/apps/codes'
 local func = require 'stellwerk/func'
-local hostnames = require 'stellwerk/apps/hostnames'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local sharing = require 'stellwerk/apps/sharing'
@@ -90,7 +87,12 @@ function instances.start(round, app, host, instance)
   app.instances[instances.name(instance)] = instance
   local program = instances.program(app, instance)
   place.reserve(host, instances.room(app, instance), 1)
-  if not instance.kind and program.volumes[1] then hostnames.assign(round, app, instance) end
+  if not instance.kind and program.volumes[1] then
+    -- All instances of a process with a volume get the same host name. RabbitMQ and others file their data under it.
+    app.hostname_stems = app.hostname_stems or {}
+    instance.hostname_stem = app.hostname_stems[instance.process] or instance.process
+    app.hostname_stems[instance.process] = instance.hostname_stem
+  end
   for _, volume in ipairs(program.volumes or {}) do
     if not app.volumes[volume] then volumes.assign(round, app, volume, host, 'create') end
   end
@@ -174,7 +176,6 @@ end
 function instances.observe(round, app)
   if not next(app.volumes) then app.hostname_stems = nil end
   for name, instance in pairs(app.instances) do
-    if not instance.kind and instances.program(app, instance).volumes[1] then hostnames.adopt(round, app, name, instance) end
     local host = round:host(instance.host)
     local reported, is_gone = host.facts and host.facts.instances, false
     local is_kept = host.silent and silence.keeps(round, app, instance, place.home(app, instances.program(app, instance)) == host.name)
@@ -194,16 +195,14 @@ function instances.observe(round, app)
       facts = facts or {}
       -- Until the restart, the facts describe the former run.
       local files = instance.files
-      local is_former = files and files.run > 0 and facts.run ~= files.run and not facts.fatal and capabilities.has(host.facts, 'kept-files')
+      local is_former = files and files.run > 0 and facts.run ~= files.run and not facts.fatal
       if files then files.written = facts.written or files.written end
       if files and files.leaving or is_former then facts = { port = instance.port, detail = 'restarts' } end
-      instance.ready, instance.port, instance.detail, instance.cause = facts.ready, facts.port, facts.detail, codes.given(round, facts.cause)
-      if host.facts.shutting_down and not facts.ready then instance.detail, instance.cause = 'was stopped, because its host shuts down', nil end
-      instance.misfit = codes.given(round, facts.misfit)
+      instance.ready, instance.port, instance.detail, instance.cause = facts.ready, facts.port, facts.detail, facts.cause
+      if host.facts.shutting_down and not facts.ready then instance.detail, instance.cause = 'was stopped, because its host shuts down', { code = 'stopped' } end
+      instance.misfit = facts.misfit
       instance.asleep, instance.waking, instance.sleep_obstacle = facts.asleep, facts.waking, facts.sleep_obstacle
-      -- An older leader would lead the door back to the port of the release.
-      local may_switch = facts.target and (not instances.program(app, instance).otherPorts or capabilities.have_all(round.state.hosts, 'other-ports'))
-      instance.target = instance.target or may_switch and facts.target or nil
+      instance.target = instance.target or facts.target
       instance.failing = facts.failing and (instance.failing or round.now) or nil
       instance.was_ready, instance.finished = instance.was_ready or facts.ready, facts.finished
       if facts.damaged_image then leave_damaged_image(round, app, instance, facts) end

@@ -1,6 +1,5 @@
 --- Runs the program of a process without door and name, so that only `exec` reaches it. The release need not serve.
 -- `stellwerk db upgrade` copies a database between two such runs, while nothing else can write to either.
-local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
@@ -31,10 +30,6 @@ function isolated.earlier(app, button)
   return nil
 end
 
----@param round Round
----@return Answer?
-function isolated.lacks_version(round) return capabilities.refusal(round.state.hosts, 'databases') end
-
 --- The host for the run, or nil and a refusal.
 ---@param round Round
 ---@param app AppState
@@ -43,20 +38,20 @@ function isolated.lacks_version(round) return capabilities.refusal(round.state.h
 ---@return Host? host
 ---@return Answer? refusal
 function isolated.host(round, app, spec, button)
-  local refused = isolated.lacks_version(round) or button.idle and capabilities.refusal(round.state.hosts, 'database-shells')
-  if refused then return nil, refused end
   local process, host = spec.processes[button.process or ''], round.hosts[button.host or '']
   if not (process and host and type(button.token) == 'string' and #button.token <= 64) then
-    return nil, { error = 'process, host and token must name a process of the release, a host and the request.' }
+    return nil, { code = 'invalid', error = 'process, host and token must name a process of the release, a host and the request.' }
   end
   local holder = instances.holder(app, process)
-  if holder then return nil, { error = ('%s still has the volume.'):format(instances.name(holder)), retry = true } end
+  if holder then return nil, { code = 'busy', error = ('%s still has the volume.'):format(instances.name(holder)), retry = true } end
   -- It takes the place of the process, whose room is free while the app is stopped.
   local demand = func.copy(process)
   demand.memory, demand.cpu = -math.huge, 0
   local obstacle = place.obstacle(app, demand, host)
-  if obstacle then return nil, { error = ('%s cannot run it: %s.'):format(host.name, obstacle) } end
-  if not round:has_image(host, app, process.image) then return nil, { error = ('The image has not arrived on %s.'):format(host.name), retry = true } end
+  if obstacle then return nil, { code = 'no-place', error = ('%s cannot run it: %s.'):format(host.name, obstacle) } end
+  if not round:has_image(host, app, process.image) then
+    return nil, { code = 'unavailable', error = ('The image has not arrived on %s.'):format(host.name), retry = true }
+  end
   local refusal = transfer.refusal(app, process)
   return not refusal and host or nil, refusal
 end

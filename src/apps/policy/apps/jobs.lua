@@ -1,5 +1,4 @@
 --- Runs programs once: scheduled jobs, `prepare`, one-offs, and the containers of `stellwerk run`.
-local codes = require 'stellwerk/apps/codes'
 local cron = require 'stellwerk/cron'
 local drill = require 'stellwerk/apps/drill'
 local func = require 'stellwerk/func'
@@ -15,7 +14,7 @@ local jobs = {}
 --- A program on a lost host may still run, so the next start waits this long for the host.
 local lost_ms = 60000
 
---- Returns the new instance, or nil and the results of place.choose and codes.obstacles. A job stays `pending` until all hosts know it.
+--- Returns the new instance, or nil and the results of place.choose and place.codes. A job stays `pending` until all hosts know it.
 -- Otherwise the leader could start it and fail, and the next leader would start it again.
 function jobs.start(round, app, kind, name, release, bare_of)
   local instance = { kind = kind, process = name, release = release, of = bare_of, bare = bare_of and true }
@@ -27,7 +26,7 @@ function jobs.start(round, app, kind, name, release, bare_of)
     -- Callers wait for room that is coming as they wait for an image.
     lacks_image = priority.make_room(round, priority.claim_of_job(app, name, releases.spec(app, release), demand), {}, 1) and 'room' or nil
   end
-  if not host then return nil, reason, lacks_image, codes.obstacles(round, app, demand, reason) end
+  if not host then return nil, reason, lacks_image, place.codes(round, app, demand, reason) end
   instance.reason, instance.pending = reason, kind ~= 'run' and round:mark() or nil
   instance.on_leader = host.name == round.input.current_host or nil
   return instances.start(round, app, host, instance)
@@ -57,12 +56,12 @@ local function result_of(round, app, instance)
   local facts = instances.facts(round, app, instance) or {}
   if not facts.result and instances.loses_volume(app, instance) then
     return { ok = false, text = ('%s, because %s'):format(instance.held and 'has not started' or 'was stopped', volume_text(app, instance)),
-      cause = not instance.held and { code = 'stopped' } or nil }
+      cause = { code = instance.held and 'no-volume' or 'stopped' } }
   end
   if instance.lost then
     local reason = round:host(instance.host).silent and 'the agent of its host was down' or 'its host was lost'
     local text = (instance.was_ready and 'has no result' or 'has no result and may not have started') .. ', because ' .. reason
-    return round:reached(instance.lost + lost_ms) and { ok = false, text = text, cause = not instance.was_ready and { code = 'start-unknown' } or nil } or nil
+    return round:reached(instance.lost + lost_ms) and { ok = false, text = text, cause = { code = instance.was_ready and 'host-lost' or 'start-unknown' } } or nil
   end
   if round:host(instance.host).stopped then return { ok = false, text = 'was stopped by a drain', cause = { code = 'stopped' } } end
   if facts.fatal then return { ok = false, text = facts.detail, cause = facts.cause } end
@@ -101,7 +100,7 @@ local function follow(round, app, instance)
   -- The result may arrive only after the next boot.
   if (round:host(instance.host).facts or {}).shutting_down and instance.began then instance.shut_down = true end
   local result = result_of(round, app, instance) or overdue(round, app, instance)
-  if result then result.cause = codes.given(round, result.cause) end
+  if result and not result.ok then result.cause = result.cause or { code = 'other' } end
   if runs.has_history(instance) then runs.follow(round, app, instance, result) else instance.result = result end
   local is_distrusted = (releases.find(app, instance.release) or {}).distrusted
   if instance.result or app.removing or is_distrusted or instance.expires and round:reached(instance.expires) then instances.retire(round, app, instance) end

@@ -40,7 +40,7 @@ function kept.refusal(app, number, spec, button)
   local held = releases.held(app)
   if button.substitute or not held then return nil end
   local what = revives(spec, held) and 'secrets' or restrictions.differ(spec.router, held.router) and 'restrictions'
-  return what and { error = ('r%d does not have the present %s.'):format(number, what) } or nil
+  return what and { code = 'needs-consent', error = ('r%d does not have the present %s.'):format(number, what) } or nil
 end
 
 --- Adds the substitute of `number`, and returns it. A further rollback continues from there.

@@ -90,13 +90,13 @@ local function listed(round, app, told)
     local own = kept and not (kept.distrusted and kept.number < each.number) and kept or nil
     local spec = not own and id and releases.file(round, app.name, id)
     if spec and not shape.problem(spec) then
-      own = { id = id, commit = spec.commit, uncommitted = spec.uncommitted, note = spec.note,
+      own = { id = id, commit = spec.commit, uncommitted = spec.uncommitted, note = spec.note, occasion = func.copy(spec.occasion),
         images = table.concat(releases.images(spec), ' '), prepare = spec.prepare and true }
     end
     if own then
       found[#found + 1] = { number = each.number, origin = each.origin, by = each.by, at = each.at, follows = each.follows, outcome = 'done',
-        id = own.id, commit = own.commit, uncommitted = own.uncommitted, note = own.note, images = own.images, prepare = own.prepare,
-        distrusted = own.distrusted, served = not own.distrusted or nil }
+        id = own.id, commit = own.commit, uncommitted = own.uncommitted, note = own.note, occasion = own.occasion, images = own.images,
+        prepare = own.prepare, distrusted = own.distrusted, served = not own.distrusted or nil }
     end
   end
   return found

@@ -94,7 +94,6 @@ end
 local function decide(round, app, name, host, button)
   local identity = app.identities[name]
   local copy = volumes.copy_on(host, app, name)
-  if volumes.cannot_check(host) and button.data == 'empty' then return nil, ('Upgrade %s to use --empty there.'):format(host.name) end
   if copy and volumes.has_files(copy) and button.data ~= 'empty' then
     local doubt = doubt_about(round, app, name, host, copy)
     if doubt and not button.data then
@@ -105,14 +104,13 @@ local function decide(round, app, name, host, button)
     return 'keep', ('The volume "%s" continues with the copy on %s.%s'):format(name, host.name, loss)
   end
   local is_expected = button.data == 'copy' or host.name == identity.host or copy and copy.state == 'missing'
-  if button.data ~= 'empty' and button.data ~= 'any' and is_expected and not volumes.cannot_check(host) then
+  if button.data ~= 'empty' and button.data ~= 'any' and is_expected then
     return nil, ('%s has no data for the volume "%s". See stellwerk status, or add --empty to give it up.'):format(host.name, name)
   end
   if button.careful and not identity.lost and not identity.away then
     return nil, ('%s is alive and has the volume "%s". On %s, %s would start without this data; if you want that, add --force')
       :format(identity.host, name, host.name, button.process)
   end
-  if volumes.cannot_check(host) then return 'adopt', ('%s has an older version, which uses any folder "%s" that it finds.'):format(host.name, name) end
   local aside = volumes.has_files(copy) and ' The files there are kept as an old copy.' or ''
   return 'empty', ('The volume "%s" starts empty on %s.%s'):format(name, host.name, aside)
 end
@@ -189,19 +187,19 @@ local function from_copies(round, app, program, names, host, button)
     local has_files = volumes.has_files(volumes.copy_on(host, app, names[1]))
     local newest = button.careful and not button.data and not has_files and copies.newest(round, app, program, names, true)
     local text = '%s has no copy of the volume "%s", but %s has. Omit the host to continue there.%s'
-    return newest and { error = text:format(host.name, names[1], newest.host.name, switch_off_text(app, names[1])) } or nil
+    return newest and { code = 'not-found', error = text:format(host.name, names[1], newest.host.name, switch_off_text(app, names[1])) } or nil
   end
   if recovery.is_damaged and not button.data then
     local sound = copies.newest(round, app, program, copied)
     local way = sound and ('Omit the host to continue with the copy on %s.%s'):format(sound.host.name, switch_off_text(app, names[1]))
       or 'No host that can take it has a sound one. For the files, see stellwerk status.'
     local text = 'The copy of the volume "%s" on %s is damaged. %s To use the damaged copy, add --use-copy.'
-    return { error = text:format(table.concat(copied, '", "'), host.name, way) }
+    return { code = 'needs-consent', error = text:format(table.concat(copied, '", "'), host.name, way) }
   end
   if recovery.is_outdated and not button.data then
     local text = 'The copy of the volume "%s" on %s is %s. To use it anyway, add --use-copy.'
     local age = app.identities[copied[1]].ahead and 'not the one with the latest writes' or 'from before its last move or restore'
-    return { error = text:format(copied[1], host.name, age) }
+    return { code = 'needs-consent', error = text:format(copied[1], host.name, age) }
   end
   local claims, notes, is_whole = {}, {}, copies.is_whole(round, app, copied[1], recovery)
   for _, name in ipairs(names) do
@@ -214,9 +212,9 @@ local function from_copies(round, app, program, names, host, button)
       claims[name], notes[#notes + 1] = decide(round, app, name, host, button.data and button or { data = 'copy' })
       if not claims[name] and not volumes.has_files(volumes.copy_on(host, app, name)) then
         local text = '%s has no data for the volume "%s". To start it empty and use the copies of the others, add --use-copy --empty.'
-        return { error = text:format(host.name, name) }
+        return { code = 'needs-consent', error = text:format(host.name, name) }
       end
-      if not claims[name] then return { error = notes[#notes] } end
+      if not claims[name] then return { code = 'needs-consent', error = notes[#notes] } end
     end
   end
   if recovery.is_damaged then notes[#notes + 1] = 'That copy is damaged. For the files, see stellwerk status.' end
@@ -238,7 +236,7 @@ local function copy_elsewhere(round, app, program, name, host)
       local obstacle = promote.obstacle(app, program, other)
       local way = obstacle and ('First correct why it cannot take the programs (%s), and then name'):format(obstacle) or 'Name'
       local text = '%s has no copy of the volume "%s", but %s has. %s that host. To give the copy up, add --empty.'
-      return { error = text:format(host.name, name, other.name, way) }
+      return { code = 'needs-consent', error = text:format(host.name, name, other.name, way) }
     end
   end
   return nil
@@ -259,7 +257,7 @@ local function while_moving(round, app, names, host, button)
   local moving = app.identities[names[1]].moving
   if not moving then return nil end
   if button.data or host.name ~= moving.to and host.name ~= moving.from then
-    return { error = ('The volume "%s" is moving to %s. To cancel that, move it to %s.'):format(names[1], moving.to, moving.from) }
+    return { code = 'busy', error = ('The volume "%s" is moving to %s. To cancel that, move it to %s.'):format(names[1], moving.to, moving.from) }
   end
   if host.name == moving.to then
     for _, name in ipairs(names) do
@@ -268,7 +266,7 @@ local function while_moving(round, app, names, host, button)
     end
     return { host = host.name, moving = names }
   end
-  if moving.done then return { error = ('The move to %s is ending.'):format(moving.to), retry = true } end
+  if moving.done then return { code = 'busy', error = ('The move to %s is ending.'):format(moving.to), retry = true } end
   transfer.cancel(round, app, names, 'the move was cancelled')
   return { note = ('The move to %s is cancelled.'):format(moving.to) }
 end
@@ -289,36 +287,36 @@ end
 function move.apply(round, app, button)
   ---@type Group?, Host?
   local program, host = program_named(app, button.process or ''), round.hosts[button.host or '']
-  if not program then return { error = ('%s has no process or volume %s.'):format(app.name, tostring(button.process)) } end
+  if not program then return { code = 'not-found', error = ('%s has no process or volume %s.'):format(app.name, tostring(button.process)) } end
   local home = place.home(app, program)
-  if not home then return { error = ('%s has no volume. To move it, drain its host.'):format(button.process) } end
-  if button.host and not host then return { error = ('There is no host %s.'):format(tostring(button.host)) } end
-  if app.survey and not instances.is_applied(round, app.survey) then return { error = 'The hosts are reading their volumes.', retry = true } end
+  if not home then return { code = 'not-found', error = ('%s has no volume. To move it, drain its host.'):format(button.process) } end
+  if button.host and not host then return { code = 'not-found', error = ('There is no host %s.'):format(tostring(button.host)) } end
+  if app.survey and not instances.is_applied(round, app.survey) then return { code = 'busy', error = 'The hosts are reading their volumes.', retry = true } end
 
   local names = func.filter(program.volumes, function(name) return app.volumes[name] ~= nil end)
   local is_lost = #func.filter(names, function(name) return app.identities[name].lost or app.identities[name].away end) > 0
   local danger = silence.refusal(round, app, names)
   if danger then return danger end
-  if is_lost and button.lossless then return { error = 'Its volume is lost. See stellwerk status.' } end
+  if is_lost and button.lossless then return { code = 'unavailable', error = 'Its volume is lost. See stellwerk status.' } end
   if is_lost and button.data ~= 'empty' and damage.awaits_copies(round, app, names) then
-    return { error = 'The hosts are reading their copies.', retry = true }
+    return { code = 'busy', error = 'The hosts are reading their copies.', retry = true }
   end
   if not host then
     local refusal
     host, refusal = choose_host(round, app, program, names, is_lost)
-    if not host then return { error = refusal } end
+    if not host then return { code = 'no-place', error = refusal } end
   end
   local answer = while_moving(round, app, names, host, button)
   if answer then return answer end
-  if stored.is_unmounted(host) then return { error = unmounted_text(host) } end
+  if stored.is_unmounted(host) then return { code = 'unavailable', error = unmounted_text(host) } end
   local affected = func.filter(names, function(name) return app.volumes[name] ~= host.name or app.identities[name].lost or app.identities[name].snapshot end)
   if #affected == 0 and button.data ~= 'empty' then return {} end
   if host.name ~= home and is_regrouped(app, program) then
-    return { error = 'A deployment is changing which volumes belong together. Try again when it has ended.' }
+    return { code = 'busy', error = 'A deployment is changing which volumes belong together. Try again when it has ended.' }
   end
   local obstacle = host.name ~= home and place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host)
-    or not (host.facts and host.facts.instances) and 'it does not report its volumes'
-  if obstacle then return { error = ('%s cannot take it: %s.'):format(host.name, obstacle) } end
+    or not (host.facts and host.facts.volumes) and 'it does not report its volumes'
+  if obstacle then return { code = 'no-place', error = ('%s cannot take it: %s.'):format(host.name, obstacle) } end
 
   if button.data ~= 'empty' and stored.keeper(host) and not (button.host and has_folders(round, app, affected, host, button)) then
     if is_lost then
@@ -332,19 +330,19 @@ function move.apply(round, app, button)
       return answer
     end
   end
-  if not button.host then return { error = 'This option needs the name of a host.' } end
+  if not button.host then return { code = 'invalid', error = 'This option needs the name of a host.' } end
 
   local claims, notes = {}, {}
   for _, name in ipairs(#affected > 0 and affected or names) do
     claims[name], notes[#notes + 1] = decide(round, app, name, host, button)
-    if not claims[name] then return { error = notes[#notes] } end
+    if not claims[name] then return { code = 'needs-consent', error = notes[#notes] } end
     local is_unasked = is_lost and claims[name] == 'empty' and button.careful and not button.data
     answer = is_unasked and copy_elsewhere(round, app, program, name, host) or nil
     if answer then return answer end
     -- The operator counts on that copy. The keeper of the host may only be restarting.
     if is_lost and button.data == 'any' and claims[name] == 'empty' and (app.identities[name].copies or {})[host.name] then
       local text = '%s does not report its copy of the volume "%s". See stellwerk status, or give up all data with --empty alone.'
-      return { error = text:format(host.name, name) }
+      return { code = 'unavailable', error = text:format(host.name, name) }
     end
   end
   assign_all(round, app, host, claims)

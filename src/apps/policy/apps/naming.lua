@@ -17,10 +17,11 @@ local naming = {}
 ---@field host? any
 ---@field snapshot? any
 
+---@param code RefusalCode
 ---@param text string
 ---@param ... any
 ---@return Answer answer
-local function refusal(text, ...) return { error = text:format(...) } end
+local function refusal(code, text, ...) return { code = code, error = text:format(...) } end
 
 ---@param value any
 ---@return boolean
@@ -90,14 +91,16 @@ local function has_data(host, app, name) return volumes.copy_on(host, app, name)
 ---@param to string
 ---@return Answer?
 local function name_conflict(round, app, id, to)
-  if returning(app, to) then return { error = returning_text(app, to) } end
+  if returning(app, to) then return { code = 'busy', error = returning_text(app, to) } end
   for _, host in ipairs(round.host_list) do
     local order = orders.find(app, function(each) return each.kind ~= 'discard' and each.names[to] and each.hosts[host.id or ''] end)
     local entry = order and order.hosts[host.id]
     if has_data(host, app, to) and not (order and order.id == id) then
-      if not entry then return refusal('%s has data under the name "%s". To remove it: stellwerk volumes remove %s/%s', host.name, to, app.name, to) end
+      if not entry then
+        return refusal('conflict', '%s has data under the name "%s". To remove it: stellwerk volumes remove %s/%s', host.name, to, app.name, to)
+      end
       local text = ('%s has not yet given up the name "%s". See stellwerk status.'):format(host.name, to)
-      return { error = text, retry = not (entry.failure or entry.silent) or nil }
+      return { code = 'busy', error = text, retry = not (entry.failure or entry.silent) or nil }
     end
   end
   return nil
@@ -110,18 +113,20 @@ end
 ---@return Answer answer
 function naming.rename(round, app, button)
   local name, to = button.volume, button.to
-  if type(name) ~= 'string' or not is_name(to) then return refusal('The name of a volume has up to 32 lower-case letters, digits and inner dashes.') end
+  if type(name) ~= 'string' or not is_name(to) then
+    return refusal('invalid', 'The name of a volume has up to 32 lower-case letters, digits and inner dashes.')
+  end
   if not app.volumes[name] and (app.renamed or {})[name] == to and app.volumes[to] then
     return { host = app.volumes[to], order = orders.give(round, app, { kind = 'rename', volume = to, from = name, id = app.identities[to].id }) }
   end
-  if not app.volumes[name] then return refusal('%s has no volume "%s".', app.name, name) end
-  if app.volumes[to] then return refusal('%s has a volume "%s" already.', app.name, to) end
-  if app.removing or releases.update(app) then return refusal('%s is being deployed or removed. Try again when that has ended.', app.name) end
+  if not app.volumes[name] then return refusal('not-found', '%s has no volume "%s".', app.name, name) end
+  if app.volumes[to] then return refusal('conflict', '%s has a volume "%s" already.', app.name, to) end
+  if app.removing or releases.update(app) then return refusal('busy', '%s is being deployed or removed. Try again when that has ended.', app.name) end
   local identity = app.identities[name]
   -- If the folder has not got its last name, it can still get another, such as the one that it has.
   local is_renaming = identity.lost == 'missing' and ((orders.of(app, identity.id) or {}).hosts or {})[identity.host_id or '']
   local problem = obstacle(round, app, name) or identity.lost and not is_renaming and 'is lost. See stellwerk status'
-  if problem then return refusal('The volume "%s" %s.', name, problem) end
+  if problem then return refusal('unavailable', 'The volume "%s" %s.', name, problem) end
   local conflict = name_conflict(round, app, identity.id, to)
   if conflict then return conflict end
 
@@ -178,23 +183,24 @@ end
 function naming.remove(round, app, button)
   ---@type any, UpdateState?
   local name, update = button.volume, releases.update(app)
-  if type(name) ~= 'string' or #name > 64 then return refusal('volume must be the name of a volume.') end
-  if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
+  if type(name) ~= 'string' or #name > 64 then return refusal('invalid', 'volume must be the name of a volume.') end
+  if app.removing then return refusal('busy', '%s is being removed. Try again when that is complete.', app.name) end
   for _, number in pairs { serving = app.release, coming = update and update.release } do
     local users = volumes.users(releases.spec(app, number))
-    if users[name] then return refusal('%s of r%d uses the volume "%s". Deploy a release without it first.', users[name], number, name) end
+    if users[name] then return refusal('conflict', '%s of r%d uses the volume "%s". Deploy a release without it first.', users[name], number, name) end
     -- The removal frees the former names, so this release would start with an empty volume.
     local former = func.filter(func.keys(users), function(each) return (app.renamed or {})[each] == name end)[1]
     if former then
-      return refusal('%s of r%d uses the volume "%s" under its former name "%s". Deploy a release without it first.', users[former], number, name, former)
+      local text = '%s of r%d uses the volume "%s" under its former name "%s". Deploy a release without it first.'
+      return refusal('conflict', text, users[former], number, name, former)
     end
   end
-  if instances.holder(app, { volumes = { name } }) then return { error = ('The volume "%s" is still in use.'):format(name), retry = true } end
+  if instances.holder(app, { volumes = { name } }) then return { code = 'busy', error = ('The volume "%s" is still in use.'):format(name), retry = true } end
   local problem = app.volumes[name] and round.hosts[app.volumes[name]] and obstacle(round, app, name)
-  if problem then return refusal('The volume "%s" %s.', name, problem) end
+  if problem then return refusal('unavailable', 'The volume "%s" %s.', name, problem) end
   local to = not app.volumes[name] and (app.renamed or {})[name]
   if to and (app.identities[to] or {}).lost then
-    return refusal('The folder may still have this name. Complete the change: stellwerk volumes rename %s/%s %s', app.name, name, to)
+    return refusal('conflict', 'The folder may still have this name. Complete the change: stellwerk volumes rename %s/%s %s', app.name, name, to)
   end
 
   for _, each in ipairs(func.keys(app.renamed or {})) do
@@ -212,8 +218,8 @@ function naming.remove(round, app, button)
   if present then return { order = orders.give(round, app, { kind = 'rename', volume = present, from = name, id = app.identities[present].id }) } end
   local order = orders.give(round, app, { kind = 'remove', volume = name, id = removal.id })
   -- A repetition knows less than the first action.
-  if not order or removal.generation or not removal.id and func.filter(round.host_list, function(host) return has_data(host, app, name) end)[1] then
-    note(app, 'removals', name, order and removal.id and { id = removal.id, generation = removal.generation } or nil)
+  if removal.generation or not removal.id and func.filter(round.host_list, function(host) return has_data(host, app, name) end)[1] then
+    note(app, 'removals', name, removal.id and { id = removal.id, generation = removal.generation } or nil)
   end
   return { order = order }
 end
@@ -243,26 +249,25 @@ end
 ---@return Answer answer
 function naming.unremove(round, app, button)
   local name = button.volume
-  if type(name) ~= 'string' or #name > 64 then return refusal('volume must be the name of a volume.') end
-  if not orders.are_known(round) then return {} end
-  if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
+  if type(name) ~= 'string' or #name > 64 then return refusal('invalid', 'volume must be the name of a volume.') end
+  if app.removing then return refusal('busy', '%s is being removed. Try again when that is complete.', app.name) end
   local identity = app.identities[name]
   if identity then
-    if (orders.of(app, identity.id) or {}).kind ~= 'unremove' then return refusal('%s has a volume "%s" on %s.', app.name, name, identity.host) end
+    if (orders.of(app, identity.id) or {}).kind ~= 'unremove' then return refusal('conflict', '%s has a volume "%s" on %s.', app.name, name, identity.host) end
     return { order = orders.give(round, app, { kind = 'unremove', volume = name, id = identity.id }) }
   end
   ---@type UpdateState?
   local update = releases.update(app)
   for _, number in pairs { serving = app.release, coming = update and update.release } do
     if volumes.users(releases.spec(app, number))[name] and not app.volumes[(app.renamed or {})[name] or ''] then
-      return refusal('r%d is about to get a new volume "%s". Deploy a release without it first.', number, name)
+      return refusal('conflict', 'r%d is about to get a new volume "%s". Deploy a release without it first.', number, name)
     end
   end
   local open = returning(app, name)
   local removal = open and { id = open.id, generation = open.awaits } or last_removal(round, app, name)
-  if not removal then return { error = ('No host reports a removed volume "%s".'):format(name), retry = true } end
+  if not removal then return { code = 'not-found', error = ('No host reports a removed volume "%s".'):format(name), retry = true } end
   for other, each in pairs(app.identities) do
-    if each.id == removal.id then return refusal('That volume is back, and is now called "%s".', other) end
+    if each.id == removal.id then return refusal('conflict', 'That volume is back, and is now called "%s".', other) end
   end
   return { order = orders.give(round, app, { kind = 'unremove', volume = name, id = removal.id, awaits = removal.generation or 0 }) }
 end
@@ -275,13 +280,13 @@ end
 function naming.discard(round, app, button)
   local name, snapshot = button.volume, button.snapshot
   if type(name) ~= 'string' or #name > 64 or type(snapshot) ~= 'string' or #snapshot > 64 or not snapshot:find '^[%w_][%w_-]*$' then
-    return refusal('volume and snapshot must name a volume and one of its snapshots.')
+    return refusal('invalid', 'volume and snapshot must name a volume and one of its snapshots.')
   end
-  if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
+  if app.removing then return refusal('busy', '%s is being removed. Try again when that is complete.', app.name) end
   local identity = app.identities[name] or {}
-  if identity.snapshot == snapshot then return refusal('That snapshot is being restored.') end
-  if round:host(identity.host).silent then return refusal('The agent of %s is down. Start it first.', identity.host) end
-  if identity.lost or identity.away then return refusal('The volume "%s" is lost, so its snapshots may be all that is left.', name) end
+  if identity.snapshot == snapshot then return refusal('busy', 'That snapshot is being restored.') end
+  if round:host(identity.host).silent then return refusal('unavailable', 'The agent of %s is down. Start it first.', identity.host) end
+  if identity.lost or identity.away then return refusal('unavailable', 'The volume "%s" is lost, so its snapshots may be all that is left.', name) end
   return { order = orders.give(round, app, { kind = 'discard', volume = name, snapshot = snapshot }) }
 end
 
@@ -292,12 +297,14 @@ end
 ---@return Answer answer
 function naming.reinstate(round, app, button)
   local name, host = button.volume, round.hosts[button.host or '']
-  if type(name) ~= 'string' or not host then return refusal('volume and host must name a volume and its host.') end
-  if app.removing then return refusal('%s is being removed. Try again when that is complete.', app.name) end
+  if type(name) ~= 'string' or not host then return refusal('invalid', 'volume and host must name a volume and its host.') end
+  if app.removing then return refusal('busy', '%s is being removed. Try again when that is complete.', app.name) end
   if app.volumes[name] == host.name then return {} end
-  if app.volumes[name] then return refusal('%s has a new volume "%s" on %s.', app.name, name, app.volumes[name]) end
+  if app.volumes[name] then return refusal('conflict', '%s has a new volume "%s" on %s.', app.name, name, app.volumes[name]) end
   local copy = volumes.copy_on(host, app, name)
-  if not (copy and volumes.has_files(copy)) then return { error = ('%s does not report the volume "%s".'):format(host.name, name), retry = true } end
+  if not (copy and volumes.has_files(copy)) then
+    return { code = 'not-found', error = ('%s does not report the volume "%s".'):format(host.name, name), retry = true }
+  end
   volumes.assign(round, app, name, host, 'keep', copy.id)
   note(app, 'dropped', name, nil)
   round:note(app, ('the volume "%s" is back on %s'):format(name, host.name))

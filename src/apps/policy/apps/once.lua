@@ -15,6 +15,7 @@ local wait_ms = 600000
 ---@field is_done? boolean
 ---@field has_advanced? boolean A one-off has succeeded in this round.
 ---@field failure? string
+---@field cause? Cause
 ---@field instance? InstanceState The one that has failed.
 
 --- The first value of `update.once`. Nil if the release has nothing to run.
@@ -128,12 +129,12 @@ local function step(round, app, update, goals, name)
   if not instance then
     local started, obstacle, limit_ms = start(round, app, update, goals, name)
     if not started then
-      if not limit_ms then return { failure = ('%s: %s'):format(name, obstacle) } end
+      if not limit_ms then return { failure = ('%s: %s'):format(name, obstacle), cause = { code = 'no-place' } } end
       run.waits_for, run.since = obstacle, run.waits_for == obstacle and run.since or round.now
       if limit_ms < math.huge and round:reached(run.since + limit_ms) then
         local limited = goals[obstacle] and obstacle or name
         local key = limit_ms > wait_ms and (' (limit: 10 minutes plus update.ready-within of %s)'):format(limited) or ''
-        return { failure = ('%s has waited %.0f minutes for %s%s'):format(name, limit_ms / 60000, obstacle, key) }
+        return { failure = ('%s has waited %.0f minutes for %s%s'):format(name, limit_ms / 60000, obstacle, key), cause = { code = 'waited' } }
       end
       return { text = 'waits for ' .. obstacle }
     end

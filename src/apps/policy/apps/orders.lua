@@ -1,6 +1,5 @@
 --- Records what the keepers are to do with the folders and snapshots of volumes, and follows their reports.
 -- src/apps/storage/model/orders.ts describes an order.
-local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local json = require 'stellwerk/json'
@@ -10,16 +9,6 @@ local orders = {}
 
 --- A refused `discard` leaves nothing to repair, so it is shown only for a while.
 local refusal_shown_ms = 3600000
-
---- Whether all hosts carry out orders, and would follow them as the leader. If not, the command asks the keepers.
----@param round Round
----@return boolean
-function orders.are_known(round)
-  for _, known in pairs(round.state.hosts) do
-    if not (known.id and capabilities.has(known, 'volume-orders')) then return false end
-  end
-  return true
-end
 
 --- Sets a key of a table that the state omits while it is empty.
 ---@param app AppState
@@ -56,13 +45,12 @@ function orders.removes(app, name, host)
   return orders.find(app, function(order) return order.kind == 'remove' and order.names[name] and order.hosts[host.id or ''] end) ~= nil
 end
 
---- Orders all hosts, because a silent one may have anything. Returns the token, or nil if a host lacks the capability.
+--- Orders all hosts, because a silent one may have anything. Returns the token.
 ---@param round Round
 ---@param app AppState
 ---@param wish { kind: 'rename'|'remove'|'unremove'|'discard', volume: string, id: string?, from: string?, snapshot: string?, awaits: number? }
----@return string?
+---@return string
 function orders.give(round, app, wish)
-  if not orders.are_known(round) then return nil end
   ---@type VolumeOrder
   local order = {
     token = volumes.new_id(round), kind = wish.kind, volume = wish.volume, id = wish.id, snapshot = wish.snapshot, awaits = wish.awaits,

@@ -1,5 +1,4 @@
 --- The pair that an app forms with its standby in another site: its creation, and the actions that each role allows.
-local capabilities = require 'stellwerk/apps/capabilities'
 local domains = require 'stellwerk/apps/domains'
 local releases = require 'stellwerk/apps/releases'
 local stored = require 'stellwerk/apps/stored'
@@ -51,15 +50,15 @@ local harmless = { connection = true, distrust = true, survey = true, ['end-run'
 function pairing.refusal(round, app, action)
   if not pairing.holds_back(app) or harmless[action] then return nil end
   local site = app.standby.site
-  if app.standby.role == 'active' then return { error = ('%s is being switched to the site %s.'):format(app.name, site), retry = true } end
+  if app.standby.role == 'active' then return { code = 'busy', error = ('%s is being switched to the site %s.'):format(app.name, site), retry = true } end
   if action == 'discard-snapshot' then return nil end
   if action == 'remove' then
     local text = '%s still keeps its standby of %s here. First remove standby from stellwerk.yaml and deploy, or run here: stellwerk sites refuse %s'
-    return pairing.report(round, app) and { error = text:format(site, app.name, site) } or nil
+    return pairing.report(round, app) and { code = 'other-site', error = text:format(site, app.name, site) } or nil
   end
   local text = 'This site is the standby of %s. Send the command to the site %s, or move the app here: stellwerk sites %s'
   local way = pairing.partner(round, site).answers and ('switch %s %s --to %s'):format(app.name, (pairing.facts(round) or {}).here or 'SITE', site)
-  return { error = text:format(app.name, site, way or ('takeover ' .. app.name)) }
+  return { code = 'other-site', error = text:format(app.name, site, way or ('takeover ' .. app.name)) }
 end
 
 --- The note of the action `distrust` in a standby.
@@ -93,8 +92,7 @@ function pairing.problem(round, app, spec, wish)
     local text = 'standby: this site and %s have not accepted each other. Link them, and let an administrator run: stellwerk sites accept %s'
     return text:format(wish, wish)
   end
-  -- An older leader would start the app in both sites.
-  return (capabilities.refusal(round.state.hosts, 'standby') or {}).error
+  return nil
 end
 
 ---@alias PairDeploy fun(round: Round, app: AppState, button: { standby: any, release: any }, sender: Sender): Answer
@@ -107,7 +105,7 @@ function pairing.with_wish(deploy)
     local wish = button.standby
     local spec = type(button.release) == 'string' and releases.file(round, app.name, button.release) or nil
     local problem = pairing.problem(round, app, spec, wish)
-    if problem then return { error = problem } end
+    if problem then return { code = 'conflict', error = problem } end
     local answer = deploy(round, app, button, sender)
     if not answer.error and wish ~= nil then answer.note = pairing.set(round, app, wish) or answer.note end
     return answer
@@ -170,7 +168,7 @@ end
 ---@return Answer
 function pairing.apply(round, app, button)
   local problem = pairing.problem(round, app, stored.spec(app), button.standby or false)
-  if problem then return { error = problem } end
+  if problem then return { code = 'conflict', error = problem } end
   return { note = pairing.set(round, app, button.standby or false) }
 end
 

@@ -1,5 +1,4 @@
 --- Chooses the host for one more instance, or gives the reason of each host that cannot take it.
-local capabilities = require 'stellwerk/apps/capabilities'
 local images = require 'stellwerk/apps/images'
 local place = {}
 
@@ -61,11 +60,15 @@ function place.obstacle(app, program, host, list)
   if host.stopped or host.drained and not (place.home(app, program) or program.files_on) then
     found[#found + 1] = coded(list, 'drained', host.drained == '' and 'drained' or 'drained: ' .. host.drained)
   end
+  -- Its volumes have no other place, so it keeps their programs.
+  if host.outdated and not (program.volumes or {})[1] then
+    found[#found + 1] = coded(list, 'outdated', ('has version %s: upgrade it with stellwerk hosts upgrade'):format(host.outdated))
+  end
   local needed, own = program.architecture, host.facts.architecture
-  if needed and own and needed ~= own and needed ~= host.facts.emulated then
+  if needed and needed ~= own and needed ~= host.facts.emulated then
     found[#found + 1] = coded(list, 'other', ('its processor is %s, but the program is built for %s'):format(own, needed))
   end
-  if program.imageMode and (host.facts.strict or not capabilities.has(host.facts, 'image-mode')) then
+  if program.imageMode and host.facts.strict then
     found[#found + 1] = coded(list, 'other', 'does not allow the image mode: run stellwerk setup --image-mode there')
   end
   if program.needs_pool and (host.facts.keeper or {}).obstacle then found[#found + 1] = coded(list, 'other', 'has no pool, which durability needs') end
@@ -80,6 +83,16 @@ function place.obstacle(app, program, host, list)
   end
   found[#found + 1] = coded(list, 'other', host.facts.refused_images[app.name .. '/' .. program.image])
   return found[1] and table.concat(found, '; ')
+end
+
+--- The codes of the reasons that `place.choose` has just returned, by host.
+function place.codes(round, app, program, reasons)
+  local by_host = {}
+  for name in pairs(reasons) do
+    by_host[name] = {}
+    if not place.obstacle(app, program, round:host(name), by_host[name]) then by_host[name][1] = 'image-pending' end
+  end
+  return by_host
 end
 
 local function is_less(a, b)

@@ -1,7 +1,6 @@
 --- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
-local capabilities = require 'stellwerk/apps/capabilities'
-local codes = require 'stellwerk/apps/codes'
 local connections = require 'stellwerk/apps/connections'
+local constants = require 'stellwerk/apps/constants'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
 local durability = require 'stellwerk/apps/durability'
@@ -48,10 +47,6 @@ plan.door_problem = door_problem
 function plan.excess(spec)
   if #json.encode(spec) > most_bytes then return ('The settings and secrets of a release may have at most %d KiB.'):format(most_bytes >> 10) end
   return #func.keys(jobs.add_zones(spec, {})) > most_zones and ('The jobs of a release may have at most %d time zones.'):format(most_zones) or nil
-end
-
-local function needs_job_control(spec)
-  return func.filter(func.values(spec.jobs), function(job) return job.timeoutMs or job.retries end)[1] ~= nil
 end
 
 local function disk_problem(round, bytes, warnings)
@@ -107,7 +102,7 @@ local function predict(round, app, spec, processes)
     while #placed < entry.wanted do
       local host, reasons = place.choose(round, app, demand, placed, true)
       host = host or priority.predict(round, priority.claim(app, name, process, demand, #placed), taken)
-      if not host then entry.unplaced, entry.obstacles = reasons, codes.obstacles(round, app, demand, reasons) break end
+      if not host then entry.unplaced, entry.obstacles = reasons, place.codes(round, app, demand, reasons) break end
       place.reserve(host, process, 1)
       for _, volume in ipairs(process.volumes) do app.volumes[volume] = host.name end
       placed[#placed + 1], entry.hosts[host.name] = { host = host.name }, (entry.hosts[host.name] or 0) + 1
@@ -143,22 +138,32 @@ end
 
 plan.awaits_report = awaits_report
 
---- Returns `{ [refusal, retry], release, urls, processes, warnings, unused, [takes, replaces] }`. `bytes` is the size of the new images.
+--- A command of this version sends only the present format. An earlier one would not show all that needs consent.
+function plan.from_older_command(spec)
+  local is_older = type(spec) == 'table' and math.type(spec.format) == 'integer' and spec.format < constants.release_format
+  return is_older and { code = 'older-command', error = 'This command is older than the cluster. Upgrade Stellwerk on this machine.' } or nil
+end
+
+--- Returns `{ [refusal, code, retry], release, urls, processes, warnings, unused, [takes, replaces] }`. `bytes` is the size of the new images.
 -- apps/domains describes `sender`.
 function plan.of(round, app, spec, bytes, sender)
   local result = { release = app.numbered + 1, urls = json.array {}, processes = json.array {}, warnings = json.array {} }
   local invalid = shape.problem(spec)
   local excess = not invalid and plan.excess(spec)
-  if invalid then
-    result.refusal = ('The release is invalid at "%s".'):format(invalid)
+  local function coded(code, text)
+    result.code = text and code or nil
+    return text
+  end
+  if type(spec) == 'table' and math.type(spec.format) == 'integer' and spec.format > constants.release_format then
+    result.refusal = coded('newer-format', ('The release has format %d, which is from a newer version of Stellwerk. Upgrade the cluster.'):format(spec.format))
+  elseif invalid then
+    result.refusal = coded('invalid', ('The release is invalid at "%s".'):format(invalid))
   elseif excess then
-    result.refusal = excess
-  elseif needs_job_control(spec) and not capabilities.have_all(round.state.hosts, 'job-control') then
-    result.refusal = 'The keys timeout and retries of a job need version 0.4.0 on all hosts. Upgrade them first.'
+    result.refusal = coded('limit', excess)
   elseif round.host_count == 0 then
-    result.refusal = 'No host is set up for apps. Run stellwerk setup on each host.'
+    result.refusal = coded('no-place', 'No host is set up for apps. Run stellwerk setup on each host.')
   elseif app.removing then
-    result.refusal = app.name .. ' is being removed. Try again when that is complete.'
+    result.refusal = coded('busy', app.name .. ' is being removed. Try again when that is complete.')
   else
     spec = variables.planned(round, app, spec)
     local addresses = domains.admit(round, app, spec, sender)
@@ -170,17 +175,17 @@ function plan.of(round, app, spec, bytes, sender)
     result.takes = next(addresses.takes) and addresses.takes or nil
     result.urls = json.array(router.urls(round, app, spec, addresses.takes))
     result.unused = json.array(leftovers.unused(app, spec))
-    -- Commands of version 0.2.0 print only the warnings.
     for _, text in ipairs(result.unused) do table.insert(result.warnings, text) end
     local unreachable, ended = connections.refusal(round, app, spec, sender, result.warnings)
     result.ended = ended
     local planned, ambiguity = with_existing(round, app, spec, result.warnings)
     local separation = sharing.separation(planned, spec)
     local no_place = predict(round, planned, spec, result.processes)
-    result.refusal = secrets.refusal(app.name, spec) or naming.problem(app, spec) or addresses.refusal or unreachable or publish.conflict(round, app, spec)
-      or ui.login_refusal(round, app, spec) or door_problem(round, spec) or ambiguity or separation or no_place
-      or durability.refusal(round, app, spec) or failover.refusal(round, spec) or one_off_problem(round, app, spec)
-      or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings)
+    result.refusal = coded('not-found', secrets.refusal(app.name, spec)) or coded('conflict', naming.problem(app, spec) or addresses.refusal)
+      or coded('forbidden', unreachable) or coded('conflict', publish.conflict(round, app, spec) or ui.login_refusal(round, app, spec))
+      or coded('limit', door_problem(round, spec)) or coded('conflict', ambiguity or separation)
+      or coded('no-place', no_place or durability.refusal(round, app, spec) or failover.refusal(round, spec) or one_off_problem(round, app, spec)
+        or pause_problem(round, app, spec) or disk_problem(round, bytes, result.warnings))
     local old = releases.spec(app, app.release)
     result.replaces = old and json.array(func.filter(func.keys(old.processes), function(name) return not releases.alike(old, spec, name) end))
     result.files = old and written.fates(app, spec)

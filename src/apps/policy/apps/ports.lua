@@ -59,7 +59,7 @@ function ports.assign(round, numbers)
     local before = app.side_doors or {}
     app.side_doors = nil
     for _, key in ipairs(observe(round, app)) do
-      -- Another partition or a leader of version 0.2.0 may have assigned the same number.
+      -- Another partition may have assigned the same number.
       if before[key] and not numbers.taken[before[key]] then give(app, key, before[key]) else table.insert(missing, { app, key }) end
     end
   end

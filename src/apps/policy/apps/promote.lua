@@ -95,8 +95,9 @@ local function relocation_problem(app, name, host, snapshots)
     end
     -- A recovery must not depend on a pool. The database then runs unprotected.
     group.needs_pool = nil
-    local obstacle = promote.obstacle(app, group, host)
-    local fix = obstacle and host.drained and obstacle:find 'drained' and (' First run: stellwerk hosts undrain %s'):format(host.name) or ''
+    local found = {}
+    local obstacle = promote.obstacle(app, group, host, found)
+    local fix = func.filter(found, function(code) return code == 'drained' end)[1] and (' First run: stellwerk hosts undrain %s'):format(host.name) or ''
     if obstacle then return ('%s cannot take it: %s.%s'):format(host.name, obstacle, fix) end
   end
   return nil
@@ -107,29 +108,29 @@ end
 ---@param button PromoteButton
 ---@return Answer answer
 function promote.apply(round, app, button)
-  if not is_valid(button) then return { error = 'snapshots must map the names of volumes to the ids of snapshots.' } end
-  if app.removing then return { error = app.name .. ' is being removed. Try again when that is complete.' } end
+  if not is_valid(button) then return { code = 'invalid', error = 'snapshots must map the names of volumes to the ids of snapshots.' } end
+  if app.removing then return { code = 'busy', error = app.name .. ' is being removed. Try again when that is complete.' } end
   local host = round.hosts[button.host or '']
-  if not host then return { error = ('There is no host %s.'):format(tostring(button.host)) } end
+  if not host then return { code = 'not-found', error = ('There is no host %s.'):format(tostring(button.host)) } end
   local danger = silence.refusal(round, app, func.keys(button.snapshots))
   if danger then return danger end
-  if not host.alive then return { error = ('%s %s.'):format(host.name, silence.text(host)) } end
+  if not host.alive then return { code = 'unavailable', error = ('%s %s.'):format(host.name, silence.text(host)) } end
   if not (stored.keeper(host) and host.facts.volumes) then
-    return { error = ('%s does not report its snapshots. See stellwerk doctor there.'):format(host.name), retry = true }
+    return { code = 'unavailable', error = ('%s does not report its snapshots. See stellwerk doctor there.'):format(host.name), retry = true }
   end
   local generations, due, is_reading = {}, {}, false
   for name, snapshot in pairs(button.snapshots) do
     local identity = app.identities[name]
     if identity and identity.moving and identity.moving.phase ~= 'copy' then
-      return { error = ('The volume "%s" is being moved.'):format(name), retry = true }
+      return { code = 'busy', error = ('The volume "%s" is being moved.'):format(name), retry = true }
     elseif identity and identity.snapshot == snapshot and identity.host == host.name then
       generations[name] = identity.generation
     elseif not stored.has_snapshot(host, app, name, snapshot) then
-      return { error = ('%s has no snapshot %s of the volume "%s".'):format(host.name, snapshot, name), retry = true }
+      return { code = 'not-found', error = ('%s has no snapshot %s of the volume "%s".'):format(host.name, snapshot, name), retry = true }
     else
       local problem = app.volumes[name] ~= host.name and relocation_problem(app, name, host, button.snapshots)
         or damage.refusal(host, app, name, snapshot)
-      if problem then return { error = problem } end
+      if problem then return { code = 'conflict', error = problem } end
       due[name], is_reading = snapshot, damage.inspect(round, app, name, host, snapshot) or is_reading
     end
   end

@@ -1,5 +1,4 @@
 --- Decides whether a release can have the ports that it publishes, and describes them.
-local capabilities = require 'stellwerk/apps/capabilities'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
 local publish = {}
@@ -45,10 +44,7 @@ end
 ---@return string?
 local function host_problem(host, app, wish)
   local facts = host.facts.publishing
-  if not facts then
-    if capabilities.has(host.facts, 'publish') then return nil end
-    return ('%s needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(wish.text, host.name)
-  end
+  if not facts then return nil end
   local is_allowed, texts = false, {}
   for index, range in ipairs(facts.allowed['app@' .. app.name] or facts.allowed['app@'] or {}) do
     is_allowed = is_allowed or wish.port >= range.first and wish.port <= range.last

@@ -1,6 +1,5 @@
 --- Moves instances to a host that has joined or returned: one at a time, and the new one before the old one.
 local avoid = require 'stellwerk/apps/avoid'
-local codes = require 'stellwerk/apps/codes'
 local func = require 'stellwerk/func'
 local images = require 'stellwerk/apps/images'
 local instances = require 'stellwerk/apps/instances'
@@ -216,8 +215,7 @@ function rebalance.step(round)
   balance.pause = nil
   for _, name in ipairs(func.keys(balance.hosts)) do
     local presence, host = balance.hosts[name], round.hosts[name]
-    local wait_ms = time.scaled(round, codes.given(round, settled_ms) or proof_ms)
-    local is_settled = presence.back and host.facts and round:reached(presence.back + wait_ms)
+    local is_settled = presence.back and host.facts and round:reached(presence.back + time.scaled(round, settled_ms))
     if is_settled and has_restarted(round, name, presence) then
       balance.hosts[name] = nil
     elseif presence.back and round:reached(presence.back + time.scaled(round, proof_ms)) and host.facts then

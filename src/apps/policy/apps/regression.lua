@@ -49,7 +49,7 @@ local function report(round, app, found, press)
     ---@type KeptRelease?
     local former = releases.find(app, update.from)
     local database = former and databases.with_other_image(app, releases.file(round, app.name, former.id))
-    local answer = database and { error = ('The former image of %s may not read its data.'):format(database) }
+    local answer = database and { code = 'conflict', error = ('The former image of %s may not read its data.'):format(database) }
       or press(round, app.name, { action = 'rollback', to = update.from, careful = true, by = 'update.rollback' })
     if not answer.error then
       app.regression = nil

@@ -45,6 +45,8 @@ local function code_of(spec)
   local code = {}
   for key, value in pairs(spec) do code[key] = value end
   code.secrets, code.by, code.note, code.variables = nil, nil, nil, nil
+  -- A release for a new secret has the present format, whichever one its source has.
+  code.format, code.occasion, code.publicFolders = nil, nil, nil
   return json.encode(code)
 end
 
@@ -66,6 +68,7 @@ function releases.add(round, app, id, spec, by)
     lineage = same and func.copy(same.lineage),
     uncommitted = spec.uncommitted,
     note = spec.note,
+    occasion = func.copy(spec.occasion),
     images = table.concat(releases.images(spec), ' '),
     prepare = spec.prepare and true,
   })
@@ -128,7 +131,7 @@ end
 function releases.alike(a, b, name)
   if a == b then return true end
   if identity(a, name) ~= identity(b, name) then return false end
-  -- An instance does not restart only to get variables that it has never had.
+  -- A release has no variables before it is loaded, or if its instances have started without them.
   if not (a.variables and b.variables and a.processes[name]) then return true end
   local old, new = followed_variables(a, a.processes[name]), followed_variables(b, b.processes[name])
   for variable in pairs(a.variables) do
@@ -153,8 +156,8 @@ end
 --- Forgets the releases that neither run nor serve as a way back, and completes a removal.
 function releases.prune(round, app)
   local used, update = { [app.release or 0] = true }, releases.update(app)
-  -- An update can still fail after its release has begun to serve. An older leader drops the copy of the stopped release.
-  if app.removing or app.release and not update or not releases.spec(app, app.stopped) then app.stopped = nil end
+  -- An update can still fail after its release has begun to serve.
+  if app.removing or app.release and not update then app.stopped = nil end
   used[app.stopped or 0] = true
   if update then used[update.release], used[update.from or 0] = true, true end
   if app.old_files and app.old_files.expires <= round.now then app.old_files = nil end
@@ -179,7 +182,7 @@ function releases.prune(round, app)
   if app.wipe and (next(app.volumes) or has_copies(round, app)) then return end
   -- The record stays. It locates the volumes, and keeps an old schedule from restoring the app.
   app.removed, app.removing, app.wipe, app.releases, app.updates = true, nil, nil, json.array {}, json.array {}
-  app.detached = nil
+  app.detached, app.doubled = nil, nil
   round:note(app, 'removed')
 end
 

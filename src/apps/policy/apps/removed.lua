@@ -9,7 +9,7 @@ local function writers_of(apps)
   local found = {}
   for _, app in pairs(apps) do
     for _, host in pairs(app.volumes) do found[host] = true end
-    for _, identity in pairs(app.identities or {}) do
+    for _, identity in pairs(app.identities) do
       for host in pairs(identity.unstopped or {}) do found[host] = true end
     end
   end

@@ -14,7 +14,7 @@ function renames.follow(state, hosts)
   state.hosts = known
   for _, app in pairs(state.apps) do
     for _, instance in pairs(next(renamed) and app.instances or {}) do instance.host = renamed[instance.host] or instance.host end
-    for name, identity in pairs(app.identities or {}) do
+    for name, identity in pairs(app.identities) do
       local now = app.volumes[name] == identity.host and names[identity.host_id or '']
       if now then app.volumes[name], identity.host = now, now end
     end

@@ -2,7 +2,6 @@
 -- follow one rule: an outdated instance leaves only when a ready one has taken its place.
 local after = require 'stellwerk/apps/after'
 local avoid = require 'stellwerk/apps/avoid'
-local codes = require 'stellwerk/apps/codes'
 local func = require 'stellwerk/func'
 local handover = require 'stellwerk/apps/handover'
 local instances = require 'stellwerk/apps/instances'
@@ -88,7 +87,7 @@ local function fill(round, app, goal, list, count, report)
     if not host then
       if not lacks_image and priority.make_room(round, claim, list, count) then return false end
       if awaited then place.await_more(round, app, demand, list, awaited, count) end
-      report.unplaced, report.lacks_image, report.obstacles = reason, lacks_image, codes.obstacles(round, app, demand, reason)
+      report.unplaced, report.lacks_image, report.obstacles = reason, lacks_image, place.codes(round, app, demand, reason)
       return not lacks_image
     end
     if instances.rival(app, goal) then return false end
@@ -126,7 +125,7 @@ local function stop_first(round, app, goal, group, report)
     local demand = sharing.demand(app, goal.spec, goal.program)
     local host, reasons, lacks_image = place.choose(round, app, demand, group.current)
     if not host and #group.current < goal.count and not in_the_way(round, app, goal, group.outdated) then
-      report.unplaced, report.lacks_image, report.obstacles = reasons, lacks_image, codes.obstacles(round, app, demand, reasons)
+      report.unplaced, report.lacks_image, report.obstacles = reasons, lacks_image, place.codes(round, app, demand, reasons)
       return
     end
     trim(round, app, group, group.outdated, 0)

@@ -1,6 +1,6 @@
 --- Restarts instances with `keep-files` in place, because a successor would not have their written files.
-local capabilities = require 'stellwerk/apps/capabilities'
 local instances = require 'stellwerk/apps/instances'
+local preceding = require 'stellwerk/apps/preceding'
 local releases = require 'stellwerk/apps/releases'
 local written = require 'stellwerk/apps/written'
 local restarts = {}
@@ -82,23 +82,13 @@ end
 function restarts.step(round, app)
   for _, instance in pairs(app.instances) do
     if not instance.kind and not instance.leaving then
-      -- An older leader would omit the key, and an older tree would refuse it.
-      if not instance.files and wants_files(app, instance) and capabilities.have_all(round.state.hosts, 'kept-files') then
+      if not instance.files and wants_files(app, instance) and preceding.may_keep_files(round, app, instance) then
         instance.files = { id = ('%.0f'):format(round.now), run = 0 }
       end
       if instance.files and instance.was_ready then instance.files.from = nil end
       if instance.files and not instance.lost then advance(round, app, instance, instance.files) end
     end
   end
-end
-
---- The value for the process config. The host may have got an older version since the start of the instance.
----@param round Round
----@param instance InstanceState
----@return { id: string, run: integer, from: FormerFiles[]? }?
-function restarts.key(round, instance)
-  local files, host = instance.files, round.state.hosts[instance.host]
-  return files and (not host or capabilities.has(host, 'kept-files')) and { id = files.id, run = files.run, from = files.from } or nil
 end
 
 return restarts

@@ -1,16 +1,13 @@
 --- Turns the state into a schedule: a role for each app with the process configs of lithos, the router, and the reasons.
-local capabilities = require 'stellwerk/apps/capabilities'
 local connections = require 'stellwerk/apps/connections'
 local cron = require 'stellwerk/cron'
 local doors = require 'stellwerk/apps/doors'
 local drill = require 'stellwerk/apps/drill'
 local explain = require 'stellwerk/explain'
 local func = require 'stellwerk/func'
-local hostnames = require 'stellwerk/apps/hostnames'
 local instances = require 'stellwerk/apps/instances'
 local jobs = require 'stellwerk/apps/jobs'
 local releases = require 'stellwerk/apps/releases'
-local restarts = require 'stellwerk/apps/restarts'
 local rounds = require 'stellwerk/apps/round'
 local router = require 'stellwerk/apps/router'
 local secrets = require 'stellwerk/apps/secrets'
@@ -68,11 +65,10 @@ local function process_config(round, app, instance)
     ['secret-words'] = next(program.sealedWords or {}) and program.sealedWords,
     reaches = reaches[1] and not instance.bare and reaches or nil,
     offline = drill.is_on(round) or nil,
-    -- A tree of version 0.2.0 would refuse the key.
-    ['own-name'] = spec.processes[instance.process] and capabilities.has(round.state.hosts[instance.host], 'names') and instance.process or nil,
+    ['own-name'] = spec.processes[instance.process] and instance.process or nil,
     aliases = aliases_of(app, instance),
-    ['hostname-stem'] = hostnames.stem(round, instance),
-    ['keep-files'] = restarts.key(round, instance),
+    ['hostname-stem'] = instance.hostname_stem,
+    ['keep-files'] = instance.files and { id = instance.files.id, run = instance.files.run, from = instance.files.from },
     ['fill-volumes'] = written.fillings(app, program),
     restart = not instance.kind and program.restart or nil,
     volumes = volumes.expected(app, program, spec),

@@ -32,7 +32,7 @@ local function merged(parents)
       for name, host in pairs(found.hosts) do state.hosts[name] = state.hosts[name] or host end
       state.serial, state.domain = math.max(state.serial, found.serial), state.domain or found.domain
       state.side_door, state.images = state.side_door or found.side_door, state.images or found.images
-      state.removed, state.drill = state.removed or found.removed, state.drill or found.drill
+      state.removed, state.drill, state.format = state.removed or found.removed, state.drill or found.drill, state.format or found.format
       if found.ui and (not state.ui or found.ui.mark.since > state.ui.mark.since) then state.ui = found.ui end
       for key, each in pairs(found.connections or {}) do
         state.connections = state.connections or {}
@@ -90,7 +90,7 @@ function rounds.begin(input)
     -- A host that has not reported to this leader keeps its router.
     if host.facts or known and not host.has_reported then
       local facts = host.facts or known
-      state.hosts[name], count = { id = host.id, address = facts.address, router = facts.router, level = facts.level, architecture = facts.architecture, strict = facts.strict, stopped = host.stopped }, count + 1
+      state.hosts[name], count = { id = host.id, address = facts.address, router = facts.router, architecture = facts.architecture, strict = facts.strict, stopped = host.stopped }, count + 1
       state.hosts[name].proxies = facts.proxies
       state.hosts[name].shutting_down = (host.facts or {}).shutting_down
       state.hosts[name].tunnel = tunnels.carry(host, known)

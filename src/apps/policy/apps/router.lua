@@ -35,7 +35,6 @@ local function target_of(round, app, claim, next_spec)
   return claim.process
 end
 
---- An agent of version 0.2.0 ignores `router`, but omits a location without `limits`. So it serves no restricted app.
 local function location_of(app, process, spec, in_force)
   local location, options = { app = app.name, process = process, door = app.doors[process], router = in_force }, in_force or {}
   location[(options.basicAuth or options.allow or options.login) and 'restricted_limits' or 'limits'] = spec.limits

@@ -1,5 +1,4 @@
 --- The end of a run of a job, or of a detached run: its outcome, its place in the history, and its retry.
-local codes = require 'stellwerk/apps/codes'
 local instances = require 'stellwerk/apps/instances'
 local json = require 'stellwerk/json'
 local time = require 'stellwerk/apps/time'
@@ -95,7 +94,7 @@ end
 ---@param text string
 ---@param cause Cause?
 local function finish(round, app, instance, outcome, text, cause)
-  instance.result, instance.cancel, instance.overdue = { ok = outcome == 'done', text = text }, nil, nil
+  instance.result, instance.cancel, instance.overdue = { ok = outcome == 'done', text = text, cause = cause }, nil, nil
   instance.interrupted = not (instances.facts(round, app, instance) or {}).result or nil
   ---@type EndedRun
   local entry = { run = instance.index, release = instance.release, host = instance.host, start = instance.began or instance.since,
@@ -129,14 +128,14 @@ function runs.follow(round, app, instance, result)
   local program, facts = instances.program(app, instance), round:host(instance.host).facts
   local has_ended = (instances.facts(round, app, instance) or {}).result
   if instance.cancel and not has_ended then
-    finish(round, app, instance, 'cancelled', instance.cancel)
+    finish(round, app, instance, 'cancelled', instance.cancel, { code = 'cancelled' })
   elseif result then
     finish(round, app, instance, result.ok and 'done' or instance.lost and 'unknown' or 'failed', result.text, result.cause)
   elseif program.timeoutMs and instance.began and round:reached(instance.began + program.timeoutMs) then
     -- An earlier report would blame a run that has ended in time, and a retry would repeat its work.
     instance.overdue = instance.overdue or round:mark()
     if not (facts and facts.instances and facts.applied.roles >= instance.overdue.serial) then return end
-    finish(round, app, instance, 'timeout', ('was stopped after %s (limit: timeout)'):format(duration_text(program.timeoutMs)))
+    finish(round, app, instance, 'timeout', ('was stopped after %s (limit: timeout)'):format(duration_text(program.timeoutMs)), { code = 'stopped' })
   end
 end
 
@@ -145,7 +144,7 @@ end
 ---@param app AppState
 ---@param instance InstanceState
 function runs.abort(round, app, instance)
-  finish(round, app, instance, instance.lost and 'unknown' or 'failed', 'was stopped together with its release', codes.given(round, { code = 'stopped' }))
+  finish(round, app, instance, instance.lost and 'unknown' or 'failed', 'was stopped together with its release', { code = 'stopped' })
 end
 
 --- The host of the run was lost before it could start it. A job tries again on another host.
@@ -155,9 +154,9 @@ end
 function runs.withdraw(round, app, instance)
   local job = app.jobs[instance.process]
   if instance.cancel then
-    finish(round, app, instance, 'cancelled', instance.cancel)
+    finish(round, app, instance, 'cancelled', instance.cancel, { code = 'cancelled' })
   elseif not job then
-    finish(round, app, instance, 'failed', 'has not started, because its host was lost')
+    finish(round, app, instance, 'failed', 'has not started, because its host was lost', { code = 'host-lost' })
   elseif instance.by or instance.attempt then
     job.queued = successor(instance, round.now, instance.attempt)
   else
@@ -183,7 +182,8 @@ function runs.miss(round, job, at, reason)
   if newest and newest.outcome == 'missed' then
     newest['end'] = at
   else
-    job.history = with_entry(job.history, { start = at, ['end'] = at, outcome = 'missed', text = 'was missed, because ' .. reason }, kept_of_job)
+    local entry = { start = at, ['end'] = at, outcome = 'missed', text = 'was missed, because ' .. reason, cause = { code = 'missed' } }
+    job.history = with_entry(job.history, entry, kept_of_job)
   end
 end
 

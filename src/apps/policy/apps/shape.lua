@@ -86,12 +86,13 @@ local autoscale = record {
 local recorded = map(whole(1, 10000), record { name = any, value = optional(text('', 65536)) })
 
 local release = record {
-  format = whole(1, 1),
+  format = whole(1, constants.release_format),
   by = any,
   commit = optional(any),
   uncommitted = flag,
   ignoredFiles = optional(list(any)),
   note = optional(any),
+  occasion = optional(record { code = name, database = optional(name), engine = optional(name), version = optional(id) }),
   source = optional(name),
   sourceFiles = optional(list(any)),
   sourceVolumes = optional(map(name, any)),
@@ -107,7 +108,7 @@ local release = record {
   processes = map(name, program {
     instances = optional(whole(0, shape.most_instances)),
     plainImage = optional(id),
-    database = optional(record { engine = name, version = optional(id), password = optional(variable), followsImage = flag, args = optional(list(text('', 65536))), environ = optional(map(variable, text('', 65536))) }),
+    database = optional(record { engine = name, version = optional(id), password = optional(variable), args = optional(list(text('', 65536))), environ = optional(map(variable, text('', 65536))) }),
     autoscale = optional(autoscale),
     priority = optional(whole(-constants.max_priority, constants.max_priority)),
     rebalance = off,
@@ -143,7 +144,6 @@ local release = record {
   static = map(path, path),
   confirmedFolders = optional(list(path)),
   acceptedDoubts = optional(list(text '^%x+$')),
-  publicFolders = optional(list(path)),
   limits = record { bodyBytes = number(0, 1 << 50), timeMs = duration },
   tls = name,
   router = optional(router),

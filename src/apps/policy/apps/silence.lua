@@ -1,5 +1,4 @@
 --- Tells a host whose agent is silent from a lost host. The other hosts test its doors and report what they find.
-local capabilities = require 'stellwerk/apps/capabilities'
 local silence = {}
 
 --- The longest wait for the reports of the other hosts. A new leader has no facts at first, and a test takes up to 2.5 s.
@@ -24,7 +23,7 @@ local function sighted(round, name)
     local presence = ((sightings or {})[name] or {}).presence
     if ranks[presence or ''] then
       best, reported = ranks[presence] > (ranks[best or ''] or 0) and presence or best, reported + 1
-    elseif sightings or other.alive and not other.has_reported and capabilities.has(round.state.hosts[other.name], 'sightings') then
+    elseif sightings or other.alive and not other.has_reported and round.state.hosts[other.name] then
       pending = pending + 1
     end
   end
@@ -41,7 +40,7 @@ end
 ---@param now number
 ---@return boolean
 function silence.is_unheard(hosts, before, name, leader, now)
-  if not hosts[leader].has_reported then return capabilities.has(before[leader], 'sightings') end
+  if not hosts[leader].has_reported then return before[leader] ~= nil end
   local last = before[name].silence
   local is_known = before[name].returning or last and last.presence and (last.presence ~= 'absent' or now < last.since + remembered_ms)
   for _, host in pairs(hosts) do
@@ -161,10 +160,12 @@ function silence.refusal(round, app, names)
   for _, name in ipairs(names) do
     local home = app.volumes[name]
     if home and round:host(home).silent then
-      if not round.state.hosts[home].silence.presence then return { error = ('The hosts are testing whether %s still runs.'):format(home), retry = true } end
+      if not round.state.hosts[home].silence.presence then
+        return { code = 'busy', error = ('The hosts are testing whether %s still runs.'):format(home), retry = true }
+      end
       local text = '%s has the volume "%s" and still answers; only its agent is down. Two instances would accept writes. '
         .. 'To lose nothing, run "systemctl restart stellwerk-agent" there. Otherwise switch %s off first.'
-      return { error = text:format(home, name, home) }
+      return { code = 'unavailable', error = text:format(home, name, home) }
     end
   end
   return nil

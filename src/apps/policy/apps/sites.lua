@@ -1,5 +1,4 @@
 --- An app that serves from several data centres. Only the first of them runs its jobs and `prepare`.
-local capabilities = require 'stellwerk/apps/capabilities'
 local constants = require 'stellwerk/apps/constants'
 local guards = require 'stellwerk/apps/guards'
 local json = require 'stellwerk/json'
@@ -26,7 +25,8 @@ end
 ---@return Answer?
 local function volume_refusal(app, spec)
   local volume = next(volumes.users(spec))
-  return volume and { error = ('%s cannot serve from several sites with the volume "%s", because each site would have other data.'):format(app.name, volume) }
+  local text = '%s cannot serve from several sites with the volume "%s", because each site would have other data.'
+  return volume and { code = 'conflict', error = text:format(app.name, volume) }
 end
 
 --- Why the app cannot run this release, or nil.
@@ -54,12 +54,10 @@ end
 ---@return Answer
 function sites.set(round, app, button)
   local locked, wish = guards.refusal(round, app, {}), checked(button.sites)
-  if locked then return { error = locked } end
+  if locked then return locked end
   if button.sites ~= nil then
-    if not wish then return { error = ('sites must have 2 to %d different names, and one of them as here.'):format(most) } end
-    -- An older leader would run the jobs.
-    local refused = capabilities.refusal(round.state.hosts, 'app-sites')
-      or volume_refusal(app, releases.spec(app, app.release))
+    if not wish then return { code = 'invalid', error = ('sites must have 2 to %d different names, and one of them as here.'):format(most) } end
+    local refused = volume_refusal(app, releases.spec(app, app.release))
       or volume_refusal(app, releases.spec(app, (releases.update(app) or {}).release))
     if refused then return refused end
   end

@@ -1,5 +1,4 @@
 --- Decides which instances may sleep. Their hosts stop and start them, so that waking needs no leader.
-local capabilities = require 'stellwerk/apps/capabilities'
 local instances = require 'stellwerk/apps/instances'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
@@ -7,24 +6,9 @@ local sizes = require 'stellwerk/apps/sizes'
 local written = require 'stellwerk/apps/written'
 local sleep = {}
 
---- A host whose router would not wait for a start, or whose tree would refuse the config. `known` is the last result,
--- which holds until that host has reported. Otherwise each new leader would change the answer.
----@param round Round
----@param known string?
----@return string?
-local function older_host(round, known)
-  for _, host in ipairs(round.host_list) do
-    local facts = host.facts
-    local told = facts and facts.instances and facts
-    if host.alive and (told and not capabilities.has(told, 'sleep') or not told and host.name == known) then return host.name end
-  end
-  return nil
-end
-
---- Sets `sleep_after` of the instances that may sleep, and `older_host` of those that have to wait for an upgrade.
----@param round Round
+--- Sets `sleep_after` of the instances that may sleep.
 ---@param app AppState
-function sleep.allow(round, app)
+function sleep.allow(app)
   ---@type Release?
   local serving = releases.spec(app, app.release)
   for _, instance in pairs(app.instances) do
@@ -32,8 +16,7 @@ function sleep.allow(round, app)
     local after = process and process.autoscale and not app.scaled[instance.process] and process.autoscale.sleepAfterMs
     -- An update has to see its new instances run. A tree would not even start one that may sleep.
     local is_proven = instance.sleep_after or instance.ready and instance.port and not releases.update(app)
-    instance.older_host = after and older_host(round, instance.older_host) or nil
-    instance.sleep_after = after and is_proven and not instance.older_host and after or nil
+    instance.sleep_after = after and is_proven and after or nil
   end
 end
 

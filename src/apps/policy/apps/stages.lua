@@ -66,16 +66,16 @@ end
 local function seeds_of(round, app, data)
   local seeds, kept = {}, {}
   if data == nil then return seeds, kept end
-  if type(data) ~= 'table' or not domains.production_of(app.name) then return nil, { error = 'Only a stage can start with other data.' } end
+  if type(data) ~= 'table' or not domains.production_of(app.name) then return nil, { code = 'invalid', error = 'Only a stage can start with other data.' } end
   for name, seed in pairs(data) do
     local host = type(name) == 'string' and type(seed) == 'table' and type(seed.snapshot) == 'string' and seed.snapshot:find '^[%w_-]+$'
       and round.hosts[seed.host or '']
-    if not host then return nil, { error = 'data must have a host and a snapshot for each volume.' } end
+    if not host then return nil, { code = 'invalid', error = 'data must have a host and a snapshot for each volume.' } end
     if app.volumes[name] or has_folder(round, app, name) then
       -- The same snapshot is a repetition of the request.
       if (app.identities[name] or {}).snapshot ~= seed.snapshot then kept[#kept + 1] = name end
     elseif not (stored.has_snapshot(host, app, name, seed.snapshot) and host.facts.volumes) then
-      return nil, { error = ('%s does not report the copied data of the volume "%s".'):format(host.name, name), retry = true }
+      return nil, { code = 'unavailable', error = ('%s does not report the copied data of the volume "%s".'):format(host.name, name), retry = true }
     else
       seeds[name] = { host = host, snapshot = seed.snapshot }
     end
@@ -92,7 +92,7 @@ end
 function stages.with_wishes(deploy)
   return function(round, app, button, sender)
     local problem = expiry_problem(round, app, button.expiresAfterMs)
-    if problem then return { error = problem } end
+    if problem then return { code = 'invalid', error = problem } end
     local seeds, kept = seeds_of(round, app, button.data)
     if not seeds then return kept end
     -- The agent that has copied the data has named its source. Other snapshots most likely have that of production.
@@ -127,7 +127,7 @@ end
 function stages.expire(round, app, button)
   local problem = app.removing and app.name .. ' is being removed. Try again when that is complete.'
     or expiry_problem(round, app, button.expiresAfterMs)
-  if problem then return { error = problem } end
+  if problem then return { code = 'conflict', error = problem } end
   renew(round, app, button.expiresAfterMs)
   return {}
 end

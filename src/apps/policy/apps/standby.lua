@@ -44,7 +44,7 @@ end
 ---@param reason string
 local function interrupt(round, app, reason)
   local update = app.updates[1]
-  if update and update.outcome == 'running' then update.failure = { text = reason } end
+  if update and update.outcome == 'running' then update.failure = { text = reason, cause = { code = 'cancelled' } } end
   updates.cancel(round, app, nil)
   transfer.cancel(round, app, func.keys(app.identities), reason)
 end
@@ -82,7 +82,7 @@ end
 ---@param button { backup: any }
 ---@return Answer
 function standby.hold_recovered(round, app, button)
-  if type(button.backup) ~= 'string' or #button.backup > 64 then return { error = 'backup must be the id of a backup.' } end
+  if type(button.backup) ~= 'string' or #button.backup > 64 then return { code = 'invalid', error = 'backup must be the id of a backup.' } end
   -- The other site may have served since the backup, and must not step down for it.
   app.ended_pairs = nil
   local own = app.standby

@@ -1,6 +1,4 @@
 --- What the keepers of the hosts report about volumes, and what the release asks of them.
-local codes = require 'stellwerk/apps/codes'
-local constants = require 'stellwerk/apps/constants'
 local releases = require 'stellwerk/apps/releases'
 local stored = {}
 
@@ -32,13 +30,9 @@ function stored.has_snapshot(host, app, name, snapshot)
   return (' ' .. stored.on(host, app, name).snapshots .. ' '):find(' ' .. snapshot .. ' ', 1, true) ~= nil
 end
 
---- Versions before 0.5.0 report only the words.
 ---@param host Host
 ---@return boolean
-function stored.is_unmounted(host)
-  local keeper = stored.keeper(host) or {}
-  return keeper.unmounted or (keeper.obstacle or ''):find(constants.unmounted_prefix, 1, true) == 1
-end
+function stored.is_unmounted(host) return (stored.keeper(host) or {}).unmounted == true end
 
 --- The release that is being deployed, or else the one that serves or was stopped.
 ---@param app AppState
@@ -103,7 +97,7 @@ function stored.observe(round, app, name, identity)
   local home = round:host(identity.host)
   local keeper = stored.keeper(home)
   if keeper and not identity.claim then
-    identity.obstacle, identity.unmounted = keeper.obstacle or stored.on(home, app, name).obstacle, codes.given(round, keeper.unmounted)
+    identity.obstacle, identity.unmounted = keeper.obstacle or stored.on(home, app, name).obstacle, keeper.unmounted
   end
   local formers = {}
   -- A removed host can return with writes that exist nowhere else.

@@ -210,7 +210,7 @@ local function already_there(round, app)
   if app.standby.handed or told and told.role == 'active' then return { repeated = true } end
   local text = 'This site is the standby of %s, and does not hear that %s runs it. See: stellwerk status %s'
   local partner = pairing.partner(round, site)
-  return { error = text:format(app.name, site, app.name), retry = partner.answers and not told and not partner.unpaired[app.name] or nil }
+  return { code = 'other-site', error = text:format(app.name, site, app.name), retry = partner.answers and not told and not partner.unpaired[app.name] or nil }
 end
 
 --- The action `site-switch`. Naming the active site cancels a switch.
@@ -220,22 +220,22 @@ end
 ---@return Answer
 function switchover.apply(round, app, button)
   local standby, here = app.standby, (pairing.facts(round) or {}).here
-  if not standby then return { error = ('%s has no standby. Add "standby: SITE" to stellwerk.yaml, and deploy.'):format(app.name) } end
+  if not standby then return { code = 'not-found', error = ('%s has no standby. Add "standby: SITE" to stellwerk.yaml, and deploy.'):format(app.name) } end
   if button.site ~= standby.site and button.site ~= here then
-    return { error = ('%s can run only in %s and %s.'):format(app.name, here or 'this site', standby.site) }
+    return { code = 'invalid', error = ('%s can run only in %s and %s.'):format(app.name, here or 'this site', standby.site) }
   end
   if standby.role == 'standby' then return button.site == here and pairing.refusal(round, app, 'deploy') or already_there(round, app) end
   local by, switching = type(button.by) == 'string' and button.by:sub(1, 100) or 'unknown', standby.switching
-  if switching and switching.phase == 'back' and button.site ~= here then return { error = app.name .. ' is starting again.', retry = true } end
+  if switching and switching.phase == 'back' and button.site ~= here then return { code = 'busy', error = app.name .. ' is starting again.', retry = true } end
   if button.site == here then
     if not switching or switching.phase == 'back' then return { repeated = true } end
-    if not turns.may_decide(round, app) then return { error = 'A new leader is resuming the switch.', retry = true } end
+    if not turns.may_decide(round, app) then return { code = 'busy', error = 'A new leader is resuming the switch.', retry = true } end
     give_up(round, app, ('%s has cancelled the switch.'):format(by))
     return {}
   end
   if switching then return { repeated = true } end
   local obstacle = own_obstacle(round, app) or standby_obstacle(round, app)
-  if app.halt or obstacle then return halt.refusal(app) or { error = obstacle, retry = not pairing.report(round, app) or nil } end
+  if app.halt or obstacle then return halt.refusal(app) or { code = 'unavailable', error = obstacle, retry = not pairing.report(round, app) or nil } end
   standby.switching, standby.stayed = { token = volumes.new_id(round), by = by, phase = 'copy', entered = round.now, mark = round:mark() }, nil
   turns.begin(round, app)
   return {}

@@ -1,5 +1,4 @@
 --- Makes a standby the active site, with the snapshots that the other site has handed over or with the newest copies.
-local codes = require 'stellwerk/apps/codes'
 local damage = require 'stellwerk/apps/damage'
 local entries = require 'stellwerk/apps/entries'
 local func = require 'stellwerk/func'
@@ -195,8 +194,7 @@ local function danger(round, app)
   if is_outdated or not partner.answers or partner.unpaired[app.name] == 'absent' then return nil, standby.epoch + 1 end
   local way = told and told.role == 'active' and ('To move the app without a loss: stellwerk sites switch %s %s --to %s')
     :format(app.name, (pairing.facts(round) or {}).here, standby.site) or 'To take over all the same, first switch its hosts off.'
-  return { error = ('The site %s still answers, so %s could run twice. %s'):format(standby.site, app.name, way), retry = true,
-    code = codes.given(round, 'site-answers') }
+  return { code = 'site-answers', error = ('The site %s still answers, so %s could run twice. %s'):format(standby.site, app.name, way), retry = true }
 end
 
 --- Reverses the renames that the standby has not followed. A release with the new name would otherwise get an empty volume.
@@ -261,17 +259,21 @@ end
 ---@return Answer
 function takeover.apply(round, app, button)
   local standby = app.standby
-  if not standby then return { error = ('%s has no standby: it runs only in this site.'):format(app.name) } end
+  if not standby then return { code = 'not-found', error = ('%s has no standby: it runs only in this site.'):format(app.name) } end
   if standby.role == 'active' then return { repeated = true } end
   local refusal, epoch = danger(round, app)
   if refusal then return refusal end
-  if not app.release then return { error = ('No release of %s has arrived from %s, so nothing can start.'):format(app.name, standby.site) } end
-  if plan.awaits_report(round) or next(app.instances) or next(app.volumes) then return { error = app.name .. ' is not ready here yet.', retry = true } end
+  if not app.release then
+    return { code = 'unavailable', error = ('No release of %s has arrived from %s, so nothing can start.'):format(app.name, standby.site) }
+  end
+  if plan.awaits_report(round) or next(app.instances) or next(app.volumes) then
+    return { code = 'busy', error = app.name .. ' is not ready here yet.', retry = true }
+  end
   local picks, twins, used, up_to = {}, {}, volumes.users(releases.spec(app, app.release)), nil
   local emptied = {}
   for _, each in ipairs(mirror.groups(app)) do
     local set, problem = choose_set(round, app, each.names, button)
-    if problem then return { error = problem } end
+    if problem then return { code = 'needs-consent', error = problem } end
     if used[each.names[1]] then extend_times(round, app, set) end
     for _, name in ipairs(each.names) do
       local paired = standby.volumes[name]
@@ -280,12 +282,12 @@ function takeover.apply(round, app, button)
       local pick = not is_twin and set[name] or nil
       twins[name] = is_twin and set[name] or nil
       if not pick and used[name] then
-        if button.empty ~= true then return { error = missing_copy(round, app, name) } end
+        if button.empty ~= true then return { code = 'needs-consent', error = missing_copy(round, app, name) } end
         emptied[#emptied + 1] = name
       end
       -- It would be replaced before it is set aside as diverged data.
       if pick and not standby.handed and volumes.has_files(volumes.copy_on(pick.host, app, name)) then
-        return { error = ('%s has not set its former folder of the volume "%s" aside yet.'):format(pick.host.name, name), retry = true }
+        return { code = 'busy', error = ('%s has not set its former folder of the volume "%s" aside yet.'):format(pick.host.name, name), retry = true }
       end
       picks[name], up_to = pick, pick and used[name] and math.min(up_to or math.huge, pick.up_to) or up_to
     end

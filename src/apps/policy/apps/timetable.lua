@@ -82,8 +82,7 @@ local function step(round, app, name, job, at)
   if is_off then job.timer = { at = at } else is_due = advance(round, job, at, hindrance) end
   -- A regular start takes the place of the remaining retries.
   if job.queued and (app.halt or sites.of_jobs(app) or job.queued.attempt and (is_off or is_due)) then runs.give_up(job) end
-  -- A leader of version 0.3.0 ends the failures, but leaves their time.
-  job.unplaced, job.obstacles, job.upcoming, job.failing = nil, nil, nil, job.failures and job.failing
+  job.unplaced, job.obstacles, job.upcoming = nil, nil, nil
   -- After `apps start`, a job would not find its database yet.
   local may_start = not hindrance and not app.starting
   if job.queued then

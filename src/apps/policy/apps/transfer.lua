@@ -1,6 +1,5 @@
 --- Moves volumes with their data. The phases are `copy` while the programs run, `stop` to send the rest, and `promote`.
 -- The source keeps its folders until the last phase has ended, so every failure can return to them.
-local capabilities = require 'stellwerk/apps/capabilities'
 local damage = require 'stellwerk/apps/damage'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
@@ -27,10 +26,6 @@ function transfer.obstacle(round, app, names)
     if identity.lost or identity.away or identity.claim or identity.basis or identity.host ~= home.name then
       return ('the volume "%s" is not ready'):format(name)
     end
-  end
-  for name, known in pairs(round.state.hosts) do
-    -- As the leader, it would start the programs before their data has arrived.
-    if not capabilities.has(known, 'moves') then return ('%s has version 0.2.0'):format(name) end
   end
   return not stored.keeper(home) and ('the storage service does not run on %s'):format(home.name) or nil
 end
@@ -79,7 +74,7 @@ end
 ---@return Answer?
 function transfer.refusal(app, program)
   local name = transfer.closed_volume(app, program)
-  return name and { error = ('The volume "%s" is being moved. Try again when that has ended.'):format(name), retry = true } or nil
+  return name and { code = 'busy', error = ('The volume "%s" is being moved. Try again when that has ended.'):format(name), retry = true } or nil
 end
 
 ---@param round Round

@@ -1,5 +1,4 @@
 --- Gives hosts their addresses in the WireGuard tunnel, and switches running hosts to it in steps that break no connection.
-local capabilities = require 'stellwerk/apps/capabilities'
 local constants = require 'stellwerk/apps/constants'
 local func = require 'stellwerk/func'
 local tunnels = {}
@@ -55,11 +54,9 @@ end
 function tunnels.step(round)
   local hosts = round.state.hosts
   assign_addresses(hosts)
-  -- As a leader, version 0.2.0 would drop the tunnels from the schedule, and with them all connections.
-  local may_switch = capabilities.have_all(hosts, 'tunnel')
   for name, host in pairs(hosts) do
     local tunnel, facts = host.tunnel, round:host(name).facts
-    if tunnel and tunnel.stage == 'trying' and may_switch and facts and facts.tunnel.ready == tunnel.address then
+    if tunnel and tunnel.stage == 'trying' and facts and facts.tunnel.ready == tunnel.address then
       tunnel.stage, tunnel.mark = 'carrying', round:mark()
     elseif tunnel and tunnel.stage == 'carrying' and not round:behind(tunnel.mark, 'doors')[1] then
       tunnel.stage, tunnel.mark = 'only', nil

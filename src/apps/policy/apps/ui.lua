@@ -1,5 +1,4 @@
 --- Gives the web UI a domain on the routers.
-local capabilities = require 'stellwerk/apps/capabilities'
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local releases = require 'stellwerk/apps/releases'
@@ -26,12 +25,7 @@ local function refusal_of(round, button)
   if not shape.is_domain(button.domain) then return ('%s is not a domain name in lower case.'):format(tostring(button.domain)) end
   if button.allow ~= nil and not is_network_list(button.allow) then return ('allow is a list of at most %d networks.'):format(max_networks) end
   local has_router = false
-  for name, known in pairs(round.state.hosts) do
-    if not capabilities.has(known, 'published-ui') then
-      return ('An address for the web UI needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(name)
-    end
-    has_router = has_router or known.router ~= nil
-  end
+  for _, known in pairs(round.state.hosts) do has_router = has_router or known.router ~= nil end
   if not has_router then return 'No host has a router. Install nginx on one, and run there: stellwerk setup' end
   local holder = domains.holder_of(round, button.domain)
   return holder and ('%s belongs to the app %s. Choose a domain that no app has had.'):format(button.domain, holder)
@@ -44,11 +38,6 @@ end
 ---@return string?
 function ui.login_refusal(round, app, spec)
   if not (spec.router or {}).login then return nil end
-  for _, host in ipairs(func.keys(round.state.hosts)) do
-    if not capabilities.has(round.state.hosts[host], 'login') then
-      return ('The key login needs a newer version of Stellwerk on %s. Upgrade all hosts first.'):format(host)
-    end
-  end
   if not (round.state.ui or {}).domain then
     return 'With the key login, visitors log in at the web UI, which has no address. An administrator gives it one with: stellwerk ui publish DOMAIN'
   end
@@ -73,7 +62,7 @@ end
 ---@return Answer
 function ui.publish(round, button)
   local refusal = button.domain ~= nil and refusal_of(round, button)
-  if refusal then return { error = refusal } end
+  if refusal then return { code = 'conflict', error = refusal } end
   local before = round.state.ui or {}
   local state, is_new = { mark = round:mark(), domain = button.domain }, before.domain ~= button.domain
   -- A merge compares these times, and the clock of the former leader may be ahead.

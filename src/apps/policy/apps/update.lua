@@ -1,6 +1,5 @@
 --- Takes an app from one release to another, or back. The phases are backing, prepare, once, first, switch, watch, rest
 -- and serve. This step only changes the phase. apps/wanted derives the instances from it.
-local codes = require 'stellwerk/apps/codes'
 local constants = require 'stellwerk/apps/constants'
 local domains = require 'stellwerk/apps/domains'
 local former = require 'stellwerk/apps/former'
@@ -51,7 +50,7 @@ end
 local function fail(round, app, update, step, text, instance, cause)
   show(update, step, text)
   update.failure = { text = text, container = instance and instances.container(app, instance), host = instance and instance.host,
-    cause = codes.given(round, cause or instance and instance.result and instance.result.cause) }
+    cause = cause or instance and instance.result and instance.result.cause or { code = 'other' } }
   return enter(round, update, 'back')
 end
 
@@ -126,7 +125,7 @@ function phases.prepare(round, app, update)
     if holder then return show(update, 'prepare', ('waits until %s has stopped, because its volume gets another owner'):format(holder.process)) end
     local started, reasons, lacks_image = jobs.start(round, app, 'prepare', 'prepare', update.release)
     if lacks_image then return show(update, 'prepare', lacks_image == 'room' and 'waits for room' or 'waits for the image') end
-    if not started then return fail(round, app, update, 'prepare', place.text(releases.spec(app, update.release).prepare, reasons)) end
+    if not started then return fail(round, app, update, 'prepare', place.text(releases.spec(app, update.release).prepare, reasons), nil, { code = 'no-place' }) end
     instance, update.job = started, instances.name(started)
   end
   if not instance.result then return show(update, 'prepare', 'runs on ' .. instance.host) end
@@ -196,7 +195,7 @@ function phases.serve(round, app, update)
     local problem = ('no confirmation from %s: see stellwerk status'):format(table.concat(behind, ', '))
     if applied == 0 then
       app.release = update.with_data and app.release or update.from
-      return fail(round, app, update, 'serve', problem)
+      return fail(round, app, update, 'serve', problem, nil, { code = 'unconfirmed' })
     end
     show(update, 'serve', text .. '; ' .. problem)
   elseif has_leftovers(app) then
@@ -224,7 +223,7 @@ function updates.cancel(round, app, successor)
   if not update then return end
   if update.phase == 'serve' then accept(round, app, update) end
   update.successor = successor
-  if not successor then update.failure = update.failure or { text = 'the app was removed' } end
+  if not successor then update.failure = update.failure or { text = 'the app was removed', cause = { code = 'cancelled' } } end
   finish(round, app, update, update.failure and 'failed' or 'superseded')
 end
 
@@ -252,7 +251,7 @@ local function await_restrictions(round, app, update)
   update.restricting = nil
   if is_late then
     update.saving = nil
-    return fail(round, app, update, 'access', ('the router of %s has not confirmed the new restrictions: see stellwerk status'):format(hosts))
+    return fail(round, app, update, 'access', ('the router of %s has not confirmed the new restrictions: see stellwerk status'):format(hosts), nil, { code = 'unconfirmed' })
   end
   show(update, 'access', 'the routers have the new restrictions')
   return enter(round, update, update.phase)
@@ -264,7 +263,7 @@ function updates.step(round, app)
   if update and update.restricting then return await_restrictions(round, app, update) end
   if update and update.saving then
     local text, is_done, has_failed = saving.step(round, app, update)
-    if has_failed then return fail(round, app, update, 'save', text) end
+    if has_failed then return fail(round, app, update, 'save', text, nil, { code = 'no-snapshot' }) end
     show(update, 'save', text)
     return is_done and enter(round, update, update.phase)
   end

@@ -1,5 +1,4 @@
 --- The variables that tell a program about its app: the address, the release, the commit and the stage.
-local capabilities = require 'stellwerk/apps/capabilities'
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local json = require 'stellwerk/json'
@@ -25,8 +24,6 @@ local function address_of(round, app, spec)
   return scheme .. '://' .. domains.address(domain .. (port == usual and '' or ':' .. port), route.path), domain
 end
 
---- The release with its variables. An older leader omits them, so each election would restart the instances. With an older
--- host, only a release that cannot work without them gets them.
 ---@param round Round
 ---@param app AppState
 ---@param number integer
@@ -35,14 +32,13 @@ end
 local function with_variables(round, app, number, spec)
   local loaded, url, domain = {}, address_of(round, app, spec)
   for key, value in pairs(spec) do loaded[key] = value end
-  local is_wanted = capabilities.have_all(round.state.hosts, 'app-variables') or json.encode(spec):find('${STELLWERK_', 1, true)
-  loaded.variables = is_wanted and {
+  loaded.variables = {
     STELLWERK_URL = url,
     STELLWERK_DOMAIN = domain,
     STELLWERK_RELEASE = tostring(number),
     STELLWERK_COMMIT = spec.commit or '',
     STELLWERK_STAGE = domains.production_of(app.name) and app.name:match '_(.*)' or 'production',
-  } or nil
+  }
   return loaded
 end
 

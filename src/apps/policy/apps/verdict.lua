@@ -1,4 +1,4 @@
---- Judges the new instances of an update. A verdict is `{ is_done, text }` or `{ failure, [instance] }`.
+--- Judges the new instances of an update. A verdict is `{ is_done, text }` or `{ failure, [cause, instance] }`.
 local domains = require 'stellwerk/apps/domains'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
@@ -83,7 +83,7 @@ local function of_goal(round, app, update, goal, is_judged, starting)
       awaited = instance.waits_for
       if not is_judged[awaited] and round:reached(since + math.max(after_ms, limits.readyWithinMs)) then
         local text = '%s has waited %.0f minutes for %s, which is not ready (limit: update.ready-within of %s, at least 10 minutes)'
-        return { failure = text:format(goal.name, math.max(after_ms, limits.readyWithinMs) / 60000, awaited, goal.name) }
+        return { failure = text:format(goal.name, math.max(after_ms, limits.readyWithinMs) / 60000, awaited, goal.name), cause = { code = 'waited' } }
       end
     elseif round:reached(since + limits.readyWithinMs) then
       local text = 'is not ready after %g s: it %s (limit: update.ready-within)'
@@ -94,7 +94,7 @@ local function of_goal(round, app, update, goal, is_judged, starting)
   local patience = report.lacks_image and image_ms or limits.readyWithinMs + (report.busy and limits.drainMs + stop_ms + verdict.longest_stop_ms(app) or 0)
   if not is_complete and not awaited and round:reached(newest + patience) then
     local stuck = 'its old instances do not stop (limit: the sum of update.ready-within, update.drain and stop-within)'
-    return { failure = goal.name .. ': ' .. (report.unplaced and place.text(goal.program, report.unplaced) or stuck) }
+    return { failure = goal.name .. ': ' .. (report.unplaced and place.text(goal.program, report.unplaced) or stuck), cause = { code = report.unplaced and 'no-place' or 'waited' } }
   end
   local text = ('%s: %d of %d ready'):format(goal.name, ready, wanted.count(round, app, goal.spec, goal.name))
   if ready > 0 and #func.filter(goal.instances, function(instance) return instance.finished end) == #goal.instances then text = goal.name .. ': finished' end
@@ -132,7 +132,7 @@ function verdict.of_start(round, app, update)
   end
   local waiting = without_files(round, app, update)
   if #waiting > 0 and round:reached(update.since + image_ms) then
-    return { failure = 'the static files have not arrived on ' .. table.concat(waiting, ', ') }
+    return { failure = 'the static files have not arrived on ' .. table.concat(waiting, ', '), cause = { code = 'waited' } }
   end
   return { is_done = is_done and #waiting == 0, text = table.concat(texts, '; ') }
 end
@@ -174,17 +174,17 @@ local function of_requests(round, app, update, goal)
   local sums, limits = requests_of(round, app, update, goal.name), goal.program.update
   if not sums then
     local text = 'no router reports its requests'
-    return round:reached(update.entered + math.max(limits.watchMs, limits.readyWithinMs)) and { failure = text } or {}
+    return round:reached(update.entered + math.max(limits.watchMs, limits.readyWithinMs)) and { failure = text, cause = { code = 'unconfirmed' } } or {}
   end
   if sums.requests < least_requests then return { is_done = true } end
   local share, before = sums.errors / sums.requests, sums.errors_before / math.max(1, sums.requests_before)
   local text = ('%.1f %% of the requests end in errors, %.1f %% before'):format(100 * share, 100 * before)
   if share - before >= most_rise then
     local late = sums.timeouts > 0 and ('; %d got status 504 (limit: limits.time)'):format(sums.timeouts) or ''
-    return { failure = text .. late, instance = goal.instances[1] }
+    return { failure = text .. late, instance = goal.instances[1], cause = { code = 'more-errors' } }
   end
   local refusal = not announces_refusals(app, goal) and not restrictions.are_added(app, update) and refusal_text(sums)
-  return refusal and { failure = refusal, instance = goal.instances[1] } or { is_done = true, text = text }
+  return refusal and { failure = refusal, instance = goal.instances[1], cause = { code = 'explained' } } or { is_done = true, text = text }
 end
 
 --- The routers keep the routes of the serving release until the watch has ended. A process that is new to them gets no requests.

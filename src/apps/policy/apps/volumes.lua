@@ -1,6 +1,5 @@
 --- Gives each volume an identity, and compares it with the folders that the hosts report. `app.volumes` has the name
 -- of each volume's host, and `app.identities` everything else. src/apps/storage/model/state.ts has the states of a volume.
-local codes = require 'stellwerk/apps/codes'
 local constants = require 'stellwerk/apps/constants'
 local stored = require 'stellwerk/apps/stored'
 local volumes = {}
@@ -18,11 +17,6 @@ end
 ---@param copy VolumeCopy?
 ---@return boolean
 function volumes.has_files(copy) return copy ~= nil and copy.state ~= 'missing' and copy.state ~= 'empty' end
-
---- Whether the tree of the host answers, but has a version without identities.
----@param host Host
----@return boolean
-function volumes.cannot_check(host) return host.facts ~= nil and host.facts.instances ~= nil and not host.facts.volumes end
 
 --- Whether the host shows an earlier state of the folder than it has reported before, for example from another disk.
 ---@param identity VolumeState
@@ -88,12 +82,12 @@ function volumes.assign(round, app, name, host, claim, id)
     since = before and before.since or round.now,
     host = host.name,
     host_id = host.id,
-    claim = volumes.cannot_check(host) and 'adopt' or claim,
+    claim = claim,
   }
   if before then
     identity.formers, identity.lease = before.formers, before.lease and (before.away and volumes.new_id(round) or before.lease)
     identity.forks, identity.gap, identity.unstopped = before.forks, before.gap, before.unstopped
-    identity.gap_generation = codes.given(round, before.gap and (before.gap_generation or before.generation))
+    identity.gap_generation = before.gap and (before.gap_generation or before.generation)
     if before.away and not before.lease and not before.lost and before.host ~= host.name then
       identity.unstopped = identity.unstopped or {}
       identity.unstopped[before.host] = round:mark()
@@ -149,11 +143,13 @@ local function judge(round, app, name, identity)
   if not host.alive then identity.awaited = nil end
   if not (host.facts and host.facts.volumes) then
     if host.alive and host.id ~= identity.host_id then identity.lost = identity.lost or 'missing' end
-    if volumes.cannot_check(host) then identity.claim = not identity.lost and 'adopt' or nil end
     return
   end
   local copy = volumes.copy_on(host, app, name)
+  local is_adoption = identity.claim == 'adopt'
   if identity.claim then follow_claim(identity, host, copy) end
+  -- Until now, a copy of the folder could not have a record.
+  if is_adoption and identity.claim ~= 'adopt' then identity.since = round.now end
   stored.follow_lineage(host, app, name, identity)
   identity.lost, identity.rival = not identity.claim and loss_of(identity, copy) or nil, nil
   local since = identity.awaited or round.now
@@ -177,17 +173,15 @@ local function judge(round, app, name, identity)
   end
 end
 
---- Brings the identities up to date. Volumes of version 0.2.0 get theirs here.
+--- Brings the identities up to date.
 ---@param round Round
 ---@param app AppState
 function volumes.observe(round, app)
-  app.identities = app.identities or {}
   for name in pairs(app.identities) do
     if not app.volumes[name] then app.identities[name], app.was_wiped = nil, true end
   end
-  for name, home in pairs(app.volumes) do
+  for name in pairs(app.volumes) do
     local identity = app.identities[name]
-    if not identity or identity.host ~= home then identity = volumes.assign(round, app, name, round:host(home), 'adopt') end
     judge(round, app, name, identity)
     local unstopped = {}
     -- A host stops the program when its agent has the schedule. Its return in gossip does not prove that.
@@ -200,7 +194,7 @@ function volumes.observe(round, app)
   end
 end
 
---- Whether the hosts have confirmed all volumes of the program, or cannot be asked.
+--- Whether the hosts have confirmed all volumes of the program, or are adopting them.
 ---@param app AppState
 ---@param program Placeable
 ---@return boolean
@@ -213,7 +207,7 @@ function volumes.are_usable(app, program)
   return true
 end
 
---- The key `volumes` of the process config. Trees that have not written a record yet may not know this key.
+--- The key `volumes` of the process config. A folder that is still to be adopted has no record to expect.
 ---@param app AppState
 ---@param program Placeable
 ---@param spec Release The release of the program.

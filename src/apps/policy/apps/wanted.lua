@@ -23,19 +23,8 @@ function wanted.count(round, app, spec, name)
   local process = spec.processes[name]
   if process.once then return 0 end
   local count = sizes.override(app, name, process) or process.autoscale and sizes.count(app, name, process.autoscale) or process.instances
-  count = count or (app.doubled[name] and round.host_count > 1 and wanted.is_routed(spec, name) and 2 or 1)
+  count = count or ((app.doubled or {})[name] and round.host_count > 1 and wanted.is_routed(spec, name) and 2 or 1)
   return #process.volumes > 0 and math.min(count, 1) or count
-end
-
---- Converts the state of version 0.5.0, in which a process with a route had two instances on several hosts by default.
-function wanted.keep_numbers(round, app)
-  if app.doubled and not app.removed then return end
-  app.doubled = {}
-  for _, spec in pairs(round.host_count > 1 and not app.removed and app.specs or {}) do
-    for name, process in pairs(spec.processes) do
-      if not process.instances and not process.volumes[1] and wanted.is_routed(spec, name) then app.doubled[name] = true end
-    end
-  end
 end
 
 local function goal(round, app, number, name)

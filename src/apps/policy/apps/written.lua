@@ -329,7 +329,7 @@ function written.refusal(app, button, is_ended)
   end
   local text = 'This would discard what looks like data outside the volumes of %s. See stellwerk status %s.\n'
     .. 'To consent, repeat the command with --yes, or add "discardFiles": true to the action.'
-  return next(found) and { error = text:format(table.concat(func.keys(found), ', '), app.name) } or nil
+  return next(found) and { code = 'needs-consent', error = text:format(table.concat(func.keys(found), ', '), app.name) } or nil
 end
 
 --- `written.refusal` for the start of a release.
@@ -342,7 +342,8 @@ function written.release_refusal(app, button, spec)
   for volume, identity in pairs(update and button.action == 'deploy' and spec ~= releases.spec(app, update.release) and app.identities or {}) do
     -- The former instances would return meanwhile, and the data would then be in two places.
     if identity.first_files and identity.first_files.update == update.id then
-      return { error = ('r%d is moving files into the volume "%s". Deploy again when it has ended.'):format(update.release, volume), retry = true }
+      local text = 'r%d is moving files into the volume "%s". Deploy again when it has ended.'
+      return { code = 'busy', error = text:format(update.release, volume), retry = true }
     end
   end
   return written.refusal(app, button, function(instance, name) return app.instances[name] == instance and is_discarded_by(app, spec, name) end)

@@ -8,6 +8,7 @@
 ---@field parents? table<string, any>[] The last schedules, newest first.
 ---@field hosts? table<string, HostFacts>
 ---@field images? table<string, string[]>
+---@field outdated? table<string, string> The version of each host that has an older one than the leader.
 ---@field reserved_doors? integer[] The doors and side doors of the apps that the round omits.
 ---@field time_scale? number
 ---@field timezones? table<string, any>
@@ -24,6 +25,7 @@
 ---@field facts? AppFacts
 ---@field drained? string The reason.
 ---@field stopped? true
+---@field outdated? string Its version, if it has returned with an older one after the conversion of the state.
 ---@field labels table<string, string>
 ---@field memory number The bytes that apps may reserve.
 ---@field cpu number
@@ -44,7 +46,6 @@
 ---@field awaiting table<string, true> The apps that have waited for an image in this round.
 ---@field copy_load? table<string, integer> The number of copies on each host.
 ---@field host fun(self: Round, name: string): Host
----@field has_codes? boolean Remembered by codes.lua.
 ---@field has_image fun(self: Round, host: Host, app: AppState, image: string): boolean
 ---@field hosts_with fun(self: Round, app: AppState, image: string): table<string, true>
 ---@field mark fun(self: Round): Mark
@@ -55,7 +56,7 @@
 
 --- The answer to an action.
 ---@class Answer
----@field code? string `RefusalCode` of src/base/codes.ts.
+---@field code? RefusalCode Present with `error`.
 ---@field error? string
 ---@field retry? boolean The same action may succeed in a moment.
 ---@field note? string
