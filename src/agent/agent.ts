@@ -11,6 +11,7 @@ import { ListenError } from '../http/listen-error.ts';
 import { incurable, mayPass } from '../native/service-exit.ts';
 import { auditRoute } from '../verwalter/api/audit-route.ts';
 import { type AuditLog, openAuditLog } from '../verwalter/log/audit-log.ts';
+import type { Verwalter } from '../verwalter/verwalter.ts';
 import { providerIn } from './access/provider/accounts.ts';
 import { outageWatch } from './access/provider/outage.ts';
 import { startAlerting } from './alerts/start.ts';
@@ -35,6 +36,8 @@ import { startOverview } from './parts/overview.ts';
 import { servedTogether } from './parts/served.ts';
 import { serveSync, startSync } from './parts/sync.ts';
 import { serveScheduling, startScheduling } from './parts/verwalter.ts';
+import { refusingChanges } from './upgrade/gate.ts';
+import { startUpgrade } from './upgrade/start.ts';
 
 // biome-ignore lint/performance/noBarrelFile: the command line takes it from this bundle, so that the YAML parser is loaded once
 export { applyOptionsFile } from './options/file.ts';
@@ -63,12 +66,14 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const { id, hostname, monitoring, records } = node;
   const sync = startSync(node, ends);
   const datacenters = startDatacenters(node, ends);
-  const verwalter = startScheduling(node, { sync, datacenters, apps: () => apps }, ends);
+  const upgrade = startUpgrade(node, () => verwalter.schedule(), ends);
+  const verwalter: Verwalter = startScheduling(node, { sync, datacenters, upgrade, apps: () => apps }, ends);
+  upgrade.follow(verwalter);
   const audit = openAuditLog({ dir: options.logDir, keep: options.logKeep, nowMs: Date.now });
   // The route that copies has checked the rights of its sender for both apps.
   const announceCopy: AnnounceCopy = async (app, from) => {
     const starter: Starter = { principal: 'token', grant: { role: 'admin', schedulerRoles: null } };
-    const api = ownApi({ ...served, appNames, audit: note }, { id: 'copy', starter });
+    const api = ownApi({ ...guarded, appNames, audit: note }, { id: 'copy', starter });
     await announce({ ...api, user: hostname }, app, from);
   };
   const apps: Apps = startApps(
@@ -103,12 +108,12 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   );
   datacenters.reportProblems(alerting.firing);
   datacenters.reportDns(apps.dns);
-  const overview = startOverview(node, verwalter, alerting.problems, ends);
+  const overview = startOverview(node, { verwalter, problems: alerting.problems, upgrade }, ends);
   const ownAlerts = alerting.problems.alerts;
   const events = startEvents(node, { verwalter, apps, ownAlerts, overview: overview.collect }, ends);
 
   const people = servePeople(node, { verwalter, apps, audit, outages }, ends);
-  const apiFor = (starter: Starter): AgentApi => ownApi({ ...served, appNames, audit: note }, { id: 'git', starter });
+  const apiFor = (starter: Starter): AgentApi => ownApi({ ...guarded, appNames, audit: note }, { id: 'git', starter });
   const builder = startBuilder(node, { verwalter, apps, people: people.people, apiFor }, ends);
 
   const served = servedTogether([
@@ -132,11 +137,12 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
     builder,
   ]);
   const note = warningAudit(audit, ends.warn);
+  // An operation that has begun must be able to end, so the rule for upgrades does not apply to its steps.
   const operations = startOperations(node, verwalter, { ...served, appNames, audit: note }, ends);
+  const guarded = { ...served, routes: refusingChanges([...served.routes, ...operations], upgrade.refusal) };
 
   await monitoring.listen({
-    ...served,
-    routes: [...served.routes, ...operations],
+    ...guarded,
     status: () => ({ datacenter: datacenters.name() }),
     appNames,
     ...people,

@@ -29,3 +29,8 @@ export function versionMismatch(command: string, host: string | undefined): stri
       : `Upgrade this command to version ${other}`;
   return `this command has version ${command}, but the host has ${host}. ${fix}`;
 }
+
+/** Whether `version` precedes all versions with this minor number. An unknown one does not. */
+export function isBefore(version: string, minor: string): boolean {
+  return compareVersions(minorOf(version) ?? minor, minor) < 0;
+}

@@ -5,9 +5,11 @@ import type { Clocked } from './clock.ts';
 import { AgentUnreachable } from './exits.ts';
 import { type Link, openLink } from './link.ts';
 import type { Observed } from './observer.ts';
+import { mismatchIn, mismatchRefusal } from './other-version.ts';
 import { isSshTarget, localAgent, urlOf } from './target.ts';
 import { hostTokens, readableTokens, secretFor, type TokenOptions } from './tokens.ts';
 import { type Failure, unreachableText } from './unreachable.ts';
+import { isChange } from './upgrade-rule.ts';
 
 export interface ClusterOptions extends TokenOptions, Clocked {
   readonly to?: string;
@@ -24,6 +26,8 @@ export interface Cluster extends AgentClient, Observed {
   /** The one in use comes first. */
   targets(): readonly string[];
   link(): Promise<Link>;
+  /** Set if the host in use has another minor version than this command, which then changes nothing. */
+  mismatch?(): string | null;
   /** Ends the connection. A later request opens a new one. */
   disconnect(): void;
   /** Ends the connection, and refuses later requests. A new login would keep the process alive. */
@@ -49,6 +53,7 @@ export async function connectCluster(
   let opening: Promise<Link> | null = null;
   let name: string | null = null;
   let isClosed = false;
+  const mismatches = new WeakMap<Link, string | null>();
   const disconnect = (): void => {
     current?.tunnel?.close();
     current = null;
@@ -66,7 +71,9 @@ export async function connectCluster(
     const opened = await linkTo(target, options);
     current = opened;
     requireOpen();
-    const { status, value } = await opened.get('/v1/session', probeMs);
+    const reply = await opened.get('/v1/session', probeMs);
+    const { status, value } = reply;
+    mismatches.set(opened, mismatchIn(reply));
     if (status === 401 && opened.tunnel !== null)
       throw new Error(
         `${target}: the agent does not know this login; an administrator runs: stellwerk users add NAME KEY`,
@@ -121,8 +128,14 @@ export async function connectCluster(
     clock: options.clock,
     targets: () => targets,
     get: (...words) => ask((to) => to.get(...words)),
-    post: (...words) => ask((to) => to.post(...words)),
+    async post(path, body, ...more) {
+      const used = await link();
+      const mismatch = mismatches.get(used);
+      if (mismatch && isChange(path.replace(/\?.*/s, ''), body)) throw await mismatchRefusal(used, mismatch);
+      return ask((to) => to.post(path, body, ...more));
+    },
     link,
+    mismatch: () => (current && mismatches.get(current)) ?? null,
     disconnect,
     close() {
       isClosed = true;

@@ -61,6 +61,9 @@ export interface Cluster {
   addHost(addr: string): string | null;
   /** Sets which nodes were removed from the cluster. They disappear from members(); this node may be one of them. */
   forget(forgotten: Forgotten): void;
+  isForgotten(id: string): boolean;
+  /** Sets the rule by which this node ignores the candidacy of another, from the version of that one. */
+  barCandidates(isBarred: (version: string) => boolean): void;
   /**
    * Calls the listener with the address of a node that does not know which nodes were removed, such as a removed node
    * that came back. It is called for each of its packets.
@@ -106,13 +109,14 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     clock,
     say,
     gossip: () => state.gossip,
-    deliver: step,
+    deliver: (event) => (isBarredCandidacy(event) ? undefined : step(event)),
   });
   const listeners = new Set<() => void>();
   const outdatedListeners = new Set<(addr: string) => void>();
   let stopped = false;
   let timer: NodeJS.Timeout | undefined;
   let notifying = false;
+  let isBarred = (_version: string): boolean => false;
 
   const interfaces = options.interfaces ?? systemAddresses;
   const whereWeAre = (): OwnAddresses => {
@@ -170,6 +174,13 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     timer = setTimeout(step, Math.max(0, Math.ceil(nodeSleepsUntilMs(state, nowMs) - nowMs) + 1), { kind: 'tick' });
   }
 
+  /** Each election begins with a pre-vote, which a node cannot win without answers. */
+  function isBarredCandidacy(event: NodeEvent): boolean {
+    if (event.kind !== 'packet' || event.packet.channel !== 'election' || event.packet.message.kind !== 'ask')
+      return false;
+    return isBarred(state.gossip.peers.get(event.from)?.record.version ?? '');
+  }
+
   function changed(): void {
     remembering.soon();
     if (notifying) return;
@@ -223,6 +234,10 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       return null;
     },
     forget: (forgotten) => step({ kind: 'forgotten', forgotten }),
+    isForgotten: (other) => state.gossip.forgotten.has(other),
+    barCandidates(rule) {
+      isBarred = rule;
+    },
     onOutdated: (listener) => void outdatedListeners.add(listener),
     encryption: () => ({ encrypted: options.keys.length > 0 }),
     peerViews() {

@@ -3,5 +3,8 @@
 /** The oldest version that can run beside this one, and to which a host can return before the conversion. */
 export const precedingVersion = '0.5';
 
+/** The version that converts the stored state of that one. */
+export const convertingVersion = '0.6';
+
 /** In the facts of a host, and in its entry of the state. Without it, version 0.5.0 takes the host for one of 0.2.0. */
 export const precedingLevel = { level: 4 } as const;

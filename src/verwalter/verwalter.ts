@@ -48,6 +48,8 @@ export interface VerwalterOptions {
   readonly maxShrink?: number;
   /** Hostname and reason of nodes that get no work; default: none. */
   readonly drained?: () => Readonly<Record<string, string>>;
+  /** The versions of the hosts that are older than this one, by hostname. */
+  readonly outdated?: () => Readonly<Record<string, string>>;
   /** Paths of the images that sync has placed, by hostname. */
   readonly images?: () => Readonly<Record<string, readonly string[]>>;
   /** `input.hosts` */

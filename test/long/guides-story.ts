@@ -9,6 +9,9 @@ import { untilPasses } from '../support/until.ts';
 import { addressOf, type GuideHosts } from './guides-hosts.ts';
 import { copyProgram, publishImage, receivedFile } from './guides-services.ts';
 import { type Guide, type GuideStep, guideText, type User } from './guides-steps.ts';
+import { patchVersion } from '../packages/installed.ts';
+
+const newer = patchVersion(90);
 
 interface Scene {
   before?(hosts: GuideHosts): Promise<unknown>;
@@ -238,11 +241,11 @@ export const story: Readonly<Record<Guide, Readonly<Record<string, Scene>>>> = {
     'hosts upgrade': {
       async before(hosts) {
         await aside(hosts, 'rm -f stellwerk_*.deb');
-        copyVersion(hosts.machine('laptop'), '/home/anna', '90.0.0');
+        copyVersion(hosts.machine('laptop'), '/home/anna', newer);
         await hosts.installClient();
       },
       async after(hosts) {
-        for (const name of servers) expect(await hosts.machine(name).must('stellwerk --version')).toContain('90.0.0');
+        for (const name of servers) expect(await hosts.machine(name).must('stellwerk --version')).toContain(newer);
         await orders(105)(hosts);
       },
     },

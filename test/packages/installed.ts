@@ -71,6 +71,11 @@ export function copyVersion(machine: Booted, folder: string, version: string, po
   }
 }
 
+/** A later version with which the command of this checkout still works. */
+export function patchVersion(number: number): string {
+  return ownVersion.replace(/\d+$/, `${number}`);
+}
+
 /** A script that creates a busybox image and the sandbox `app`, with container configs by name. */
 export const imageScript = (services: Readonly<Record<string, string>>): string => `set -e
 image=/srv/images/one

@@ -14,6 +14,9 @@ import { expectPoolAndTunnel } from './installed.ts';
 import { blocksOf } from './manual.ts';
 import { ownVersion } from './place.ts';
 import { commandTimeoutMs, moveNginxToRepository, type SshHosts, sshHosts, sudoPassword } from './ssh-hosts.ts';
+import { patchVersion } from './installed.ts';
+
+const [newer, faulty] = [patchVersion(90), patchVersion(91)];
 
 const reason = cannotBoot() ?? missingPrograms('ip');
 
@@ -129,10 +132,10 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       });
 
       step('refuses a release in which a byte has changed', async () => {
-        lab.addVersion('90.0.0');
-        release = await lab.publish('90.0.0');
+        lab.addVersion(newer);
+        release = await lab.publish(newer);
         const change = (byte: string) =>
-          lab.laptop.must(`printf '${byte}' | dd of="$(ls /home/anna/90.0.0/*.deb)" conv=notrunc`);
+          lab.laptop.must(`printf '${byte}' | dd of="$(ls /home/anna/${newer}/*.deb)" conv=notrunc`);
         await change('?');
         expect(await ends(1, `${upgrade} ${release} ${all}`)).toContain('is incomplete or was changed');
         expect(await versions()).toEqual([ownVersion, ownVersion, ownVersion]);
@@ -141,9 +144,9 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
       });
 
       step('does not count a host as changed if it has refused the package', async () => {
-        const cut = 'mkdir cut; for file in 90.0.0/*.deb; do head -c 30000 $file > cut/$(basename $file); done';
+        const cut = `mkdir cut; for file in ${newer}/*.deb; do head -c 30000 $file > cut/$(basename $file); done`;
         const output = await ends(4, `${cut}; ${upgrade} --package cut ${all}`);
-        expect(output).toMatch(/The package is \S+cut\/stellwerk_.*\nChanged to 90\.0\.0: no host\./);
+        expect(output).toMatch(/The package is \S+cut\/stellwerk_.*\nChanged to \S+\.90: no host\./);
         expect(output).not.toContain('To go back');
         expect(await versions()).toEqual([ownVersion, ownVersion, ownVersion]);
       });
@@ -157,34 +160,34 @@ describe.skipIf(skipped(reason === null, 'the setup through ssh', reason ?? ''))
           0,
           `while [ ! -e upgraded ]; do ${request} 'http://web[1-3]/'; sleep 0.2; done > codes &
            ${upgrade} ${release} root@web3 &&
-           ${upgrade} --package 90.0.0 ${all}; code=$?; touch upgraded; wait; exit $code`,
+           ${upgrade} --package ${newer} ${all}; code=$?; touch upgraded; wait; exit $code`,
         );
         expect(output).toContain('It is signed by the key SHA256:');
         expect(output).toMatch(/imageMode on web3: .*\n +fix: stellwerk setup --image-mode\n/);
         expect(output).toContain(`These members were not named: web1 (${ownVersion}), web2 (${ownVersion}).`);
-        const order = [...output.matchAll(/^(web\d): \S+ to 90\.0\.0$/gm)].map(([, host]) => host);
+        const order = [...output.matchAll(/^(web\d): \S+ to \S+\.90$/gm)].map(([, host]) => host);
         expect(order).toHaveLength(3);
         // A busy machine can cause an election at any time, so only the leader at the moment of the choice counts.
-        const [, leader, next] = /^The leader is (web\d)\.\n(web\d): \S+ to 90/m.exec(output) ?? [];
+        const [, leader, next] = /^The leader is (web\d)\.\n(web\d): \S+ to /m.exec(output) ?? [];
         expect(next, output).toBe(order[1]);
         expect(next).not.toBe(leader);
         expect(await ends(0, 'sort --unique codes')).toBe('200\n');
-        expect(await versions()).toEqual(['90.0.0', '90.0.0', '90.0.0']);
+        expect(await versions()).toEqual([newer, newer, newer]);
         for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
 
       step('stops at a version that breaks a host, also when repeated, and goes back only if asked', async () => {
-        lab.addVersion('91.0.0', 'systemctl stop lithos-tree');
-        // The released form of the command. The deadline outlasts the return of a healthy agent, which takes 25 s.
-        const broken = `stellwerk hosts upgrade --deadline 60s --package 91.0.0 ${all}`;
+        lab.addVersion(faulty, 'systemctl stop lithos-tree');
+        // The deadline outlasts the return of a healthy agent, which takes 25 s.
+        const broken = `stellwerk hosts upgrade --deadline 60s --package ${faulty} ${all}`;
         const output = await ends(4, broken);
         const host = /stopped at (web\d): the cluster has new problems/.exec(output)?.[1];
-        expect(output).toContain(`--downgrade --package PACKAGE_OF_90.0.0 root@${host}`);
+        expect(output).toContain(`--downgrade --package PACKAGE_OF_${newer} root@${host}`);
         expect(await ends(1, broken)).toContain('tree-silent');
-        expect([...(await versions())].sort()).toEqual(['90.0.0', '90.0.0', '91.0.0']);
-        expect(await ends(1, `${upgrade} --package 90.0.0 ${all}`)).toContain('add --downgrade');
-        await ends(0, `${upgrade} --downgrade --package 90.0.0 ${all}`);
-        expect(await versions()).toEqual(['90.0.0', '90.0.0', '90.0.0']);
+        expect([...(await versions())].sort()).toEqual([newer, newer, faulty]);
+        expect(await ends(1, `${upgrade} --package ${newer} ${all}`)).toContain('add --downgrade');
+        await ends(0, `${upgrade} --downgrade --package ${newer} ${all}`);
+        expect(await versions()).toEqual([newer, newer, newer]);
         for (const host of lab.hosts) await expectPoolAndTunnel(host, 2);
       });
 

@@ -61,6 +61,8 @@ export interface Overview {
   readonly self: string;
   readonly clusterName: string;
   readonly version: string;
+  /** The oldest minor version that can use the stored data, and to which a host can therefore return. */
+  readonly readableFrom?: string;
   readonly leaderId: string | null;
   readonly epoch: number;
   readonly nodes: readonly OverviewNode[];

@@ -9,6 +9,7 @@ import { agentRoutes } from '../overview/routes.ts';
 import type { ProblemWatch } from '../problems/watch.ts';
 import { removalOf } from '../removal/follow.ts';
 import { keepReports } from '../removal/last-work.ts';
+import type { Upgrade } from '../upgrade/start.ts';
 import type { AgentNode } from './node.ts';
 import type { Served } from './served.ts';
 
@@ -19,10 +20,15 @@ export interface OverviewPart extends Served {
   readonly lastAnswers: Map<string, LastAnswer>;
 }
 
+export interface OverviewInputs {
+  readonly verwalter: Verwalter;
+  readonly problems: ProblemWatch;
+  readonly upgrade: Upgrade;
+}
+
 export function startOverview(
   node: AgentNode,
-  verwalter: Verwalter,
-  problems: ProblemWatch,
+  { verwalter, problems, upgrade }: OverviewInputs,
   { stops }: Stops,
 ): OverviewPart {
   const { id, hostname, cluster, remote } = node;
@@ -40,8 +46,8 @@ export function startOverview(
   const lastAnswers = new Map<string, LastAnswer>();
   const reportOf: OverviewSources['reportOf'] = (member) => askReport(node.http, member, busyAnswerMs);
   stops.push(keepReports({ peers: cluster, reportOf, lastAnswers }));
-  const collect = (): Promise<Overview> =>
-    collectOverview({
+  const collect = async (): Promise<Overview> => ({
+    ...(await collectOverview({
       clusterName: node.options.clusterName,
       version,
       peers: cluster,
@@ -50,7 +56,9 @@ export function startOverview(
       lastAnswers,
       problems: problems.ofAll,
       reportOf,
-    });
+    })),
+    readableFrom: upgrade.readableFrom(),
+  });
   const scheduleData = () => verwalter.schedule()?.data ?? null;
   return {
     collect,

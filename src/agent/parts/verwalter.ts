@@ -24,6 +24,7 @@ import { verwalterMetrics } from '../metrics/verwalter.ts';
 import { drainedNodes } from '../peers/drain.ts';
 import { leaderAsker, passedOnRoute } from '../peers/leader.ts';
 import { renderEverywhere, renderPeerRoute } from '../peers/render-everywhere.ts';
+import type { Upgrade } from '../upgrade/start.ts';
 import type { AgentNode } from './node.ts';
 import type { Served } from './served.ts';
 
@@ -32,11 +33,12 @@ export interface SchedulerInputs {
   readonly datacenters: DatacenterPart;
   /** A function, because apps start after verwalter. */
   readonly apps: () => Apps;
+  readonly upgrade: Upgrade;
 }
 
 export function startScheduling(
   node: AgentNode,
-  { sync, datacenters, apps }: SchedulerInputs,
+  { sync, datacenters, apps, upgrade }: SchedulerInputs,
   { stops, warn }: Stops,
 ): Verwalter {
   const { options } = node;
@@ -56,6 +58,7 @@ export function startScheduling(
     version,
     maxShrink: options.maxShrink / 100,
     drained: () => drainedNodes(node.records, node.cluster),
+    outdated: upgrade.outdated,
     images: () => sync.summary.ready,
     hosts: () => apps().hosts(),
     machine: (role) => apps().machine(role),

@@ -53,7 +53,7 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
         ...error(`process ${name}`, `${name} has ${ready} of ${wanted} ready instances`),
         ...(ready === 0 && { downApp: app }),
       })),
-    // Versions differ in when a failed run is a problem, so an upgrade would seem to cause an earlier failure.
+    // A failed run becomes a problem only after a delay, so the work would seem to cause an earlier failure.
     ...apps.flatMap(({ name: app, jobs = [] }) =>
       jobs.filter(hasFailed).map(({ name }) => ({
         key: `job ${app}/${name}`,
@@ -61,7 +61,7 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
         isWarning: true,
       })),
     ),
-    // Older agents do not group problems, and a group can change while its members stay.
+    // A group of problems can change while its members stay.
     ...ungrouped(problems)
       .filter((problem) => !ignoredKinds.some((kind) => isKind(problem, kind)))
       .map(({ kind, severity, message, host, sandbox, role, app }) => ({

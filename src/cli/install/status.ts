@@ -3,10 +3,12 @@ import type { Problem } from '../../agent/problems/problem.ts';
 import type { AppView, JobView, ProcessView, StorageView } from '../../apps/model/api.ts';
 import { isObject } from '../../base/json.ts';
 
-/** The fields of `stellwerk status --json` that all versions since 0.2.0 print. */
+/** The fields of `stellwerk status --json` that the commands for hosts read. */
 export interface ClusterStatus {
   /** Of the agent that was asked. */
   readonly version: string;
+  /** The oldest minor version that can use the stored data. Absent: the preceding one. */
+  readonly readableFrom?: string | undefined;
   readonly leader: string | null;
   readonly nodes: readonly Pick<OverviewNode, 'hostname' | 'addr' | 'liveness' | 'reachable' | 'version'>[];
   readonly problems: readonly (Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'sandbox' | 'role'> &
@@ -14,10 +16,9 @@ export interface ClusterStatus {
   readonly apps: readonly (Pick<AppView, 'name' | 'removing' | 'standby'> & {
     readonly processes: readonly Pick<ProcessView, 'name' | 'wanted' | 'ready'>[];
     readonly jobs?: readonly Pick<JobView, 'name' | 'last'>[];
-    /** Since version 0.3.0. */
     readonly storage?: readonly Pick<StorageView, 'name' | 'host' | 'copies'>[];
   })[];
-  /** The reasons by host. Since version 0.4.0. */
+  /** The reasons by host. */
   readonly drained?: Readonly<Record<string, string>>;
 }
 

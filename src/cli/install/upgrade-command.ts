@@ -17,7 +17,7 @@ export function upgradeCommand(): Command {
   );
   return withNotes(command, {
     text: [
-      'Installs the newest of the packages that it finds. The leader comes last. Containers keep running, but a leader older than 0.4.0 replaces those of a host whose agent restarts slowly. Hosts that have the version are skipped, so the same command continues an upgrade that has stopped.',
+      'Installs the newest of the packages that it finds. The leader comes last. Containers keep running, and the cluster accepts no changes while its hosts differ in version. Its stored data is converted when the last host has changed; until then, --downgrade takes hosts back. Hosts that have the version are skipped, so the same command continues an upgrade that has stopped.',
       packageNote,
     ],
     exitStatus: [

@@ -1,11 +1,10 @@
 // Decides which hosts `stellwerk hosts upgrade` changes, and in which order.
 
-import { can, levelOfVersion } from '../../base/host-capabilities.ts';
-import { compareVersions } from '../../base/versions.ts';
+import { compareVersions, isBefore } from '../../base/versions.ts';
+import { precedingVersion } from '../../formats/preceding.ts';
 import { missingPackageText, newest, type PackageFile, type Packages, packageFor } from './packages.ts';
 import { type NamedHost, NothingChanged, refuseIfAny } from './refusals.ts';
 import type { Seen } from './setup-plan.ts';
-import type { ClusterStatus } from './status.ts';
 
 export interface Step<Host> {
   readonly host: Host;
@@ -30,7 +29,8 @@ export function planUpgrade<Host extends NamedHost>(
   const version = newest(packages.files.map((file) => file.version));
   if (version === undefined)
     throw new NothingChanged(all.map(({ host }) => `${host.target}: ${missingPackageText(host, 'VERSION', packages)}`));
-  const results = all.map((seen) => stepOf(seen, version, packages, mayDowngrade));
+  const readableFrom = newest(all.flatMap(({ status }) => status?.readableFrom ?? [])) ?? precedingVersion;
+  const results = all.map((seen) => stepOf(seen, { version, readableFrom }, packages, mayDowngrade));
   refuseIfAny(
     results.flatMap((result, index) => (typeof result === 'string' ? `${all[index]?.host.target}: ${result}` : [])),
   );
@@ -40,7 +40,7 @@ export function planUpgrade<Host extends NamedHost>(
 /** Null: nothing is to do. A text says why the host cannot get the version. */
 function stepOf<Host extends NamedHost>(
   { host, status }: Seen<Host>,
-  version: string,
+  { version, readableFrom }: { readonly version: string; readonly readableFrom: string },
   packages: Packages,
   mayDowngrade: boolean,
 ): Step<Host> | string | null {
@@ -54,9 +54,10 @@ function stepOf<Host extends NamedHost>(
   }
   if (compareVersions(installed.version, version) > 0 && !mayDowngrade)
     return `it has version ${installed.version}, which is newer than ${version}. To go back, add --downgrade`;
-  const paired = status?.apps.flatMap(({ name, standby }) => (standby === undefined ? [] : name)) ?? [];
-  if (paired.length > 0 && !can(levelOfVersion(version), 'standby'))
-    return `version ${version} knows no standbys, so both sites could run ${paired.join(', ')}. First end the pair: see "End it" in docs/reference/standby.md`;
+  if (isBefore(installed.version, precedingVersion))
+    return `it has version ${installed.version}. First upgrade all hosts to ${precedingVersion}.0, with the command of that version`;
+  if (isBefore(version, readableFrom))
+    return `the stored data of the cluster needs version ${readableFrom} or newer, so it cannot go back to ${version}. See "Go back" in docs/reference/upgrades.md`;
   const file = packageFor(host, version, packages);
   if (file === undefined) return missingPackageText(host, version, packages);
   return { host, from: installed.version, file, isUnfinished: installed.kind === 'unfinished' };
@@ -67,12 +68,14 @@ export interface Stop {
   /** Includes the host at which the command has stopped, unless it still has its earlier package. */
   readonly changed: readonly Step<NamedHost>[];
   readonly left: readonly Step<NamedHost>[];
+  /** As in the status. */
+  readonly readableFrom?: string | undefined;
 }
 
 /** The state in which a failed upgrade leaves the hosts, and the ways out of it. */
-export function stopLines({ version, changed, left }: Stop): readonly string[] {
+export function stopLines({ version, changed, left, readableFrom = precedingVersion }: Stop): readonly string[] {
   const names = (steps: Stop['left']): string => steps.map(({ host, from }) => `${host.hostname} (${from})`).join(', ');
-  const back = changed.filter(({ from }) => from !== version);
+  const back = changed.filter(({ from }) => from !== version && !isBefore(from, readableFrom));
   const targets = back.map(({ host }) => host.target).join(' ');
   const details = changed.length > 0 ? ' "stellwerk status" on a host has details.' : '';
   return [
@@ -83,11 +86,4 @@ export function stopLines({ version, changed, left }: Stop): readonly string[] {
       ? []
       : [`To go back: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_${back[0].from} ${targets}`]),
   ];
-}
-
-/** An older leader takes the restart of an agent for the loss of its host, and nothing can tell it to wait. */
-export function leaderNote({ leader, nodes }: Pick<ClusterStatus, 'leader' | 'nodes'>): string | null {
-  const version = nodes.find(({ hostname }) => hostname === leader)?.version ?? undefined;
-  if (nodes.length < 2 || can(levelOfVersion(version), 'sightings')) return null;
-  return `note: the leader has version ${version}. If a busy host needs more than about 6 s to restart its agent, that leader replaces its instances.`;
 }

@@ -12,7 +12,8 @@ import { type Contents, keptBuildNotes, readPackages } from './sources/source.ts
 import { otherMembers } from './status.ts';
 import type { TurnOptions } from './turn-options.ts';
 import { beginTurns, stopped, type Turns } from './turns.ts';
-import { leaderNote, planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
+import { planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
+import { firstStatus } from './watch.ts';
 
 export interface UpgradeOptions extends PackageOption, TurnOptions {
   readonly downgrade: boolean;
@@ -32,8 +33,6 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
     for (const host of hosts.filter((each) => !steps.some((step) => step.host === each)))
       sayer(host, hosts)(`has ${version} already`);
     const cluster = seen.find(({ host, status }) => isMember(host) && status !== null)?.status;
-    const note = cluster && steps.length > 0 ? leaderNote(cluster) : null;
-    if (note !== null) print(note);
     // A build or download can take minutes, so the check of the cluster follows it.
     const contents = await readPackages(source, steps);
     const turns = await beginTurns({
@@ -85,7 +84,9 @@ async function upgradeAll(
       await check(turns, step.host, version, say);
     });
   } catch (error) {
-    throw stopped(error, stopLines({ version, changed, left: steps.filter((step) => !changed.includes(step)) }));
+    const left = steps.filter((step) => !changed.includes(step));
+    const status = await firstStatus(changed.map(({ host }) => host)).catch(() => null);
+    throw stopped(error, stopLines({ version, changed, left, readableFrom: status?.readableFrom }));
   }
 }
 
@@ -105,7 +106,7 @@ async function send({ host, file }: Step<Host>, contents: Contents): Promise<str
 
 /** Does what the installation of the package does. */
 async function restartServices({ shell }: Host): Promise<void> {
-  // An idle keeper starts too, so that a fault of the new one shows. Older installations lack these units.
+  // An idle keeper starts too, so that a fault of the new one shows. A host without a pool lacks these units.
   const keeper =
     'systemctl -q is-active stellwerk-keeper.socket && systemctl restart stellwerk-keeper || systemctl try-restart stellwerk-keeper || true';
   await shell.must(

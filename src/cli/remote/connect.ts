@@ -41,6 +41,8 @@ export async function connectTo(
   // An advised command could otherwise act on an app of the same name in another cluster.
   if (detour !== undefined && process.stderr.isTTY) tell(`${text}. Add --to ${detour} to advised commands.`);
   else if ((announces && !isEvident) || (known !== undefined && target !== targets[0])) tell(text);
+  const mismatch = cluster.mismatch?.();
+  if (mismatch) observer.note(`${mismatch}.`);
   return { ...cluster, observer };
 }
 

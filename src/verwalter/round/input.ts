@@ -18,6 +18,8 @@ export interface InputParts {
   readonly runtime: JsonObject;
   /** By hostname, with the reason. Absent: none. */
   readonly drained?: Readonly<Record<string, string>>;
+  /** The versions of the hosts that are older than the leader, by hostname. */
+  readonly outdated?: Readonly<Record<string, string>> | undefined;
   /** Paths of the placed images, by hostname. Absent: no share is configured. */
   readonly images?: Readonly<Record<string, readonly string[]>> | undefined;
   /** Capacity, labels and instances, by hostname. */
@@ -56,7 +58,8 @@ export function schedulerInput(parts: InputParts): JsonObject {
     metrics_meta: { collected_at: parts.metricsCollectedAtMs, missing: parts.metricsMissing },
     partition: { known, fresh, quorum, minority: fresh < quorum },
   };
-  const { drained = {}, images = {} } = parts;
+  const { drained = {}, images = {}, outdated = {} } = parts;
+  if (Object.keys(outdated).length > 0) input.outdated = outdated;
   if (Object.keys(drained).length > 0) input.drained = drained;
   if (Object.keys(images).length > 0) input.images = images;
   if (parts.hosts !== undefined) input.hosts = parts.hosts;

@@ -6,7 +6,7 @@ import type { RoundParts, RoundResult } from './round.ts';
 /** The input of a round, without the times and metrics. The included scheduler asks for no metrics. */
 export type RestParts = Pick<
   RoundParts,
-  'effect' | 'sources' | 'members' | 'runtime' | 'drained' | 'images' | 'hostFacts' | 'datacenters'
+  'effect' | 'sources' | 'members' | 'runtime' | 'drained' | 'outdated' | 'images' | 'hostFacts' | 'datacenters'
 >;
 
 /** A round that has left its parent as it was. */
@@ -41,8 +41,9 @@ export function isResting(rest: Rest, parts: RestParts, nowMs: number): boolean 
   return isDeepStrictEqual(rest.grounds, groundsOf(parts));
 }
 
-function groundsOf({ effect, sources, members, runtime, drained, images, hostFacts, datacenters }: RestParts): unknown {
+function groundsOf(parts: RestParts): unknown {
+  const { effect, sources, members, runtime, drained, outdated, images, hostFacts, datacenters } = parts;
   const peers = members.map(({ id, hostname, liveness }) => [id, hostname, liveness]);
   const parents = effect.parents.map(({ hash }) => hash);
-  return [effect.epoch, parents, sources.hash, peers, runtime, drained, images, hostFacts, datacenters];
+  return [effect.epoch, parents, sources.hash, peers, runtime, drained, outdated, images, hostFacts, datacenters];
 }

@@ -33,6 +33,7 @@ export interface RoundParts {
   readonly metrics: CollectedMetrics;
   readonly runtime: JsonObject;
   readonly drained: Readonly<Record<string, string>>;
+  readonly outdated?: Readonly<Record<string, string>> | undefined;
   readonly images?: Readonly<Record<string, readonly string[]>> | undefined;
   readonly hostFacts?: JsonObject | undefined;
   readonly datacenters?: JsonObject | undefined;
@@ -58,6 +59,7 @@ export async function performRound(parts: RoundParts): Promise<RoundResult> {
     actions: effect.actions,
     runtime: parts.runtime,
     drained: parts.drained,
+    outdated: parts.outdated,
     images: parts.images,
     hosts: parts.hostFacts,
     datacenters: parts.datacenters,

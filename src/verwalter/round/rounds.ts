@@ -73,6 +73,7 @@ export function leaderRounds(options: VerwalterOptions, parts: RoundsParts): Rou
         metrics,
         runtime: configuration().runtime(),
         drained: options.drained?.() ?? {},
+        outdated: options.outdated?.(),
         images: options.images?.(),
         hostFacts: options.hosts?.(),
         datacenters: options.datacenters?.input(),

@@ -77,6 +77,11 @@ export function saveSchedule(storageDir: string, schedule: Schedule): void {
   }
 }
 
+/** Keeps a schedule that the given version is about to convert, in the format of schedule.json. Throws system errors. */
+export function keepBeforeConversion(storageDir: string, version: string, schedule: Schedule): void {
+  write(join(storageDir, 'schedule', `before-${version}.json`), bytesOf(schedule));
+}
+
 /** A restore or another version may have changed the schedule without its copy. Throws system errors. */
 export function updateScheduleCopy(storageDir: string, schedule: Schedule): void {
   const [file, bytes] = [copyOf(storageDir), bytesOf(schedule)];

@@ -3,11 +3,11 @@ import { compareVersions } from '../../../src/base/versions.ts';
 import { type Fault, faultsOf, lastingFaults, newFaults } from '../../../src/cli/install/health.ts';
 import type { ClusterStatus } from '../../../src/cli/install/status.ts';
 import { nextStep } from '../../../src/cli/install/turns.ts';
-import { leaderNote, planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';
+import { planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';
 import { realTime } from '../../../src/client/clock.ts';
 import { clusterAt, fresh, member, packagesOf } from './hosts.ts';
 
-const packages = packagesOf('stellwerk_0.2.0-1_amd64.deb', 'stellwerk_0.4.0-1_amd64.deb');
+const packages = packagesOf('stellwerk_0.5.0-1_amd64.deb', 'stellwerk_0.6.0-1_amd64.deb');
 const stepsOf = (hosts: readonly ReturnType<typeof fresh>[], mayDowngrade = false) =>
   planUpgrade(
     hosts.map((host) => ({ host, status: null })),
@@ -22,53 +22,62 @@ describe('an upgrade', () => {
   });
 
   it('skips the hosts that have the newest package', () => {
-    expect(stepsOf([member(1, '0.4.0'), member(2)])).toMatchObject([{ from: '0.3.0', file: { version: '0.4.0' } }]);
+    expect(stepsOf([member(1, '0.6.0'), member(2, '0.5.0')])).toMatchObject([{ from: '0.5.0', file: { version: '0.6.0' } }]);
   });
 
   it('goes back only if asked', () => {
-    expect(() => stepsOf([member(1, '0.5.0')])).toThrow(/root@web1: it has version 0.5.0.*--downgrade/);
-    expect(stepsOf([member(1, '0.5.0')], true)).toHaveLength(1);
+    expect(() => stepsOf([member(1, '0.7.0')])).toThrow(/root@web1: it has version 0.7.0.*--downgrade/);
+    expect(stepsOf([member(1, '0.7.0')], true)).toHaveLength(1);
   });
 
-  it('does not go back to a version that would start a standby', () => {
-    const status = {
-      ...clusterAt(['10.0.0.1']),
-      apps: [{ name: 'shop', removing: false, processes: [], standby: {} as never }],
+  it('goes back only until the stored data is converted', () => {
+    const back = (readableFrom: string, version = '0.5.0') => {
+      const status = clusterAt(['10.0.0.1'], { version: '0.6.1', readableFrom });
+      const older = packagesOf(`stellwerk_${version}-1_amd64.deb`);
+      return planUpgrade([{ host: member(1, '0.6.1'), status }], older, true).steps;
     };
-    const to = (version: string) =>
-      planUpgrade([{ host: member(1, '0.5.0'), status }], packagesOf(`stellwerk_${version}-1_amd64.deb`), true);
-    expect(() => to('0.3.0')).toThrow('both sites could run shop');
-    expect(to('0.4.0').steps).toHaveLength(1);
+    expect([back('0.5'), back('0.6', '0.6.0')]).toMatchObject([[{ from: '0.6.1' }], [{ from: '0.6.1' }]]);
+    expect(() => back('0.6')).toThrow('needs version 0.6 or newer, so it cannot go back to 0.5.0');
+    expect(() => back('0.5', '0.4.0')).toThrow('cannot go back to 0.4.0');
+  });
+
+  it('skips no release', () => {
+    expect(() => stepsOf([member(1, '0.5.0'), member(2, '0.4.0')])).toThrow(/web2: it has version 0.4.0. First .* 0.5.0/);
+  });
+
+  it('does not advise the way back after the conversion', () => {
+    const changed = stepsOf([member(1, '0.5.0')]);
+    expect(stopLines({ version: '0.6.0', changed, left: [], readableFrom: '0.6' }).join()).not.toContain('go back');
   });
 
   it.each([
     [fresh(2), 'is not installed'],
-    [member(2, '0.3.0', { architecture: 'arm64' }), 'stellwerk_0.4.0-1_arm64.deb'],
-    [member(2, '0.3.0', { installed: { version: '0.3.0', kind: 'other' } }), 'not installed from a Debian or RPM'],
+    [member(2, '0.5.0', { architecture: 'arm64' }), 'stellwerk_0.6.0-1_arm64.deb'],
+    [member(2, '0.5.0', { installed: { version: '0.5.0', kind: 'other' } }), 'not installed from a Debian or RPM'],
   ])('changes no host if one cannot follow: %#', (host, reason) => {
-    expect(() => stepsOf([member(1), host])).toThrow(reason);
+    expect(() => stepsOf([member(1, '0.5.0'), host])).toThrow(reason);
   });
 
   it('restarts an agent that is older than its package', () => {
-    const { steps } = planUpgrade([{ host: member(1, '0.4.0'), status: clusterAt(['10.0.0.1']) }], packages, false);
-    expect(steps).toMatchObject([{ from: '0.3.0', file: null }]);
+    const { steps } = planUpgrade([{ host: member(1, '0.6.0'), status: clusterAt(['10.0.0.1'], { version: '0.5.0' }) }], packages, false);
+    expect(steps).toMatchObject([{ from: '0.5.0', file: null }]);
   });
 
   it('takes the leader last, unless its installation was interrupted', () => {
-    const steps = stepsOf([member(1), member(2)]);
+    const steps = stepsOf([member(1, '0.5.0'), member(2, '0.5.0')]);
     expect(nextStep(steps, 'web1')?.host.hostname).toBe('web2');
     expect(nextStep(steps.slice(0, 1), 'web1')?.host.hostname).toBe('web1');
-    const interrupted = member(1, '0.4.0', { installed: { version: '0.4.0', kind: 'unfinished' } });
-    expect(nextStep(stepsOf([member(2), interrupted]), 'web1')?.host.hostname).toBe('web1');
+    const interrupted = member(1, '0.6.0', { installed: { version: '0.6.0', kind: 'unfinished' } });
+    expect(nextStep(stepsOf([member(2, '0.5.0'), interrupted]), 'web1')?.host.hostname).toBe('web1');
   });
 
   it('says after a stop how to go back', () => {
-    const steps = stepsOf([member(1), member(2)]);
-    expect(stopLines({ version: '0.4.0', changed: steps.slice(1), left: steps.slice(0, 1) })).toEqual([
-      'Changed to 0.4.0: web2.',
-      'Not changed: web1 (0.3.0).',
+    const steps = stepsOf([member(1, '0.5.0'), member(2, '0.5.0')]);
+    expect(stopLines({ version: '0.6.0', changed: steps.slice(1), left: steps.slice(0, 1) })).toEqual([
+      'Changed to 0.6.0: web2.',
+      'Not changed: web1 (0.5.0).',
       expect.stringContaining('same command'),
-      'To go back: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_0.3.0 root@web2',
+      'To go back: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_0.5.0 root@web2',
     ]);
   });
 });
@@ -136,20 +145,4 @@ describe('the health of a cluster', () => {
     const lasting = await lastingFaults(look, { watchMs: 3000, deadlineMs: 8000 }, clock);
     expect([lasting.length, now]).toEqual([count, seconds]);
   });
-});
-
-it('warns of a leader that replaces the instances of a slow host', () => {
-  const noteFor = (leader: string, ...versions: readonly string[]) =>
-    leaderNote({
-      leader,
-      nodes: versions.map((version, index) => ({
-        hostname: `web${index + 1}`,
-        addr: '',
-        liveness: 'alive',
-        reachable: true,
-        version,
-      })),
-    });
-  expect(noteFor('web1', '0.3.0', '0.4.0')).toContain('the leader has version 0.3.0');
-  expect([noteFor('web2', '0.3.0', '0.4.0'), noteFor('web1', '0.3.0')]).toEqual([null, null]);
 });

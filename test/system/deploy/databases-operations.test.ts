@@ -1,5 +1,5 @@
-// Upgrades and loads of a real PostgreSQL, while their command and the leader are killed. The first steps have hosts of
-// the last release, for which the command does the work. Both tags have the installed version.
+// Upgrades and loads of a real PostgreSQL, while their command and the leader are killed. The last release has created
+// the database. Both tags have the installed version.
 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';

@@ -54,6 +54,8 @@ async function withStoredState(
       () => log,
     );
     await check(get);
+    const replayed = await promisify(execFile)(process.execPath, [program, 'verwalter', 'replay', 'recordings'], { cwd: storage });
+    expect(replayed.stdout).toMatch(/\b[1-9]\d* (?:runs?|rounds?)\b/);
     expect(existsSync(join(storage, 'history', 'damaged-1.current.history')), log).toBe(false);
   } finally {
     agent.kill('SIGTERM');
@@ -66,6 +68,9 @@ async function withStoredState(
 async function recordedRounds(get: Get): Promise<readonly { readonly id: number }[]> {
   return ((await get('/v1/recordings')) as { rounds: { id: number }[] }).rounds;
 }
+
+/** The archives of these versions also have the cluster key, which signs the shared records. No real cluster has used it. */
+const follower = ['--hostname', 'web1', '--never-leader', '--cluster-key-file', 'cluster.key'];
 
 describe.skipIf(skipped(reason === null, 'stored state', reason ?? ''))('an agent opens all state', () => {
   it('of version 0.1.0', () =>
@@ -83,11 +88,35 @@ describe.skipIf(skipped(reason === null, 'stored state', reason ?? ''))('an agen
       expect(await get(`/v1/recordings/${rounds[0]?.id}`)).toMatchObject({ hash });
     }));
 
-  // The archive also has the cluster key, which signs the shared records. No real cluster has used it.
+  it('of version 0.2.0, with volumes that have no identity, a job and a certificate', () =>
+    withStoredState('0.2.0', follower, async (get) => {
+      expect(await get('/v1/status')).toMatchObject({ schedule_id: expect.stringMatching(/^3815fbb7/) });
+      expect(await get('/v1/apps/notes')).toMatchObject({ release: 2, storage: [{ name: 'data', host: 'web1' }] });
+      expect(await get('/v1/apps/worker')).toMatchObject({ jobs: [{}], storage: [{ name: 'queue', host: 'web2' }] });
+      expect(await get('/v1/people')).toMatchObject({ people: [{ name: 'anna' }, { name: 'bob' }] });
+    }));
+
+  it('of version 0.3.0, with a stage and backups', () =>
+    withStoredState('0.3.0', follower, async (get) => {
+      expect(await get('/v1/status')).toMatchObject({ schedule_id: expect.stringMatching(/^97e17fbe/) });
+      expect(await get('/v1/apps')).toMatchObject({
+        apps: [{ name: 'ledger', release: 2, storage: [{ name: 'rows' }] }, { name: 'ledger_trial' }, { name: 'nap' }],
+      });
+      expect(await get('/v1/cluster-backups')).toMatchObject({ tasks: { 'ledger/rows': { last: {} } } });
+    }));
+
+  it('of version 0.5.0, with a preview and a database with a log', () =>
+    withStoredState('0.5.0', follower, async (get) => {
+      expect(await get('/v1/status')).toMatchObject({ schedule_id: expect.stringMatching(/^89c68b4e/) });
+      expect(await get('/v1/apps')).toMatchObject({
+        apps: [{ name: 'kiosk', release: 4 }, { name: 'kiosk_menu' }, { name: 'till', storage: [{ name: 'store-17' }] }],
+      });
+    }));
+
   it('of version 0.4.0, with a database, a floating address and a second person', () =>
     withStoredState(
       '0.4.0',
-      ['--hostname', 'web1', '--never-leader', '--cluster-key-file', 'cluster.key'],
+      follower,
       async (get) => {
         const hash = '1cb6a440423ddb199c7263b6b4c02306cde718fce6088ef49a9ce74b95e61e6e';
         expect(await get('/v1/status')).toMatchObject({ schedule_id: hash });

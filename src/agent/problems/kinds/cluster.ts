@@ -111,7 +111,7 @@ export const clusterKinds = {
     advice: ({ of }) =>
       of === 'tree'
         ? advice`Reload the supervisor, which does not disturb instances: ${reloadTree}`
-        : advice`Upgrade the older ones: ${stellwerk('hosts', 'upgrade', 'HOST')}. The apps keep running meanwhile.`,
+        : advice`Upgrade the older ones: ${stellwerk('hosts', 'upgrade', 'HOST')}. Until then, the apps keep running, but the cluster accepts no changes.`,
     manual: 'hosts, or the supervisor and the agent of a host, have different versions',
   }),
 };

@@ -149,11 +149,12 @@ function appText(
   ]);
 }
 
-function summaryOf({ now, clusterName, version, leaderId, nodes, problems }: Overview) {
+function summaryOf({ now, clusterName, version, readableFrom, leaderId, nodes, problems }: Overview) {
   return {
     now,
     clusterName,
     version,
+    readableFrom,
     leader: nodes.find(({ id }) => id === leaderId)?.hostname ?? null,
     nodes: nodes.map(({ hostname, addr, liveness, reachable, version: own, containers }) => ({
       hostname,

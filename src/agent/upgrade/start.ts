@@ -1,0 +1,72 @@
+// What an agent does while the hosts of its cluster differ in version.
+import { appsStateOf } from '../../apps/model/state.ts';
+import { errorText } from '../../base/error-text.ts';
+import { version } from '../../base/version.ts';
+import { compareVersions, isBefore } from '../../base/versions.ts';
+import { type HostVersion, outdatedAmong, upgradeRefusal } from '../../client/upgrade-rule.ts';
+import { isConverted } from '../../formats/apps-state.ts';
+import { convertingVersion, precedingVersion } from '../../formats/preceding.ts';
+import type { Schedule } from '../../verwalter/schedule/schedule.ts';
+import { keepBeforeConversion } from '../../verwalter/schedule/storage.ts';
+import type { Verwalter } from '../../verwalter/verwalter.ts';
+import type { Stops } from '../daemon.ts';
+import type { AgentNode } from '../parts/node.ts';
+import { countedHosts } from './versions.ts';
+
+export interface Upgrade {
+  /** Why the cluster accepts no change. Null: it does. */
+  refusal(): string | null;
+  /** For the scheduler: the versions of the hosts that are older than this one, by hostname. */
+  outdated(): Readonly<Record<string, string>>;
+  /** The oldest minor version that can use the stored data. */
+  readableFrom(): string;
+  /** Call it before verwalter can replace its stored schedule. */
+  follow(verwalter: Pick<Verwalter, 'onChange'>): void;
+}
+
+export function startUpgrade(node: AgentNode, schedule: () => Schedule | null, { stops, warn }: Stops): Upgrade {
+  const { cluster, hostname, options } = node;
+  const readableFrom = (): string =>
+    appsStateOf(schedule()?.data) !== null && isConverted(schedule()?.data) ? convertingVersion : precedingVersion;
+
+  function hosts(): readonly HostVersion[] {
+    const data = schedule()?.data;
+    const stored = isConverted(data) ? [] : Object.entries(appsStateOf(data)?.hosts ?? {});
+    return countedHosts({
+      self: { hostname, version },
+      peers: cluster.peerViews(),
+      unconverted: stored.flatMap(([name, { id }]) => (id !== undefined && cluster.isForgotten(id) ? [] : name)),
+      uptimeMs: performance.now(),
+    });
+  }
+
+  let keptHash: string | undefined;
+  function keepUnconverted(): void {
+    const current = schedule();
+    if (current === null || current.hash === keptHash || isConverted(current.data)) return;
+    keptHash = current.hash;
+    try {
+      keepBeforeConversion(options.storageDir, convertingVersion, current);
+    } catch (error) {
+      warn(`the schedule from before the conversion cannot be kept: ${errorText(error)}`);
+    }
+  }
+
+  // An older scheduler would drop what it does not know.
+  cluster.barCandidates((other) => isBefore(other, readableFrom()));
+
+  return {
+    refusal: () => upgradeRefusal(hosts()),
+    outdated: () =>
+      Object.fromEntries(
+        outdatedAmong(hosts()).flatMap((host) =>
+          compareVersions(host.version, version) < 0 ? [[host.hostname, host.version]] : [],
+        ),
+      ),
+    readableFrom,
+    follow(verwalter) {
+      keepUnconverted();
+      stops.push(verwalter.onChange(keepUnconverted));
+    },
+  };
+}

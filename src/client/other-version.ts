@@ -1,0 +1,24 @@
+// What a command does at a host with another minor version: it reads, but changes nothing.
+import { version } from '../base/version.ts';
+import { versionMismatch } from '../base/versions.ts';
+import type { AgentClient, ClientReply } from './agent.ts';
+import { upgradeRefusal } from './upgrade-rule.ts';
+
+interface NodeVersion {
+  readonly hostname: string;
+  readonly version: string | null;
+  readonly liveness: string;
+}
+
+/** Says which of the two to upgrade. Null: the agent that has sent this reply fits, or a proxy hides its version. */
+export function mismatchIn({ headers }: ClientReply): string | null {
+  return versionMismatch(version, /^cantal\/(\S+)$/.exec(headers.server?.toString() ?? '')?.[1]);
+}
+
+/** During an upgrade, the host that was asked may be one that does not refuse changes yet. */
+export async function mismatchRefusal(agent: AgentClient, mismatch: string): Promise<Error> {
+  const { value } = await agent.get('/v1/overview?brief');
+  const { nodes = [] } = (value ?? {}) as { readonly nodes?: readonly NodeVersion[] };
+  const hosts = nodes.map((node) => ({ ...node, version: node.version ?? '', isSilent: node.liveness === 'dead' }));
+  return new Error(upgradeRefusal(hosts) ?? mismatch);
+}

@@ -1,0 +1,69 @@
+// The rule for hosts and commands that differ in version: apps keep running, and changes are refused.
+import { objectOf } from '../base/json.ts';
+import { compareVersions, minorOf } from '../base/versions.ts';
+
+/** The code of the refusal. */
+export const versionsDiffer = 'versions-differ';
+
+/** A host that has been silent for this long no longer holds the cluster back. */
+export const lostAfterMs = 600_000;
+
+export interface HostVersion {
+  readonly hostname: string;
+  readonly version: string;
+  readonly isSilent: boolean;
+}
+
+/** These only read, keep the apps or their data available, end somebody's access, or let the upgrade end. */
+const allowedPaths = [
+  /^\/(?:query|graphql|start_remote|add_host|remote\/query_by_host|api\/v1\/\w+)$/,
+  /^\/v1\/(?:query\w*|graphql|dry_run|ui|logout|silence|drain|forget|guard|force_render_all|notify\/test)$/,
+  /^\/v1\/(?:query|hosts|login|sessions|restart)(?:\/|$)/,
+  /^\/v1\/(?:operations|builds)\/.+\/cancel$/,
+  /^\/v1\/(?:people\/[^/]+\/signed|cluster-backups\/(?:run|fetch)|volumes\/[^/]+\/[^/]+\/snapshot)$/,
+];
+const allowedActions: readonly unknown[] = [
+  ...['run', 'run-bare', 'keep-run', 'end-run', 'keep-stopped', 'cancel-job', 'check-ui', 'distrust'],
+  ...['survey', 'move', 'promote', 'stop-rest', 'takeover'],
+];
+
+/** Whether a POST is among the changes that the rule refuses. A new route is one until it is listed above. */
+export function isChange(path: string, body: unknown): boolean {
+  const fields = objectOf(body);
+  if (path === '/v1/action' || path === '/v1/wait_action')
+    return !allowedActions.includes(objectOf(fields.button).action);
+  if (path === '/v1/peer/action') return isChange(String(fields.path), fields.action);
+  if (path === '/v1/operations') return fields.kind !== 'drain';
+  if (path === '/v1/people') return fields.remove !== true;
+  return !allowedPaths.some((pattern) => pattern.test(path));
+}
+
+/** The hosts that have an older version than another one. */
+export function outdatedAmong(hosts: readonly HostVersion[]): readonly HostVersion[] {
+  const known = hosts.filter(({ version }) => minorOf(version) !== undefined);
+  const newest = newestOf(known);
+  return known.filter(({ version }) => compareVersions(version, newest) < 0);
+}
+
+function newestOf(hosts: readonly HostVersion[]): string {
+  return hosts.reduce(
+    (best, { version }) => (minorOf(version) && compareVersions(version, best) > 0 ? version : best),
+    '0',
+  );
+}
+
+/** Why the cluster accepts no change. Null: its hosts have one version. */
+export function upgradeRefusal(hosts: readonly HostVersion[]): string | null {
+  const outdated = outdatedAmong(hosts).toSorted((a, b) => (a.hostname < b.hostname ? -1 : 1));
+  if (outdated.length === 0) return null;
+  const silent = outdated.flatMap(({ hostname, isSilent }) => (isSilent ? hostname : []));
+  const list = outdated.map(({ hostname, version }) => `${hostname} (${version})`).join(', ');
+  const logins = outdated.map(({ hostname }) => `root@${hostname}`).join(' ');
+  return [
+    `the cluster accepts no changes while its hosts differ in version. Upgrade ${list} to ${newestOf(hosts)}:  stellwerk hosts upgrade ${logins}`,
+    ...silent.map(
+      (name) =>
+        `${name} does not answer, and stops counting after ${lostAfterMs / 60_000} minutes. If it is lost:  stellwerk hosts remove ${name}`,
+    ),
+  ].join('\n');
+}
