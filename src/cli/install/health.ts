@@ -33,6 +33,9 @@ export const requestErrors = 'app-errors';
 
 const error = (key: string, text: string): Fault => ({ key, text, isWarning: false });
 
+/** After an interrupted command, the agents may just have restarted. With `--network wan`, an election then takes half a minute. */
+const election = { isPassing: true } as const;
+
 /**
  * `status` is the view of the host `asked`, or why it has none. Agents report a missing leader, host or instance as a
  * problem only after some seconds, so these are also read from the state itself.
@@ -41,7 +44,7 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
   if (typeof status === 'string') return [error(`host ${asked}`, `${asked}: ${status}`)];
   const { leader, nodes, apps, problems } = status;
   return [
-    ...(leader === null ? [error('leader', 'the cluster has no leader')] : []),
+    ...(leader === null ? [{ ...error('leader', 'the cluster has no leader'), ...election }] : []),
     ...nodes
       .filter(({ liveness, reachable }) => liveness !== 'alive' || !reachable)
       .map(({ hostname }) => error(`host ${hostname}`, `${hostname} does not answer ${asked}`)),
@@ -66,6 +69,7 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
       .filter((problem) => !ignoredKinds.some((kind) => isKind(problem, kind)))
       .map(({ kind, severity, message, host, sandbox, role, app }) => ({
         ...(kind === requestErrors && app && { erringApp: app }),
+        ...(kind === 'no-leader' && election),
         key: [kind, severity, host, sandbox, role].join(' '),
         text: `${host === null ? '' : `${host}: `}${message} (${kind})`,
         isWarning: severity === 'warning',

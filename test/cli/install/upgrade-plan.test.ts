@@ -4,6 +4,7 @@ import { type Fault, faultsOf, lastingFaults, newFaults } from '../../../src/cli
 import type { ClusterStatus } from '../../../src/cli/install/status.ts';
 import { nextStep } from '../../../src/cli/install/turns.ts';
 import { planUpgrade, stopLines } from '../../../src/cli/install/upgrade-plan.ts';
+import { acceptedFaults } from '../../../src/cli/install/watch.ts';
 import { realTime } from '../../../src/client/clock.ts';
 import { clusterAt, fresh, member, packagesOf } from './hosts.ts';
 
@@ -144,5 +145,42 @@ describe('the health of a cluster', () => {
     const look = async (): Promise<readonly Fault[]> => faults(history[now] === '.' ? {} : { leader: null });
     const lasting = await lastingFaults(look, { watchMs: 3000, deadlineMs: 8000 }, clock);
     expect([lasting.length, now]).toEqual([count, seconds]);
+  });
+});
+
+describe('a cluster without a leader', () => {
+  const problem = {
+    kind: 'no-leader',
+    severity: 'critical',
+    message: 'No leader',
+    host: null,
+    sandbox: null,
+    role: null,
+  };
+  const electing = clusterAt(['10.0.0.1', '10.0.0.2'], { leader: null, problems: [problem] } as Partial<ClusterStatus>);
+
+  async function waitedMs(status: ClusterStatus, electedAtMs: number): Promise<number> {
+    let nowMs = 0;
+    await acceptedFaults(
+      async () => (nowMs < electedAtMs ? faultsOf('web1', status) : []),
+      { what: 'upgrade', acceptsErrors: false, isUnfinished: false, deadlineMs: 120_000 },
+      {
+        ...realTime,
+        nowMs: () => nowMs,
+        sleep: async (ms) => {
+          nowMs += ms;
+        },
+      },
+    );
+    return nowMs;
+  }
+
+  it('gets the time for a slow election', async () => {
+    expect(await waitedMs(electing, 30_000)).toBe(30_000);
+  });
+
+  it('is refused early if a host does not answer', async () => {
+    const nodes = electing.nodes.map((node) => ({ ...node, reachable: node.hostname === 'web1' }));
+    await expect(waitedMs({ ...electing, nodes }, 30_000)).rejects.toThrow('web2 does not answer web1');
   });
 });
