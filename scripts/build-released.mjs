@@ -137,9 +137,8 @@ function copyNativeParts() {
 /** Avoids a download of 90 MB. Without the binary, the agent uses node:http. */
 function copyHttpBackend() {
   const file = uwsFile({ arch: process.arch, abi: process.versions.modules });
-  const lists = ['src/http/backends/uws-binaries.json', 'src/http/uws-binaries.json'];
-  const theirs = lists.find((list) => existsSync(join(folder, list)));
-  if (existsSync(join(root, file)) && text(root, lists[0]) === text(folder, theirs))
+  const list = 'src/http/backends/uws-binaries.json';
+  if (existsSync(join(root, file)) && text(root, list) === text(folder, list))
     copyFileSync(join(root, file), join(folder, file));
 }
 

@@ -18,7 +18,7 @@ jobs:
       - run: scripts/release/install-tools.sh
       - run: npm run package -- --fast --arch amd64 --arch arm64
       # The story of the core installs the last release, and upgrades from it.
-      - env: { RELEASED: d39eb701e289cc27ca66fc6e08e282f2b833e306 }
+      - env: { RELEASED: a52e5a6a0be984d02377dbf17f821bf4a8897781 }
         run: |
           git config --global --add safe.directory "$PWD"
           for arch in amd64 arm64; do

@@ -32,7 +32,7 @@ export const subjects = [
     ],
     ['builder', 'git-push', 'apps/builder/', 'web/build-pages'],
   ],
-  [['src/agent/exec/'], ['upgrade/mixed-streams', 'deploy/databases']],
+  [['src/agent/exec/'], ['cluster/streams', 'deploy/databases']],
   [['src/agent/events/'], ['deploy/events']],
   [
     ['src/agent/log-drains/', 'src/cli/cluster/log-drains'],

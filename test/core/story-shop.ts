@@ -13,7 +13,7 @@ import { floatingIp, ipOf, limitMs, type StoryHosts } from './story-hosts.ts';
 export const volume = 'shop/db-17';
 const domain = 'shop.apps.test';
 
-const manifest = `image: psql:17
+const manifest = (durability?: string): string => `image: psql:17
 run: sh serve.sh
 files: [serve.sh, www]
 port: 8080
@@ -22,7 +22,7 @@ instances: 3
 memory: 64Mi
 check: { path: /, timeout: 1min }
 update: { watch: 1s, ready-within: 5min }
-databases: { db: postgres:17 }
+databases: { db: ${durability ? `{ image: "postgres:17", durability: ${durability} }` : 'postgres:17'} }
 `;
 
 /** As the first process of a container, httpd would ignore the stop signal. */
@@ -63,13 +63,13 @@ export class StoryShop {
     publishImage(laptop, await postgresImage(postgresVersion, ['psql', 'pg_dump', 'pg_restore']));
     publishImage(laptop, await psqlImage(postgresVersion));
     const folder = join(laptop.root, 'home/anna/shop');
-    ensureText(join(folder, 'stellwerk.yaml'), manifest);
     ensureText(join(folder, 'serve.sh'), server);
     ensureText(join(folder, 'www/cgi-bin/orders'), orders, 0o755);
     await laptop.must('chown -R anna /home/anna/shop', { timeoutMs: limitMs });
   }
 
-  async deploy(page: string, host: string): Promise<void> {
+  async deploy(page: string, host: string, durability?: 'synchronous'): Promise<void> {
+    ensureText(join(this.#hosts.laptop.root, 'home/anna/shop/stellwerk.yaml'), manifest(durability));
     const deploy = `stellwerk deploy --to ssh://deploy@${host}`;
     await this.#hosts.must('anna', `cd shop; printf ${page} > www/index.html; ${deploy}`);
   }

@@ -21,7 +21,7 @@ type Status = Omit<ClusterStatus, 'apps'> & { readonly apps: readonly AppView[] 
 const obstacle =
   cannotBoot() ??
   missingPrograms('busybox', 'keepalived') ??
-  (postgresVersion() === null ? 'PostgreSQL is missing (apt-get install postgresql)' : commitObstacle(lastRelease));
+  (postgresVersion() === null ? 'PostgreSQL is missing (apt-get install postgresql)' : commitObstacle());
 const isSkipped = skipped(obstacle === null, 'the story on three installed hosts', obstacle ?? '');
 
 describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`, { timeout: 2 * limitMs }, () => {
@@ -126,7 +126,7 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
   }
 
   beforeAll(async () => {
-    const released = await buildReleasedPackage(lastRelease);
+    const released = await buildReleasedPackage();
     await hosts.start();
     packages.released = await hosts.installCommand(released, lastRelease, ['anna', 'bea']);
     await shop.create(postgresVersion() ?? '');
@@ -142,8 +142,8 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
     await expectVersions([]);
   });
 
-  step('get an app with a database, a floating address, a second person and a backup', async () => {
-    await shop.deploy('v1', 'web1');
+  step('get an app with a synchronous database, a floating address, a second person and a backup', async () => {
+    await shop.deploy('v1', 'web1', 'synchronous');
     await sql('CREATE TABLE orders (id integer PRIMARY KEY)');
     await anna(`ingress address ${floatingIp}`);
     await untilOneHolder();
@@ -161,7 +161,6 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
   });
 
   step('restart no container and fail no request while one is upgraded', async () => {
-    // bea keeps the released command.
     packages.current = await hosts.installCommand(debianPackage(), ownVersion, ['anna']);
     const { leader } = await status();
     firstUpgraded = hostNames.find((name) => name !== leader) ?? '';
@@ -169,13 +168,31 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
     await expectVersions([firstUpgraded]);
   });
 
-  step('fail no request during a deployment on mixed versions', () =>
-    shop.underRequests('v2', () => shop.deploy('v2', firstUpgraded)),
-  );
+  step('refuse a deployment on mixed versions, and name the hosts to upgrade', async () => {
+    const others = hostNames.filter((name) => name !== firstUpgraded).map((name) => `root@${name}`);
+    for (const host of hostNames)
+      expect(await hosts.run('anna', `cd shop; ${line('deploy', host)}`), host).toEqual({
+        code: 1,
+        output: expect.stringContaining(`stellwerk hosts upgrade ${others.join(' ')}\n`),
+      });
+  });
 
   step('restart no container and fail no request while the others are upgraded', async () => {
-    expect(await upgrade(logins, 'v2')).toContain(`All hosts have version ${ownVersion}.`);
+    expect(await upgrade(logins, 'v1')).toContain(`All hosts have version ${ownVersion}.`);
     await expectVersions(hostNames);
+  });
+
+  step('not go back after the conversion, and tell the released command to upgrade', async () => {
+    const back = await hosts.run(
+      'anna',
+      `stellwerk hosts upgrade --downgrade --package ${packages.released} ${logins}`,
+    );
+    expect(back).toEqual({ code: 1, output: expect.stringContaining(`cannot go back to ${lastRelease}`) });
+    const old = await hosts.run('bea', `cd blog; printf new > index.html; ${line('deploy')}`);
+    expect(old).toEqual({ code: 1, output: expect.stringMatching(/upgrade (?:this|the|your) command/i) });
+    await hosts.installCommand(debianPackage(), ownVersion, ['bea']);
+    // The loss of a host below needs a database that waits for the operator.
+    await shop.deploy('v2', 'web1');
   });
 
   step('fail no request during a deployment, which leaves the database running', async () => {

@@ -1,7 +1,7 @@
 // What happens around the blocks of the guides: the reader's own files, the faults, and the checks of the data.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { copyVersion } from '../packages/installed.ts';
+import { copyVersion, patchVersion } from '../packages/installed.ts';
 import { tutorialSteps } from '../packages/tutorial-steps.ts';
 import { postgresVersion } from '../soak/apps/project.ts';
 import { busyboxImage, postgresImage, psqlImage, redisImage } from '../support/stack-images.ts';
@@ -9,7 +9,6 @@ import { untilPasses } from '../support/until.ts';
 import { addressOf, type GuideHosts } from './guides-hosts.ts';
 import { copyProgram, publishImage, receivedFile } from './guides-services.ts';
 import { type Guide, type GuideStep, guideText, type User } from './guides-steps.ts';
-import { patchVersion } from '../packages/installed.ts';
 
 const newer = patchVersion(90);
 

@@ -10,11 +10,10 @@ import { missingPrograms, skipped } from '../support/skipped.ts';
 import { story } from '../support/story.ts';
 import { untilPasses } from '../support/until.ts';
 import { type Booted, cannotBoot } from './booted.ts';
-import { expectPoolAndTunnel } from './installed.ts';
+import { expectPoolAndTunnel, patchVersion } from './installed.ts';
 import { blocksOf } from './manual.ts';
 import { ownVersion } from './place.ts';
 import { commandTimeoutMs, moveNginxToRepository, type SshHosts, sshHosts, sudoPassword } from './ssh-hosts.ts';
-import { patchVersion } from './installed.ts';
 
 const [newer, faulty] = [patchVersion(90), patchVersion(91)];
 

@@ -8,7 +8,7 @@ import { filesOf } from '../../scripts/tests/suites.mjs';
 import { testFiles } from '../../scripts/tests/tiers.mjs';
 import { lookUp, readTimes, shardsOf, slowdownOf, withinBudget } from '../../scripts/tests/times.mjs';
 import { packageRoot } from '../../src/native/load.ts';
-import { commits, lastRelease } from '../system/upgrade/released.ts';
+import { releasedCommit } from '../system/upgrade/released.ts';
 
 /** The name of a file states its times: test/TIER/SECONDS-CPU-ANYTHING. */
 const timeOf = (file: string) => {
@@ -84,5 +84,5 @@ it('a release needs shards that together run each system test once', () => {
 });
 
 it('builds the package of the last release where the workflow builds the others', () => {
-  expect(JSON.stringify(jobsOf('packages.yml'))).toContain(commits[lastRelease]);
+  expect(JSON.stringify(jobsOf('packages.yml'))).toContain(releasedCommit);
 });

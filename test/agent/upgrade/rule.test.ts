@@ -60,7 +60,10 @@ describe('a change', () => {
 
   it('is refused with a code, whatever its request looks like, and never on an open route', async () => {
     const ask = (route: Pick<Route, 'path' | 'access'>, params = {}) => {
-      const [guarded] = refusingChanges([{ ...route, method: 'POST', summary: '', handle: () => json({}) }], () => 'no');
+      const [guarded] = refusingChanges(
+        [{ ...route, method: 'POST', summary: '', handle: () => json({}) }],
+        () => 'no',
+      );
       return guarded?.handle({ path: '/v1/drain', params, body: {} } as HttpRequest);
     };
     const ofVolume = { path: '/v1/volumes/:app/:volume/:operation', access: 'act' } as const;

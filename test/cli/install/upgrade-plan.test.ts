@@ -23,7 +23,9 @@ describe('an upgrade', () => {
   });
 
   it('skips the hosts that have the newest package', () => {
-    expect(stepsOf([member(1, '0.6.0'), member(2, '0.5.0')])).toMatchObject([{ from: '0.5.0', file: { version: '0.6.0' } }]);
+    expect(stepsOf([member(1, '0.6.0'), member(2, '0.5.0')])).toMatchObject([
+      { from: '0.5.0', file: { version: '0.6.0' } },
+    ]);
   });
 
   it('goes back only if asked', () => {
@@ -43,7 +45,9 @@ describe('an upgrade', () => {
   });
 
   it('skips no release', () => {
-    expect(() => stepsOf([member(1, '0.5.0'), member(2, '0.4.0')])).toThrow(/web2: it has version 0.4.0. First .* 0.5.0/);
+    expect(() => stepsOf([member(1, '0.5.0'), member(2, '0.4.0')])).toThrow(
+      /web2: it has version 0.4.0. First .* 0.5.0/,
+    );
   });
 
   it('does not advise the way back after the conversion', () => {
@@ -60,7 +64,11 @@ describe('an upgrade', () => {
   });
 
   it('restarts an agent that is older than its package', () => {
-    const { steps } = planUpgrade([{ host: member(1, '0.6.0'), status: clusterAt(['10.0.0.1'], { version: '0.5.0' }) }], packages, false);
+    const { steps } = planUpgrade(
+      [{ host: member(1, '0.6.0'), status: clusterAt(['10.0.0.1'], { version: '0.5.0' }) }],
+      packages,
+      false,
+    );
     expect(steps).toMatchObject([{ from: '0.5.0', file: null }]);
   });
 

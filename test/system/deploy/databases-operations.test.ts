@@ -15,13 +15,13 @@ import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { postgresImage, psqlImage } from '../../support/stack-images.ts';
 import { story } from '../../support/story.ts';
-import { buildReleased, lastRelease, releasedObstacle } from '../upgrade/released.ts';
+import { buildReleased, releasedObstacle } from '../upgrade/released.ts';
 
 const postgres = postgresVersion();
 const obstacle =
   clusterObstacle() ??
   poolsObstacle() ??
-  releasedObstacle(lastRelease) ??
+  releasedObstacle() ??
   missingPrograms('docker-registry') ??
   (postgres === null ? 'PostgreSQL is missing (apt-get install postgresql)' : null);
 
@@ -99,7 +99,7 @@ ${quick}
       openGate((await cluster.app('shop')).runs.find(({ volumes }) => volumes?.includes('db-17'))?.name ?? '');
 
     beforeAll(async () => {
-      const released = await buildReleased(lastRelease);
+      const released = await buildReleased();
       cluster = new DeployCluster(3);
       for (const host of cluster.hosts) await host.installVersion(released);
       const { writeHostFiles } = await import(join(released, 'src/apps/setup/host-files.ts'));
@@ -113,6 +113,9 @@ ${quick}
       ensureText(at('page'), page, 0o755);
       writeManifest(16);
       await succeed(run('deploy', undefined, [process.execPath, join(released, 'bin/stellwerk.js')]));
+      for (const host of cluster.hosts) await host.installVersion(packageRoot());
+      await cluster.leader();
+      await cluster.until('the database', () => succeed(run('db console', 'SELECT 1')));
     }, 1_200_000);
     afterAll(() => cluster?.stop());
 
@@ -127,7 +130,7 @@ ${quick}
       ]);
     });
 
-    step('loads, upgrades and returns with hosts of the last release, and builds only the database', async () => {
+    step('loads, upgrades and returns that database, and builds only the database', async () => {
       await output('db load --yes', orders(100));
       writeManifest(17);
       ensureText(at('Dockerfile'), 'FROM psql:17\nRUN false\n');
@@ -136,9 +139,6 @@ ${quick}
       await ask('DELETE FROM orders');
       await output('db upgrade --undo --yes');
       await untilOrders(100);
-      for (const host of cluster.hosts) await host.installVersion(packageRoot());
-      await cluster.leader();
-      await cluster.until('the database', () => succeed(run('db console', 'SELECT 1')));
     });
 
     step('discards a load that is cancelled after its upload', async () => {

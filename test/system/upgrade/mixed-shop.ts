@@ -1,10 +1,9 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Installation } from '../../support/cluster/app-host.ts';
 import { DeployCluster, type StartOptions } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';
-import { succeed } from '../../support/running.ts';
+import { type Running, succeed } from '../../support/running.ts';
 import { expectVersions } from './mixed-cluster.ts';
 
 export const url = 'http://shop.apps.test/';
@@ -24,8 +23,8 @@ export class MixedShop {
 
   async start(released: string, manifest: string, options: StartOptions = {}): Promise<void> {
     // The files of the hosts come from the released version too.
-    const file = ['apps', 'deploy'].map((part) => join(released, 'src', part, 'setup/host-files.ts')).find(existsSync);
-    const { writeHostFiles }: Pick<Installation, 'writeHostFiles'> = await import(file ?? 'host-files.ts');
+    const file = join(released, 'src/apps/setup/host-files.ts');
+    const { writeHostFiles }: Pick<Installation, 'writeHostFiles'> = await import(file);
     for (const host of this.cluster.hosts) await host.installVersion(released);
     for (const number of [1, 2]) this.cluster.host(number).agentOptions = ['--never-leader'];
     await this.cluster.start({ ...options, writeHostFiles });
@@ -38,16 +37,14 @@ export class MixedShop {
   }
 
   /** Runs the command of a version in the folder of the project. `verb` includes the subcommand. */
-  async run(checkout: string, host: number, [verb = '', ...words]: readonly string[], input = ''): Promise<string> {
-    const program = [
-      process.execPath,
-      join(checkout, 'bin/stellwerk.js'),
-      ...verb.split(' '),
-      '--to',
-      this.cluster.host(host).addr,
-    ];
-    return (await succeed(this.cluster.exec([...program, ...words], { cwd: join(this.cluster.home, 'shop'), input })))
-      .stdout;
+  attempt(checkout: string, host: number, [verb = '', ...words]: readonly string[], input = ''): Running {
+    const program = [process.execPath, join(checkout, 'bin/stellwerk.js'), ...verb.split(' ')];
+    const to = ['--to', this.cluster.host(host).addr];
+    return this.cluster.exec([...program, ...to, ...words], { cwd: join(this.cluster.home, 'shop'), input });
+  }
+
+  async run(...words: Parameters<MixedShop['attempt']>): Promise<string> {
+    return (await succeed(this.attempt(...words))).stdout;
   }
 
   async expectServed(version: string): Promise<void> {
@@ -116,9 +113,9 @@ export class MixedShop {
 
   async deployAndRollBack(checkout: string, host: number, version: string): Promise<void> {
     this.cluster.sample('shop', { version });
-    await this.run(checkout, host, ['deploy']);
+    await this.run(checkout, host, ['deploy', '--yes']);
     await this.expectServed(version);
-    await this.run(checkout, host, ['rollback', 'shop', 'r1']);
+    await this.run(checkout, host, ['rollback', 'shop', 'r1', '--yes']);
     await this.expectServed('v1');
     await this.expectData(checkout, host);
   }

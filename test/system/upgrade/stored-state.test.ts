@@ -54,7 +54,9 @@ async function withStoredState(
       () => log,
     );
     await check(get);
-    const replayed = await promisify(execFile)(process.execPath, [program, 'verwalter', 'replay', 'recordings'], { cwd: storage });
+    const replayed = await promisify(execFile)(process.execPath, [program, 'verwalter', 'replay', 'recordings'], {
+      cwd: storage,
+    });
     expect(replayed.stdout).toMatch(/\b[1-9]\d* (?:runs?|rounds?)\b/);
     expect(existsSync(join(storage, 'history', 'damaged-1.current.history')), log).toBe(false);
   } finally {
@@ -109,32 +111,32 @@ describe.skipIf(skipped(reason === null, 'stored state', reason ?? ''))('an agen
     withStoredState('0.5.0', follower, async (get) => {
       expect(await get('/v1/status')).toMatchObject({ schedule_id: expect.stringMatching(/^89c68b4e/) });
       expect(await get('/v1/apps')).toMatchObject({
-        apps: [{ name: 'kiosk', release: 4 }, { name: 'kiosk_menu' }, { name: 'till', storage: [{ name: 'store-17' }] }],
+        apps: [
+          { name: 'kiosk', release: 4 },
+          { name: 'kiosk_menu' },
+          { name: 'till', storage: [{ name: 'store-17' }] },
+        ],
       });
     }));
 
   it('of version 0.4.0, with a database, a floating address and a second person', () =>
-    withStoredState(
-      '0.4.0',
-      follower,
-      async (get) => {
-        const hash = '1cb6a440423ddb199c7263b6b4c02306cde718fce6088ef49a9ce74b95e61e6e';
-        expect(await get('/v1/status')).toMatchObject({ schedule_id: hash });
-        expect(await get('/v1/apps/till')).toMatchObject({
-          release: 1,
-          lock: { by: 'anna', reason: 'inventory' },
-          processes: [{ name: 'store', volumes: [{ name: 'store-17', host: 'web1' }] }, { name: 'web' }],
-          jobRuns: [{ job: 'report', outcome: 'done' }],
-        });
-        expect(await get('/v1/ingress')).toMatchObject({ addresses: ['10.78.16.100'] });
-        expect(await get('/v1/people')).toMatchObject({
-          people: [
-            { name: 'anna', role: 'admin' },
-            { name: 'ben', role: 'act', schedulerRoles: ['till'] },
-          ],
-        });
-        const rounds = await recordedRounds(get);
-        expect(await get(`/v1/recordings/${rounds.at(-1)?.id}`)).toMatchObject({ hash });
-      },
-    ));
+    withStoredState('0.4.0', follower, async (get) => {
+      const hash = '1cb6a440423ddb199c7263b6b4c02306cde718fce6088ef49a9ce74b95e61e6e';
+      expect(await get('/v1/status')).toMatchObject({ schedule_id: hash });
+      expect(await get('/v1/apps/till')).toMatchObject({
+        release: 1,
+        lock: { by: 'anna', reason: 'inventory' },
+        processes: [{ name: 'store', volumes: [{ name: 'store-17', host: 'web1' }] }, { name: 'web' }],
+        jobRuns: [{ job: 'report', outcome: 'done' }],
+      });
+      expect(await get('/v1/ingress')).toMatchObject({ addresses: ['10.78.16.100'] });
+      expect(await get('/v1/people')).toMatchObject({
+        people: [
+          { name: 'anna', role: 'admin' },
+          { name: 'ben', role: 'act', schedulerRoles: ['till'] },
+        ],
+      });
+      const rounds = await recordedRounds(get);
+      expect(await get(`/v1/recordings/${rounds.at(-1)?.id}`)).toMatchObject({ hash });
+    }));
 });

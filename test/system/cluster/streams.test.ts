@@ -1,4 +1,4 @@
-// The streams of a program through one and two agents, of this version and of the last release.
+// The streams of a program through one and two agents.
 import { createHash, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,12 +10,10 @@ import { startProgram } from '../../../src/cli/cluster/containers/cp/program.ts'
 import { linkOver } from '../../../src/client/link.ts';
 import { Cluster, hostsObstacle } from '../../support/cluster/cluster.ts';
 import { installSandboxes, putFile } from '../../support/cluster/sandboxes.ts';
-import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
-import { buildReleased, releasedObstacle } from './released.ts';
 
 const what = 'the streams of a program';
-const obstacle = hostsObstacle() ?? releasedObstacle('0.4.0');
+const obstacle = hostsObstacle();
 const container = 'box/sleeper.0';
 const sleeper = 'executable: /usr/bin/sleep\narguments: ["100000"]\nvolumes: { /usr: !Readonly /usr }\n';
 const data = randomBytes(3 * maxWindowBytes);
@@ -23,24 +21,21 @@ const hash = createHash('sha256').update(data).digest('hex');
 
 describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeout: 120_000 }, () => {
   let cluster: Cluster;
-  let released: string;
 
   beforeAll(async () => {
-    released = await buildReleased('0.4.0');
-    cluster = new Cluster(3);
+    cluster = new Cluster(2);
     const image = { 'config/sleeper.yaml': sleeper };
     installSandboxes(cluster, { sandboxes: ['box'], sandboxLines: 'allow-exec: true\n', image });
     putFile(join(cluster.configDir, 'scheduler/v1/main.lua'), 'return { scheduler = function() return "{}", "" end }');
     for (const host of cluster.hosts)
       writeFileSync(host.path('lithos/processes/box.yaml'), 'sleeper: { image: app, config: /config/sleeper.yaml }\n');
-    await cluster.host(3).installVersion(released);
     await cluster.switchOn();
     for (const host of cluster.hosts)
       await cluster.until('all run', async () => {
         const all = (await host.overview()).nodes.flatMap((each) => (each.reachable ? each.containers : []));
-        return all.filter(({ phase }) => phase === 'running').length === 3;
+        return all.filter(({ phase }) => phase === 'running').length === 2;
       });
-  }, 900_000);
+  });
   afterAll(() => cluster?.stop());
 
   function start(entry: number, host: number, ...argv: readonly string[]) {
@@ -50,11 +45,9 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
   }
 
   it.each([
-    ['one agent', 1, 1, true],
-    ['two agents', 1, 2, true],
-    ['an older agent to a new one', 3, 1, false],
-    ['a new agent to an older one', 1, 3, false],
-  ])('pass unchanged through %s, with a window for a reader that pauses', async (_, entry, host, isWide) => {
+    ['one agent', 1, 1],
+    ['two agents', 1, 2],
+  ])('pass unchanged through %s, with a window for a reader that pauses', async (_, entry, host) => {
     const program = await start(entry, host, 'sh', '-c', 'cat; exit 7');
     const fed = program.feed(Readable.from([data]));
     const output = createHash('sha256');
@@ -68,7 +61,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     }
     await fed;
     expect([output.digest('hex'), (await program.ended).code]).toEqual([hash, 7]);
-    expect(waitingBytes > 1.5 * windowBytes).toBe(isWide);
+    expect(waitingBytes).toBeGreaterThan(1.5 * windowBytes);
     expect(waitingBytes).toBeLessThan(maxWindowBytes + windowBytes);
   });
 
@@ -83,14 +76,5 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
       await sleep(2_000);
     }
     expect([bytes, (await program.ended).code]).toEqual([size, 0]);
-  });
-
-  it('work with a command of the last release', async () => {
-    const input = 'a line\n'.repeat(200_000);
-    const words = ['exec', '--to', cluster.host(1).addr, '--host', cluster.host(2).name, container, 'cat'];
-    const { stdout } = await succeed(
-      cluster.exec([process.execPath, join(released, 'bin/stellwerk.js'), ...words], { input }),
-    );
-    expect(stdout === input).toBe(true);
   });
 });
