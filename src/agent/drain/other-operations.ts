@@ -11,7 +11,7 @@ const askEveryMs = 1_000;
 
 /** Those of the apps that have a volume on the host in `apps`. */
 async function runningOn({ cluster, host }: Drain, apps: readonly AppView[]): Promise<readonly OperationSummary[]> {
-  const names = apps.flatMap(({ name, storage = [] }) => (storage.some((each) => each.host === host) ? name : []));
+  const names = apps.flatMap(({ name, storage }) => (storage.some((each) => each.host === host) ? name : []));
   return names.length === 0 ? [] : (await runningOperations(cluster)).filter(({ app }) => app && names.includes(app));
 }
 

@@ -45,7 +45,7 @@ export async function moveVolumes(drain: Drain, apps: readonly AppView[]): Promi
     const volume = volumes.find((each) => isResumed || each.host === host)?.name;
     if (volume === undefined || tried.has(`${app}/${volume}`)) continue;
     const view = await appView(cluster, app);
-    const now = view?.storage?.find(({ name }) => name === volume);
+    const now = view?.storage.find(({ name }) => name === volume);
     if (view === null || now === undefined || (now.host !== host && !isResumed)) continue;
     await drain.step(`Moving ${title} with its data`, { moving: title, awaitedMs });
     // A second request for a move that has just ended would move the data once more.

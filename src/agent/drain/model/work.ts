@@ -175,7 +175,7 @@ export function undrainedText(host: string, started: readonly string[]): string 
 
 /** Ending a drain does not cancel the moves that it has begun. */
 export function movesFrom(host: string, apps: readonly AppView[]): readonly string[] {
-  return apps.flatMap(({ name: app, storage = [] }) =>
+  return apps.flatMap(({ name: app, storage }) =>
     storage
       .filter((each) => each.host === host && each.moving !== null)
       .map(({ name }) => continuingText(`${app}/${name}`, host)),

@@ -23,7 +23,7 @@ export async function joinedBy({ addr, ownIp }: Reached, welcome: Welcome): Prom
   const { hosts, join, addresses, seenAs, isBehindNat } = welcome;
   const [name = addr] = hosts;
   const [advertised = addr] = join;
-  if (addresses?.includes(addr)) {
+  if (addresses.includes(addr)) {
     const isInside = isBehindNat && addr !== advertised;
     // From inside, the outside address works only if the NAT has a hairpin.
     return {

@@ -3,6 +3,7 @@ import { filledVolumes } from '../../../../src/apps/model/filled-volumes.ts';
 import type { Release } from '../../../../src/apps/model/release.ts';
 import { endedRunsLines } from '../../../../src/apps/storage/model/restore-effects.ts';
 import type { Landmark } from '../../../../src/apps/storage/model/view.ts';
+import { releaseToStore } from '../../../../src/formats/release.ts';
 import { type Action, commandLine } from '../../actions/action.ts';
 import { get, post, randomToken } from '../../actions/requests.ts';
 import { LeavesVolumes } from '../../actions/scheduler.ts';
@@ -106,7 +107,7 @@ async function check(app: AppView, number: number): Promise<readonly string[]> {
     if (refusal !== null) throw new Error(refusal);
   } else if (Object.values(release.processes).some(({ database }) => database !== undefined))
     throw new Error('No release serves, so this page cannot compare the versions of the databases. Use the command.');
-  return (await post<PlanAnswer>(`${path}/plan`, { release, bytes: 0 })).unused ?? [];
+  return (await post<PlanAnswer>(`${path}/plan`, { release: releaseToStore(release), bytes: 0 })).unused ?? [];
 }
 
 /** Throws if the release cannot get what it needs. */

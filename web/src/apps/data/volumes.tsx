@@ -21,7 +21,7 @@ interface Row extends Pick<VolumeSummary, 'name' | 'host' | 'bytes'> {
   readonly volume?: VolumeSummary;
 }
 
-function rowsOf({ idleVolumes = [] }: AppView, volumes: readonly VolumeSummary[]): readonly Row[] {
+function rowsOf({ idleVolumes }: AppView, volumes: readonly VolumeSummary[]): readonly Row[] {
   const folders = idleVolumes.filter(
     (idle) => !idle.isAppStopped && !volumes.some(({ name, host }) => name === idle.name && host === idle.host),
   );
