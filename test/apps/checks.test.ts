@@ -253,7 +253,7 @@ it.each([
   const keeper = { keepLog: async () => void calls.push('keep'), moveLog: async () => calls.push('move') > 0 };
   const app = { name: 'shop', release: 1, updates: [], specs: { r1: { storage: { db: { log: true } } } } };
   const process = { database: { engine: 'postgres', version: '17', password: 'P' }, volumes: ['db'] };
-  const start = logStart(keeper, () => ({ apps: {}, hosts: {}, serial: 0 }));
+  const start = logStart(keeper);
   expect(await start({ app, container: 'db', process } as never, isAdmitted)).toBe(!isAdmitted);
   expect(calls).toEqual(expected);
 });

@@ -47,10 +47,6 @@ describe('the confirmation of the process configs', () => {
       null,
     ]);
   });
-
-  it('is not sent to a tree of version 0.3.0', () => {
-    expect(dueConfirmation(rendered(two), { containers: [] })).toBe(null);
-  });
 });
 
 it('a job that has run before a reset of its host ends without a second start', () => {

@@ -58,33 +58,28 @@ describe('a former host', () => {
     expect([kindsAfter(-1), kindsAfter(1)]).toEqual([[], ['folder-diverged']]);
   });
 
-  it.each([3, 4])(
-    'does not report the folder of a later holder that has handed its data on (level %i)',
-    async (level) => {
-      const { cluster, home, identity } = await deployed();
-      for (const machine of cluster.machines) machine.level = level;
-      const first = identity();
-      home.link = 'off';
-      await cluster.pass(2);
-      const other = cluster.machines.find((each) => each !== home)!;
-      await cluster.round({ action: 'move', process: 'data', host: other.name, data: 'empty' });
-      await cluster.pass(12);
-      const second = identity();
-      expect(await cluster.round({ action: 'move', process: 'data', careful: true })).not.toHaveProperty('error');
-      const kindsOf = ({ id, generation, host }: typeof first) => {
-        const folders = { 'shop/data': { id, generation, state: 'original', used: identity().gap!.at + 1 } };
-        return divergedFindings({ apps: { held: cluster.state, folders, paths: { hostname: host } } } as never).map(
-          ({ kind }) => kind,
-        );
-      };
-      for (let round = 0; round < 12; round++) {
-        await cluster.pass(1);
-        expect([kindsOf(first), kindsOf(second)]).toEqual([['folder-diverged'], []]);
-        if (level === 3 && identity().formers?.[other.id]) break;
-      }
-      expect(identity().host).not.toBe(other.name);
-    },
-  );
+  it('does not report the folder of a later holder that has handed its data on', async () => {
+    const { cluster, home, identity } = await deployed();
+    const first = identity();
+    home.link = 'off';
+    await cluster.pass(2);
+    const other = cluster.machines.find((each) => each !== home)!;
+    await cluster.round({ action: 'move', process: 'data', host: other.name, data: 'empty' });
+    await cluster.pass(12);
+    const second = identity();
+    expect(await cluster.round({ action: 'move', process: 'data', careful: true })).not.toHaveProperty('error');
+    const kindsOf = ({ id, generation, host }: typeof first) => {
+      const folders = { 'shop/data': { id, generation, state: 'original', used: identity().gap!.at + 1 } };
+      return divergedFindings({ apps: { held: cluster.state, folders, paths: { hostname: host } } } as never).map(
+        ({ kind }) => kind,
+      );
+    };
+    for (let round = 0; round < 12; round++) {
+      await cluster.pass(1);
+      expect([kindsOf(first), kindsOf(second)]).toEqual([['folder-diverged'], []]);
+    }
+    expect(identity().host).not.toBe(other.name);
+  });
 
   it('has nothing to report after a move with the data', async () => {
     const { cluster, home, identity } = await deployed();

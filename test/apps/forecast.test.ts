@@ -31,8 +31,7 @@ async function crowded(seed: number): Promise<ModelCluster> {
   const random = seeded(seed);
   const below = (limit: number): number => Math.floor(random() * limit);
   const model = new ModelCluster(3 + below(3), mebibytes(2304));
-  for (const host of model.hosts.values())
-    Object.assign(host, { labels: { zone: `z${below(2)}` }, more: { level: 4 } });
+  for (const host of model.hosts.values()) Object.assign(host, { labels: { zone: `z${below(2)}` } });
   for (const app of ['a', 'b', 'c', 'd', 'e']) {
     const sizes = { instances: 1 + below(3), memory: mebibytes(300 + 150 * below(5)) };
     const process = processOf('v1', { ...sizes, labels: below(4) === 0 ? { zone: 'z0' } : {} });

@@ -86,15 +86,8 @@ describe('the images of an app', () => {
     expect([...shop.store.hosts.values()].reduce((sum, { fetched }) => sum + fetched, 0)).toBe(6);
   });
 
-  it('are on all of three hosts, and on all hosts while one has version 0.2.0', async () => {
+  it('are on all of three hosts', async () => {
     expect((await largeShop(3, single('a'))).state.images).toBeUndefined();
-    const shop = await largeShop(5, single('a'));
-    shop.host('h5').more = {};
-    await shop.rest();
-    expect([shop.state.images, shop.copies('a').length]).toEqual([undefined, 5]);
-    shop.host('h5').more = { level: 2 };
-    await shop.rest();
-    expect(shop.copies('a')).toEqual(shop.holders);
   });
 
   it('are fetched at once by all hosts that further instances need, and deleted after these have gone', async () => {
@@ -138,7 +131,7 @@ describe('the images of an app', () => {
     const name = shop.holders.find((each) => each !== shop.leader) ?? '';
     if (what === 'drained') shop.host(name).drained = '';
     if (what === 'forgotten') shop.hosts.delete(name);
-    if (what === 'full') shop.host(name).more = { level: 2, refused_images: { 'shop/b': 'image waits: disk' } };
+    if (what === 'full') shop.host(name).more = { refused_images: { 'shop/b': 'image waits: disk' } };
     await shop.rest();
     expect(shop.copies('a').filter((each) => each !== name)).toHaveLength(3);
   });
@@ -146,7 +139,7 @@ describe('the images of an app', () => {
   it('are on all routers if they have static files', async () => {
     const site = (image: string) => releaseOf(image, { processes: {}, static: { '/': '/' }, routes: [{ path: '/' }] });
     const shop = new LargeShop(6);
-    shop.host('h6').more = { level: 2, router: undefined };
+    shop.host('h6').more = { router: undefined };
     await shop.round();
     for (const image of ['a', 'b']) expect(await shop.deploy(site(image))).toMatchObject({ outcome: 'done' });
     expect(shop.copies('b')).toEqual([...new Set(['h1', 'h2', 'h3', 'h4', 'h5', ...shop.holders])]);

@@ -2,7 +2,6 @@ import { expect } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import type { InstanceFacts } from '../../src/apps/host/facts.ts';
 import type { Release, ReleaseJob } from '../../src/apps/model/release.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { programOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop } from './scheduled.ts';
 
@@ -20,7 +19,6 @@ export class JobShop extends Shop {
 
   constructor() {
     super(3);
-    for (const host of this.hosts.values()) host.more = { level: ownLevel };
     this.behave = (_, name) => (/\/(report|run)-/.test(name) ? this.reported : ready);
   }
 

@@ -3,7 +3,6 @@ import { readManifest } from '../../src/apps/project/manifest/read.ts';
 import { timezonesFor } from '../../src/verwalter/round/timezones.ts';
 import { programOf, releaseOf } from '../support/model-cluster.ts';
 import { valueIn } from './policy-value.ts';
-import { build, lithosImage, useProjectFolder, write } from './project/project-folder.ts';
 import { shopWith } from './scheduled.ts';
 
 const asking = (zone: string) => [{ state: { 'stellwerk/cron': { timezones: { [zone]: true } } } }];
@@ -60,21 +59,6 @@ it('shows the next start of a job with a time zone, also years later', async () 
   shop.nowMs = Date.parse('2047-07-01T12:00Z');
   await shop.round();
   expect(shop.view.jobs[0]?.next).toBe(Date.parse('2047-07-02T02:00Z'));
-});
-
-describe('a leader of version 0.2.0', () => {
-  useProjectFolder();
-
-  it('gets no job that it would start in UTC', async () => {
-    write(lithosImage);
-    const manifest = 'jobs: {clean: {run: /bin/server, at: "@daily", timezone: Asia/Kolkata}}';
-    await expect(build(manifest, ['web2'])).rejects.toThrow(
-      /jobs.clean.timezone: .* newer version of Stellwerk on web2/,
-    );
-    const { at } = (await build(manifest)).content.jobs.clean ?? {};
-    // That version passes the whole text to this function.
-    expect(await valueIn('cron', 'parse(given.at) == nil', { at })).toBe(true);
-  });
 });
 
 it.each([

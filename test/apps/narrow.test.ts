@@ -118,7 +118,7 @@ async function play(seed: number) {
   const hosts = [...cluster.hosts.values()];
   const facts = new Map();
   cluster.behave = (image, name) => facts.get(name) ?? (image.startsWith('bad') ? {} : { ready: true, port: 3000 });
-  for (const [index, host] of hosts.entries()) host.more = { level: 3, ...(index === 1 && { router: undefined }) };
+  hosts[1]!.more = { router: undefined };
   const press = (action: string, more = {}) => cluster.round({ role: oneOf(Object.keys(kinds)), action, ...more });
   const report = (value: InstanceFacts) => facts.set(oneOf([...oneOf(hosts).running.keys()]), value);
   const steps: ((step: number) => unknown)[] = [

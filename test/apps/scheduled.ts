@@ -3,8 +3,8 @@ import { doorTable } from '../../src/apps/host/door-table.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
 import { appView } from '../../src/apps/model/view.ts';
-import { ModelCluster, type ModelHost, processOf, releaseOf } from '../support/model-cluster.ts';
-import { validateAppsState } from './state-schema.ts';
+import { inFirstFormat, ModelCluster, type ModelHost, processOf, releaseOf } from '../support/model-cluster.ts';
+import { validateAnswer, validateAppsState } from './state-schema.ts';
 
 export const ready = { ready: true, port: 3000 } as const;
 export const web = (image: string, more: Partial<ReleaseProcess>) =>
@@ -46,9 +46,15 @@ export class Shop extends ModelCluster {
     return doorTable(this.state, 'elsewhere', new Map(), 0).doors.find(({ name }) => name === process)?.remote;
   }
 
+  /** Makes the schedule one of an earlier version, which lacks these keys. */
+  storeInFirstFormat(...unknown: readonly string[]): void {
+    this.parents = this.parents.map((parent) => inFirstFormat(parent, unknown));
+  }
+
   override async round(...buttons: readonly object[]) {
     const answers = await super.round(...buttons);
     validateAppsState(this.state);
+    answers.forEach(validateAnswer);
     this.history.push(this.running());
     return answers;
   }

@@ -26,7 +26,6 @@ class Copies extends Shop {
   /** Production has `router`, and the stage a copy of its data. */
   static async create(router?: RouterOptions, hasUi = false): Promise<Copies> {
     const cluster = new Copies(1);
-    cluster.host('h1').more = { level: 4 };
     await cluster.act('hosts', { action: 'domain', name: 'apps.test' });
     if (hasUi) await cluster.act('hosts', { action: 'publish-ui', domain: 'ui.test' });
     await cluster.send('shop', router && { router });

@@ -146,13 +146,6 @@ describe('a move with data', () => {
     await until(cluster, () => home.holds('data'));
   });
 
-  it('is refused while a host has version 0.2.0', async () => {
-    const { cluster, copy, third } = await clusterWith();
-    third.pool = null;
-    expect((await move(cluster)).error).toContain(`${third.name} has version 0.2.0`);
-    expect((await move(cluster, { host: copy.name })).error).toContain('add --force');
-  });
-
   it('does not happen with --force, which starts empty', async () => {
     const { cluster, copy } = await clusterWith();
     expect((await move(cluster, { host: copy.name, careful: false })).note).toContain('starts empty');

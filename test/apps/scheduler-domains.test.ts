@@ -14,7 +14,6 @@ class Sites extends Shop {
 
   constructor() {
     super(1);
-    this.host('h1').more = { level: 2 };
   }
 
   override input(buttons: readonly object[]): JsonObject {
@@ -202,15 +201,9 @@ describe('the domain of the web UI', () => {
   const publish = (domain?: unknown, allow?: unknown) => ({ role: 'hosts', action: 'publish-ui', domain, allow });
   const routed = ({ parents }: Sites) =>
     routingOf((parents[0] as unknown as { roles: { router: RouterRole } }).roles.router.sites).servers;
-  function upgraded(): Sites {
-    const sites = new Sites();
-    sites.host('h1').more = { level: 3 };
-    return sites;
-  }
 
-  it('is refused with an older host, for the domain of an app, and for malformed values', async () => {
-    expect(await new Sites().send(publish('ui.test'))).toContain('newer version of Stellwerk on h1');
-    const sites = upgraded();
+  it('is refused for the domain of an app, and for malformed values', async () => {
+    const sites = new Sites();
     await sites.claim('shop', ['a.test/api']);
     expect(await sites.send(publish('a.test'))).toContain('belongs to the app shop');
     for (const domain of ['*.test', 'a;b', '_', 7, false, {}])
@@ -221,7 +214,7 @@ describe('the domain of the web UI', () => {
   });
 
   it('goes to no app by a route, a redirect, a rollback or a wildcard', async () => {
-    const sites = upgraded();
+    const sites = new Sites();
     await sites.claim('shop', ['ui.w.test']);
     await sites.claim('shop', ['*.w.test', '*.w.test/v1']);
     expect(await sites.round(publish('ui.w.test'))).toMatchObject([
@@ -237,10 +230,9 @@ describe('the domain of the web UI', () => {
   });
 
   it('is needed by an app with a login, as are a domain and hosts that know the key', async () => {
-    const sites = upgraded();
+    const sites = new Sites();
     const router = { login: 'team' } as const;
     expect(await sites.claim('shop', ['a.test'], { router })).toContain('newer version of Stellwerk on h1');
-    sites.host('h1').more = { level: 4 };
     expect(await sites.claim('shop', ['a.test'], { router })).toContain('stellwerk ui publish DOMAIN');
     await sites.send(publish('ui.test'));
     expect(await sites.claim('shop', [], { router, routes: [{ path: '/', process: 'web' }] })).toContain(
@@ -254,14 +246,14 @@ describe('the domain of the web UI', () => {
   });
 
   it('does not become the default domain of an app', async () => {
-    const sites = upgraded();
+    const sites = new Sites();
     await sites.claim('ops', [], { routes: [{ path: '/', process: 'web' }] });
     await sites.send(publish('ops.new.test'));
     expect(await sites.send({ role: 'hosts', action: 'domain', name: 'new.test' })).toContain('The app ops would get');
   });
 
   it('keeps its list of addresses until another one is given, and its sessions until it moves', async () => {
-    const sites = upgraded();
+    const sites = new Sites();
     await sites.send(publish('ui.test', ['10.0.0.0/8']));
     const first = sites.state.ui?.since;
     await sites.send(publish('other.test'));
@@ -272,7 +264,7 @@ describe('the domain of the web UI', () => {
   });
 
   it('stays off after a partition, also if the clock of the former leader was ahead', async () => {
-    const sites = upgraded();
+    const sites = new Sites();
     await sites.send(publish('ui.test'));
     Object.assign(sites.state.ui!.mark, { since: sites.state.ui!.mark.since + 600_000 });
     const outdated = sites.parents;

@@ -82,7 +82,6 @@ describe('durability', () => {
       },
       ['data'],
     ],
-    ['Upgrade h2 first', ({ machines }) => Object.assign(machines[1]!, { level: 3 }), ['data']],
     [
       'no second host could take it over (h2: drained; h3: drained)',
       ({ drained }) => drained.add('h2').add('h3'),
@@ -226,7 +225,6 @@ describe('durability', () => {
       'could not run the database',
       ({ cluster, receiver, third }) => cluster.drained.add(receiver.name).add(third.name),
     ],
-    ['an older version knows no durability', ({ third }) => Object.assign(third, { level: 3 })],
     ['switches off synchronous_commit', ({ cluster, holder }) => cluster.reports.set(holder, { lax: true })],
   ])('warns with: %s', async (text, change) => {
     const found = await protectedCluster('strict');

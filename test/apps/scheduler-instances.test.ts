@@ -4,7 +4,7 @@ import { type Shop, shopWith, web } from './scheduled.ts';
 /** Gives the app the state that version 0.5.0 has stored. */
 async function upgraded(hosts: number): Promise<Shop> {
   const shop = await shopWith(web('a', {}), hosts);
-  shop.parents = JSON.parse(JSON.stringify(shop.parents, (key, value) => (key === 'doubled' ? undefined : value)));
+  shop.storeInFirstFormat();
   await shop.settle();
   return shop;
 }

@@ -5,7 +5,6 @@ import { serverOf } from '../../src/agent/databases/server.ts';
 import { databaseIn, repairedRelease } from '../../src/apps/databases/select.ts';
 import { lastUpTo } from '../../src/apps/storage/model/choose.ts';
 import { volumesView } from '../../src/apps/storage/model/view.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 
@@ -23,7 +22,6 @@ const withVersion = (version: string) =>
 
 async function duringCopy() {
   const shop = new Shop(3);
-  for (const host of shop.hosts.values()) host.more = { level: ownLevel };
   await shop.deploy(withVersion('17'));
   const { release } = shop.upload(withVersion('18')) as { release: string };
   const isolate = (wish: string | number) =>
@@ -115,7 +113,6 @@ describe('a stop with a token', () => {
 
 it('a shell gets the volume of a database whose first deployments have failed', async () => {
   const shop = new Shop(1);
-  shop.host('h1').more = { level: ownLevel };
   shop.behave = (_, name) => (name.includes('db-') ? { ends: 3, last_end: 'with code 1' } : { ready: true });
   for (const version of ['16', '17'])
     expect(await shop.deploy(withVersion(version))).toMatchObject({ outcome: 'failed' });
@@ -136,7 +133,6 @@ it('the commands name the shell while a database keeps ending', async () => {
   const [shop, release] = [new Shop(1), { ...withVersion('17'), app: 'shop' }];
   const trouble = () =>
     serverOf(() => expect.unreachable(), { ...databaseIn(release, 'db'), release, view: shop.view }).trouble;
-  shop.host('h1').more = { level: ownLevel };
   await shop.deploy(release);
   expect(trouble()).toBeUndefined();
   shop.behave = () => ({ ends: 3, last_end: 'with code 1', cause: { code: 'crashed' } });

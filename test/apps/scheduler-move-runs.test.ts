@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { jobEvents } from '../../src/agent/events/of-jobs.ts';
 import { storageViews } from '../../src/apps/storage/model/copy-view.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { programOf } from '../support/model-cluster.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 import { releaseFrom } from './data-model/sequence.ts';
@@ -15,7 +14,7 @@ class Cluster extends PoolCluster {
     for (const machine of this.machines) {
       const facts = machine.facts.bind(machine);
       const isLeaving = () => this.shutsDown && machine === this.home('data');
-      machine.facts = () => ({ ...facts(), level: ownLevel, ...(isLeaving() && { shutting_down: true }) });
+      machine.facts = () => ({ ...facts(), ...(isLeaving() && { shutting_down: true }) });
     }
   }
 

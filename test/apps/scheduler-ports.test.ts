@@ -28,16 +28,6 @@ describe('a further port', () => {
     expect(shop.state.apps.shop?.side_doors).toEqual({ 'web:54/udp': 24_997 });
   });
 
-  it('gives way to a door that an older leader has put at its number', async () => {
-    const shop = await shopWith(web('a', { instances: 1 }), 1);
-    shop.behave = () => ({ ...ready, ports: ['9187/tcp'] });
-    await shop.settle();
-    Object.assign(shop.state.apps.shop?.doors ?? {}, { web: 24_998 });
-    expect(portsOf(shop.state)).toMatchObject([{ port: 3000 }]);
-    await shop.settle();
-    expect(portsOf(shop.state)).toMatchObject([{ door: 24_998 }, { port: 9187, door: 24_997 }]);
-  });
-
   it('leaves the last number to the path tests, and so does a door', async () => {
     const shop = await shopWith(web('a', { instances: 1 }), 1);
     Object.assign(shop.state, { serial: 4_999 });
@@ -76,7 +66,7 @@ describe('a published port', () => {
   function cluster(): Shop {
     const shop = new Shop(2);
     const publishing = { allowed: { 'app@': [{ first: 1024, last: 19_999 }] }, used: ['8379/tcp'] };
-    for (const host of shop.hosts.values()) host.more = { level: 2, publishing };
+    for (const host of shop.hosts.values()) host.more = { publishing };
     return shop;
   }
 

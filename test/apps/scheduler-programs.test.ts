@@ -5,7 +5,6 @@ import type { InstanceFacts } from '../../src/apps/host/facts.ts';
 import { endText } from '../../src/apps/host/instance-facts.ts';
 import { hintsFor } from '../../src/apps/model/hints.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { failedEnd } from '../../src/lithos/tree/status.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop, shopWith } from './scheduled.ts';
@@ -92,7 +91,6 @@ describe('the host name of a process with a volume', () => {
 
   it('derives from the name of the process', async () => {
     const shop = new Shop(1);
-    shop.host('h1').more = { level: ownLevel };
     await shop.deploy(of('a'));
     await shop.deploy(of('b'));
     expect([shop.running(), stems(shop)]).toEqual([
@@ -101,25 +99,12 @@ describe('the host name of a process with a volume', () => {
     ]);
   });
 
-  it('is not sent to a host with an older version, and returns after its upgrade', async () => {
-    const shop = new Shop(1);
-    shop.host('h1').more = { level: ownLevel };
-    await shop.deploy(of('a'));
-    shop.host('h1').more = { level: 2 };
-    await shop.settle();
-    expect(stems(shop)).toEqual([undefined, undefined]);
-    await shop.deploy(of('b'));
-    shop.host('h1').more = { level: ownLevel };
-    await shop.deploy(of('c'));
-    expect(stems(shop)).toEqual(['mq', undefined]);
-  });
-
   it('stays that of the instance which ran at the upgrade, until the volume is deleted', async () => {
     const shop = await shopWith(of('a'), 1);
     await shop.deploy(of('b'));
+    shop.storeInFirstFormat('hostname_stem', 'hostname_stems', 'hostname-stem');
     const before = configOf(shop, 'mq');
     const [name] = Object.keys(shop.state.apps.shop!.instances).filter((each) => each.startsWith('mq-r2'));
-    shop.host('h1').more = { level: ownLevel };
     await shop.settle();
     expect(configOf(shop, 'mq')?.['hostname-stem']).toBe(before?.['hostname-stem']);
     await shop.deploy(of('c'));
@@ -157,7 +142,7 @@ describe('the variables about the app', () => {
 
   it('restart the processes that get them, but no database', async () => {
     const shop = new Shop(1);
-    shop.host('h1').more = { level: ownLevel, acme: true, https: 8443 };
+    shop.host('h1').more = { acme: true, https: 8443 };
     await shop.deploy(of('a', 'shop.test'));
     expect(environOf(shop, 'web')).toMatchObject({
       STELLWERK_URL: 'https://shop.test:8443',
@@ -176,8 +161,10 @@ describe('the variables about the app', () => {
   it('change no instance that has started before the upgrade', async () => {
     const plain = { processes: { web: processOf('w', { instances: 1 }) } };
     const shop = await shopWith(of('a', 'shop.test', plain), 1);
+    shop.storeInFirstFormat('variables');
+    await shop.settle();
     const before = environOf(shop, 'web');
-    shop.host('h1').more = { level: ownLevel };
+    expect(before).not.toHaveProperty('STELLWERK_URL');
     await shop.settle();
     await shop.deploy(of('b', 'other.test', plain));
     expect([shop.running().at(-1), environOf(shop, 'web')]).toEqual(['web-r1', before]);
@@ -190,8 +177,6 @@ describe('aliases', () => {
 
   it('change without a restart, and a new instance has those of its release', async () => {
     const shop = await shopWith(of('a', 'a', ['Both'], ['Both', 'moved']), 1);
-    expect(configOf(shop, 'db-r1')).not.toHaveProperty('own-name');
-    shop.host('h1').more = { level: 2 };
     await shop.round(shop.upload(of('b', 'b', ['moved', 'new'], [])));
     expect(configOf(shop, 'web-r2')?.aliases).toEqual({ web: ['moved', 'new'] });
     expect(configOf(shop, 'db-r1')?.aliases).toEqual({ web: ['Both', 'new'], db: ['Both', 'moved'] });

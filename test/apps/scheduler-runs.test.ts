@@ -5,7 +5,7 @@ import { remember } from '../../src/agent/problems/memory.ts';
 import { endedRunsLines } from '../../src/apps/storage/model/restore-effects.ts';
 import { appLines } from '../../src/cli/apps/status-text.ts';
 import { processOf, programOf } from '../support/model-cluster.ts';
-import { failed, JobShop, jobShop, refusal, running, succeeded, withReport } from './job-shop.ts';
+import { failed, type JobShop, jobShop, refusal, running, succeeded, withReport } from './job-shop.ts';
 
 const nightly = { at: '5 8 * * *' };
 const timeout = 60_000;
@@ -258,12 +258,6 @@ describe.each([
     await shop.act('cancel-job', { job, run });
     expect([shop.view.jobRuns?.[0]?.text, shop.view.runs, shop.kinds]).toEqual(['was cancelled by anna', [], []]);
   });
-
-  it('is refused while a host has an older version', async () => {
-    const shop = await jobShop();
-    shop.host('h3').more = { level: 2 };
-    expect(await shop.press(action, button)).toMatchObject(refusal('version 0.4.0'));
-  });
 });
 
 describe('jobs run', { timeout }, () => {
@@ -380,12 +374,6 @@ describe('a detached run', { timeout }, () => {
     const answers = await shop.round(...Array(11).fill({ role: 'shop', action: 'run-detached', argv: ['ls'] }));
     expect(answers.filter((each) => 'error' in (each as object))).toMatchObject([refusal('10 detached runs')]);
   });
-});
-
-it('a release with timeout is refused while a host has an older version', async () => {
-  const shop = new JobShop();
-  shop.host('h3').more = { level: 2 };
-  expect(await shop.round(shop.upload(withReport({ timeoutMs: 1_000 })))).toMatchObject([refusal('version 0.4.0')]);
 });
 
 it('a suspension outlasts the distrust of the release and the next deployment', async () => {

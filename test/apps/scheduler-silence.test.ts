@@ -4,7 +4,6 @@ import { goneFindings } from '../../src/agent/problems/cluster.ts';
 import type { Sighting } from '../../src/apps/model/sighting.ts';
 import { appWarnings } from '../../src/apps/model/view.ts';
 import { mayWriteOn, placesOf } from '../../src/apps/storage/model/writers.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 
@@ -16,7 +15,7 @@ const releaseWith = (image: string) =>
 /** The database is on `home`, which does not lead. */
 async function shopWithWitnesses() {
   const shop = new Shop(3);
-  for (const host of shop.hosts.values()) host.more = { level: ownLevel, sightings: {} };
+  for (const host of shop.hosts.values()) host.more = { sightings: {} };
   await shop.deploy(releaseWith('a'));
   const [home = ''] = shop.hostsOf('db');
   shop.leader = home === 'h1' ? 'h2' : 'h1';
@@ -24,8 +23,8 @@ async function shopWithWitnesses() {
   const other = [...shop.hosts.keys()].find((name) => name !== home && name !== shop.leader);
   const see = async (sighting: Sighting | null, ofOther = sighting) => {
     shop.host(home).isDead = true;
-    shop.host(shop.leader).more = { level: ownLevel, sightings: { [home]: sighting ?? {} } };
-    shop.host(other).more = { level: ownLevel, sightings: { [home]: ofOther ?? {} } };
+    shop.host(shop.leader).more = { sightings: { [home]: sighting ?? {} } };
+    shop.host(other).more = { sightings: { [home]: ofOther ?? {} } };
     await shop.round();
   };
   const states = (process: string) =>
@@ -126,7 +125,7 @@ describe('a host whose agent is silent', () => {
     await see({ presence: 'running' });
     expect([states('web'), shop.state.hosts[home]?.silence?.presence]).toEqual([['lost'], 'running']);
     // After its removal, no host lists it.
-    for (const host of shop.hosts.values()) host.more = { level: ownLevel, sightings: {} };
+    for (const host of shop.hosts.values()) host.more = { sightings: {} };
     await shop.round();
     expect(shop.state.hosts[home]).toBeUndefined();
   });
@@ -155,14 +154,6 @@ describe('a host whose agent is silent', () => {
       expect('error' in Object(await move())).toBe(presence === 'serving');
     },
   );
-
-  it('is replaced at once if the other hosts have version 0.3.0', async () => {
-    const { shop, home, states } = await shopWithWitnesses();
-    for (const host of shop.hosts.values()) host.more = { level: 2 };
-    shop.host(home).isDead = true;
-    await shop.round();
-    expect([states('web'), shop.state.hosts[home]!.silence]).toEqual([['lost'], undefined]);
-  });
 
   it('loses only the instance whose door is shut', async () => {
     const { shop, see, states } = await shopWithWitnesses();
@@ -261,7 +252,7 @@ describe('a host whose agent is silent', () => {
     expect(placesOf({ ...shop.state.apps.shop!, instances: {} })).toEqual([home]);
 
     const remember = leaveGossip(shop, home);
-    for (const host of shop.hosts.values()) host.more = { level: ownLevel, sightings: {} };
+    for (const host of shop.hosts.values()) host.more = { sightings: {} };
     await shop.settle();
     expect(shop.state.hosts[home]).toBeUndefined();
     await see({ presence: 'serving' });

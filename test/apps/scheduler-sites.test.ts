@@ -98,17 +98,13 @@ describe('an app in several sites', () => {
     expect(await shop.act('rollback')).toMatchObject(refusal('the volume "data"'));
   });
 
-  it('refuses an invalid list, a locked app and an older host', async () => {
+  it('refuses an invalid list and a locked app', async () => {
     const shop = await jobShop();
     const lists = [['ams'], ['ams', 'ams'], ['ams', 'A'], ['fra', 'nyc'], 'ams', ['ams', ...'abcdefgh']];
     for (const sites of [...lists.map((names) => ({ names, here: 'ams' })), 'ams', {}])
       expect(await shop.act('sites', { sites })).toMatchObject(refusal('sites must have'));
     await shop.act('lock', { reason: 'a migration' });
     expect(await shop.act('sites', { sites: second })).toMatchObject(refusal('locked'));
-    await shop.act('unlock');
-    shop.host('h3').more = { level: 2 };
-    await shop.settle();
-    expect(await shop.act('sites', { sites: second })).toMatchObject(refusal('version 0.4.0'));
   });
 
   it('forgets the list when it is removed', async () => {

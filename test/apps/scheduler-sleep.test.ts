@@ -18,7 +18,6 @@ const asleep = { ...ready, asleep: 5 };
 
 async function shopOf(release = sleepy('a'), hosts = 2, memory?: number): Promise<Shop> {
   const shop = new Shop(hosts, memory);
-  for (const host of shop.hosts.values()) host.more = { level: 2 };
   await shop.deploy(release);
   return shop;
 }
@@ -74,19 +73,12 @@ describe('a process with min: 0', () => {
     expect([allowed(shop), lines(shop)]).toEqual([[], [expect.stringContaining('because stellwerk scale')]]);
   });
 
-  it('stays awake while any host has an older version, but not for a tree that is down', async () => {
+  it('may sleep while the tree of another host is down', async () => {
     const shop = await shopOf();
-    const [name, older] = [...shop.hosts].find(([each]) => each !== shop.hostsOf('web')[0])!;
-    for (const [more, expected] of [
-      [{ instances: undefined }, ['web-r1-0']],
-      [{}, []],
-      [{ instances: undefined }, []],
-    ] as const) {
-      older.more = more;
-      await shop.settle();
-      expect(allowed(shop)).toEqual(expected);
-    }
-    expect(lines(shop)).toEqual([`web does not sleep, because ${name} has an older version of Stellwerk; upgrade it.`]);
+    const [, other] = [...shop.hosts].find(([each]) => each !== shop.hostsOf('web')[0])!;
+    other.more = { instances: undefined };
+    await shop.settle();
+    expect(allowed(shop)).toEqual(['web-r1-0']);
   });
 
   it('lends its room while it sleeps, and moves after waking as soon as another host has room', async () => {

@@ -26,7 +26,6 @@ class Stages extends Shop {
 
   static async create(domain: string | null = 'apps.test'): Promise<Stages> {
     const cluster = new Stages(2);
-    for (const host of cluster.hosts.values()) host.more = { level: 2 };
     await cluster.round(...(domain === null ? [] : [{ role: 'hosts', action: 'domain', name: domain }]));
     return cluster;
   }
@@ -170,7 +169,7 @@ describe('the expiry of a stage', () => {
     await cluster.round({ role: stage, action: 'remove' });
     await cluster.rest();
     expect(await cluster.send(stage, wish)).toContain('was deployed without --expires');
-    cluster.host('h1').more = { level: 2, volumes: { 'shop_old/data': { state: 'unmarked' } as never } };
+    cluster.host('h1').more = { volumes: { 'shop_old/data': { state: 'unmarked' } as never } };
     expect(await cluster.send('shop_old', wish)).toContain('was deployed without --expires');
   });
 
@@ -209,7 +208,7 @@ describe('the data of a stage', () => {
     const keeper = {
       volumes: { [`${stage}/data`]: { snapshots: 'first second' }, 'shop/data': { snapshots: 'first' } },
     };
-    cluster.host('h2').more = { level: 2, volumes: {}, keeper };
+    cluster.host('h2').more = { volumes: {}, keeper };
     const from = (snapshot: string) => ({ data: { data: { host: 'h2', snapshot } } });
     expect(await cluster.send('shop', from('first'))).toBe('Only a stage can start with other data.');
     expect(await cluster.send(stage, from('none'))).toContain('does not report the copied data');

@@ -86,12 +86,10 @@ describe('a stopped app', () => {
     expect([shop.running().length, shop.outcomes]).toEqual([3, []]);
   });
 
-  it('is refused during an update, and beside an older host', async () => {
+  it('is refused during an update', async () => {
     const shop = await jobShop();
     await shop.round(shop.upload(withReport({}, {}, 'b')));
     expect(await shop.act('stop')).toMatchObject(refusal('is being deployed'));
-    shop.host('h3').more = { level: 2 };
-    expect(await shop.act('stop')).toMatchObject(refusal('version 0.4.0'));
   });
 
   it('does not keep its database running for a host that is stuck', async () => {

@@ -23,9 +23,8 @@ class Team extends Shop {
   roles: readonly string[] | 'all' = 'all';
   #count = 0;
 
-  static async create(level = 3): Promise<Team> {
+  static async create(): Promise<Team> {
     const team = new Team(2);
-    for (const host of team.hosts.values()) host.more = { level };
     await team.round({ role: 'hosts', action: 'domain', name: 'apps.test' });
     return team;
   }
@@ -122,8 +121,8 @@ describe('reaches', () => {
 describe('a connection whose target is removed', () => {
   const fix = 'stellwerk connections allow blog shop/web';
 
-  async function removed(source = 'blog', target = 'shop', level = 3): Promise<Team> {
-    const team = await Team.create(level);
+  async function removed(source = 'blog', target = 'shop'): Promise<Team> {
+    const team = await Team.create();
     await team.send(target);
     await team.send(source, [`${target}/web`]);
     await team.act({ role: target, action: 'remove' });
@@ -195,10 +194,6 @@ describe('a connection whose target is removed', () => {
     await team.act({ role: 'shop', action: 'remove' });
     await team.send('shop');
     expect(isOpen(team, 'blog_pr-1')).toBe(false);
-  });
-
-  it('stays open while an older host would refuse to allow it again', async () => {
-    expect(isOpen(await removed('blog', 'shop', 2))).toBe(true);
   });
 });
 

@@ -12,7 +12,7 @@ const findingsOf = ({ state }: Shop) => tunnelFindings({ apps: { host: [], route
 
 function report(shop: Shop, name: string, isReady = false): void {
   const tunnel = { key: `key of ${name}`, ready: isReady ? addressOf(shop, name) : undefined };
-  shop.host(name).more = { level: 2, tunnel };
+  shop.host(name).more = { tunnel };
 }
 
 async function settle(shop: Shop): Promise<void> {
@@ -21,7 +21,6 @@ async function settle(shop: Shop): Promise<void> {
 
 async function plainCluster(): Promise<Shop> {
   const shop = new Shop(2);
-  for (const host of shop.hosts.values()) host.more = { level: 2 };
   await settle(shop);
   return shop;
 }
@@ -65,25 +64,21 @@ describe('tunnels in the schedule', () => {
     for (const name of shop.hosts.keys()) report(shop, name);
     await settle(shop);
     const before = Object.values(shop.state.hosts).map(({ tunnel }) => tunnel);
-    shop.host('h2').more = { level: 2, tunnel: {} };
+    shop.host('h2').more = { tunnel: {} };
     shop.host('h3').isDead = true;
     await settle(shop);
     expect(Object.values(shop.state.hosts).map(({ tunnel }) => tunnel)).toEqual(before);
   });
 
-  it('does not switch while a host has version 0.2.0, and names the hosts without a tunnel', async () => {
+  it('names the hosts without a tunnel', async () => {
     const shop = await plainCluster();
     expect(findingsOf(shop)).toEqual([]);
-    shop.host('h2').more = { level: undefined };
     report(shop, 'h1');
     await settle(shop);
     report(shop, 'h1', true);
     await settle(shop);
-    expect(stages(shop)).toEqual(['trying', undefined]);
-    expect(findingsOf(shop)).toMatchObject([
-      { host: 'h1', advice: 'Upgrade h2 first.' },
-      { host: 'h2', advice: expect.stringContaining('setup --tunnel') },
-    ]);
+    expect(stages(shop)).toEqual(['only', undefined]);
+    expect(findingsOf(shop)).toMatchObject([{ host: 'h2', advice: expect.stringContaining('setup --tunnel') }]);
   });
 
   it('counts a host as ready when only lost peers are silent', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { programOf } from '../support/model-cluster.ts';
+import { inFirstFormat, programOf } from '../support/model-cluster.ts';
 import { DataCluster } from './data-model/cluster.ts';
 import type { Machine } from './data-model/machine.ts';
 import { type Manifest, releaseFrom } from './data-model/sequence.ts';
@@ -10,9 +10,8 @@ async function deploy(cluster: DataCluster, manifest: Manifest, more = {}) {
   return answer;
 }
 
-async function clusterWith(manifest: Manifest = { db: ['data'], web: [] }, isOld = false) {
+async function clusterWith(manifest: Manifest = { db: ['data'], web: [] }) {
   const cluster = new DataCluster(1);
-  for (const machine of cluster.machines) machine.isOld = isOld;
   await deploy(cluster, manifest);
   const home = cluster.home('data')!;
   return { cluster, home, other: cluster.machines.find((each) => each !== home)! };
@@ -27,23 +26,19 @@ const lossOf = (cluster: DataCluster) =>
     .map(({ text }) => text)
     .join();
 
-/** The state as version 0.2.0 stores it. */
+/** The state and the folders as version 0.2.0 stores them. */
 function withoutIdentities(cluster: DataCluster): void {
-  const newFields = ['identities', 'machine_id', 'held', 'level'];
-  cluster.schedule = JSON.parse(
-    JSON.stringify(cluster.schedule, (key, value) => (newFields.includes(key) ? undefined : value)),
-  );
-  for (const host of Object.values(cluster.state.hosts)) Reflect.deleteProperty(host, 'id');
+  cluster.schedule = inFirstFormat(cluster.schedule, ['identities', 'machine_id']);
+  for (const { disk } of cluster.machines) for (const entry of disk.values()) entry.record = null;
 }
 
 describe('a volume of version 0.2.0', () => {
   it('gets its identity when its host is upgraded, without a restart', async () => {
-    const { cluster, home } = await clusterWith(undefined, true);
+    const { cluster, home } = await clusterWith();
     const holder = holderOn(home);
     withoutIdentities(cluster);
-    await cluster.settle();
+    await cluster.round();
     expect(JSON.stringify(cluster.schedule.nodes)).not.toContain('generation');
-    home.isOld = false;
     await cluster.settle();
     expect(home.copyOf('data')).toMatchObject({
       state: 'original',
@@ -55,33 +50,21 @@ describe('a volume of version 0.2.0', () => {
   });
 
   it('is not created again if it is missing at the upgrade', async () => {
-    const { cluster, home } = await clusterWith(undefined, true);
+    const { cluster, home } = await clusterWith();
     withoutIdentities(cluster);
-    Object.assign(home, { isOld: false, disk: new Map() }).containers.clear();
+    Object.assign(home, { disk: new Map() }).containers.clear();
     await cluster.settle();
     expect(lossOf(cluster)).toContain(`is missing on ${home.name}`);
     expect(home.copies()).toEqual({});
   });
 
   it('does not return to a copy from before the upgrade unnoticed', async () => {
-    const { cluster, other } = await clusterWith(undefined, true);
+    const { cluster, other } = await clusterWith();
     other.disk.set('data', { record: null, folder: cluster.newFolder([0]) });
     withoutIdentities(cluster);
-    for (const machine of cluster.machines) machine.isOld = false;
     await cluster.settle();
     expect(cluster.idle()).toMatchObject([{ name: 'data', host: other.name, kind: 'old-copy' }]);
     expect((await cluster.move('db', other.name, { careful: false })).error).toContain('has no record');
-  });
-
-  it('keeps running through a downgrade of its host and another upgrade', async () => {
-    const { cluster, home } = await clusterWith();
-    const holder = holderOn(home);
-    home.isOld = true;
-    await cluster.settle();
-    expect(JSON.stringify(cluster.schedule.nodes)).not.toContain('generation');
-    home.isOld = false;
-    await cluster.settle();
-    expect([holderOn(home), cluster.app?.identities?.data?.claim]).toEqual([holder, undefined]);
   });
 });
 

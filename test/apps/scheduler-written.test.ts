@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ReleaseProcess } from '../../src/apps/model/release.ts';
 import type { WrittenContent } from '../../src/apps/model/state.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { ModelCluster, processOf, releaseOf } from '../support/model-cluster.ts';
 import { DataCluster } from './data-model/cluster.ts';
 import { releaseFrom } from './data-model/sequence.ts';
@@ -15,7 +14,6 @@ function release(id: string, instances: number, more: Partial<ReleaseProcess> = 
 
 async function deployed(written: WrittenContent, count = 1, more: Partial<ReleaseProcess> = {}) {
   const cluster = new ModelCluster(3);
-  for (const host of cluster.hosts.values()) host.more = { level: ownLevel };
   cluster.behave = () => ({ ready: true, port: 3000, written });
   const instances = () => Object.values(cluster.state.apps.shop?.instances ?? {});
   /** Returns the lowest number of instances that have served. */

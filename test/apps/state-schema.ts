@@ -38,7 +38,7 @@ import type {
 import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/storage/model/orders.ts';
 import type { BackupStop, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
 import type { Branch } from '../../src/apps/storage/pool/lineage.ts';
-import type { Cause } from '../../src/base/codes.ts';
+import type { Cause, RefusalCode } from '../../src/base/codes.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import { endedPair, forkRecord, formerHosts, standby } from './standby-schema.ts';
 import {
@@ -741,3 +741,34 @@ export const validateAppsState = validator(
     ),
   }),
 );
+
+export const refusalCodes: readonly RefusalCode[] = [
+  ...([
+    'no-app',
+    'no-action',
+    'invalid',
+    'not-found',
+    'forbidden',
+    'limit',
+    'conflict',
+    'busy',
+    'unavailable',
+  ] as const),
+  ...([
+    'no-place',
+    'needs-consent',
+    'locked',
+    'stopped',
+    'other-site',
+    'site-answers',
+    'older-command',
+    'newer-format',
+  ] as const),
+];
+
+/** Throws unless the answer to an action or a plan has a code exactly if it is a refusal. */
+export function validateAnswer(answer: unknown): void {
+  const { error, refusal = error, code } = (answer ?? {}) as { error?: string; refusal?: string; code?: RefusalCode };
+  if (refusal ? !refusalCodes.some((each) => each === code) : code !== undefined)
+    throw new Error(`the code of this answer is wrong: ${JSON.stringify(answer)}`);
+}

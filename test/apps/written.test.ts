@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { judgePorts } from '../../src/apps/host/http-port.ts';
 import { dataFolders } from '../../src/apps/storage/model/written.ts';
-import { capabilities, ownLevel } from '../../src/base/host-capabilities.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 
@@ -54,9 +53,8 @@ describe('a restart of instances that keep their files', () => {
     web: processOf('w', { instances: 2, keepsFiles: true, after: ['db'] }),
   };
 
-  async function shopOf(levels: readonly number[]) {
-    const shop = new Shop(levels.length);
-    for (const [index, level] of levels.entries()) shop.host(`h${index + 1}`).more = { level };
+  async function shopOf(hosts: number) {
+    const shop = new Shop(hosts);
     const instances = () => shop.state.apps.shop!.instances;
     shop.behave = (_, name) => ({
       ready: true,
@@ -68,7 +66,7 @@ describe('a restart of instances that keep their files', () => {
   }
 
   it('keeps them on their hosts, and takes one at a time out of the doors, after those that it depends on', async () => {
-    const { shop, instances } = await shopOf([ownLevel, ownLevel]);
+    const { shop, instances } = await shopOf(2);
     const places = () => Object.entries(instances()).map(([name, { host, files }]) => [name, host, files?.id]);
     const before = places();
     const unready: string[] = [];
@@ -84,7 +82,7 @@ describe('a restart of instances that keep their files', () => {
   });
 
   it('does not count the former run as ready, and spares the others while the new one is not', async () => {
-    const { shop, instances } = await shopOf([ownLevel, ownLevel]);
+    const { shop, instances } = await shopOf(2);
     shop.behave = () => ({ ready: true, port: 3000, run: 0 });
     await shop.press('restart', { process: 'web' });
     await shop.settle();
@@ -92,7 +90,7 @@ describe('a restart of instances that keep their files', () => {
   });
 
   it('replaces one that finishes while it waits for its turn', async () => {
-    const { shop, instances } = await shopOf([ownLevel]);
+    const { shop, instances } = await shopOf(1);
     const { behave } = shop;
     await shop.press('restart');
     shop.behave = (image, name) => (name === 'shop/web-r1-1' ? { ready: true, finished: true } : behave(image, name));
@@ -102,27 +100,18 @@ describe('a restart of instances that keep their files', () => {
   });
 
   it('leaves one serving while its host takes no commands', async () => {
-    const { shop, instances } = await shopOf([ownLevel]);
-    shop.host('h1').more = { level: ownLevel, instances: undefined };
+    const { shop, instances } = await shopOf(1);
+    shop.host('h1').more = { instances: undefined };
     await shop.press('restart', { process: 'db' });
     await shop.settle();
     expect(instances()['db-r1-0']).toMatchObject({ ready: true, files: { due: true, run: 0 } });
   });
 
   it('replaces them with fresh', async () => {
-    const { shop, instances } = await shopOf([ownLevel]);
+    const { shop, instances } = await shopOf(1);
     await shop.press('restart', { process: 'db', fresh: true });
     await shop.settle();
     expect(Object.keys(instances()).filter((name) => name.startsWith('db'))).toEqual(['db-r1-1']);
-  });
-
-  it('replaces them while a host has an older version, whose leader would drop the key', async () => {
-    const { shop, instances } = await shopOf([ownLevel, capabilities['kept-files'].level - 1]);
-    const before = Object.keys(instances());
-    await shop.press('restart');
-    await shop.settle();
-    expect(Object.keys(instances()).filter((name) => before.includes(name))).toEqual([]);
-    expect(Object.values(instances()).map(({ files }) => files)).toEqual([undefined, undefined, undefined]);
   });
 });
 

@@ -1,6 +1,6 @@
 import type { AppFacts, InstanceFacts, RequestCounts } from '../../src/apps/host/facts.ts';
 import type { Program, Release, ReleaseProcess } from '../../src/apps/model/release.ts';
-import { type AppsState, appsOf, appsStateOf, specOf } from '../../src/apps/model/state.ts';
+import { type AppsState, appsOf, appsStateOf, specOf, stateKey } from '../../src/apps/model/state.ts';
 import { includedScheduler } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
 import { runInput } from '../../src/verwalter/round/run-input.ts';
@@ -40,6 +40,13 @@ export function releaseOf(image: string, more: Partial<Release> = {}): Release {
     tls: 'off',
     ...more,
   };
+}
+
+/** A schedule as versions up to 0.5.0 store it, without the `unknown` keys at any depth. */
+export function inFirstFormat(schedule: JsonObject, unknown: readonly string[] = []): JsonObject {
+  const stored = JSON.parse(JSON.stringify(schedule, (key, value) => (unknown.includes(key) ? undefined : value)));
+  delete stored.state[stateKey].format;
+  return stored;
 }
 
 export interface ModelHost {
@@ -180,7 +187,9 @@ export class ModelCluster {
       address: `10.0.0.${name.slice(1)}`,
       router: 80,
       architecture: 'amd64',
-      sightings: {},
+      sightings: Object.fromEntries(
+        [...this.hosts].flatMap(([other, { isDead }]) => (isDead ? [[other, { presence: 'absent' } as const]] : [])),
+      ),
       problem: undefined,
       applied: { doors: serial, roles: serial, routes: serial },
       instances: Object.fromEntries(

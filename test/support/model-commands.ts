@@ -5,7 +5,6 @@ import type { SessionOptions } from '../../src/apps/deployment/session.ts';
 import type { AppView } from '../../src/apps/model/api.ts';
 import type { StandbysView } from '../../src/apps/model/standby-view.ts';
 import { ensureText } from '../../src/apps/setup/files.ts';
-import { ownLevel } from '../../src/base/host-capabilities.ts';
 import { accepted, agentClient } from '../../src/client/agent.ts';
 import type { ClusterOptions } from '../../src/client/cluster.ts';
 import { readTokens } from '../../src/http/access/token.ts';
@@ -72,7 +71,6 @@ export async function modelCommands(model = new ModelCluster(3), options: ModelO
   ensureText(tokenFile, lines.join(''), 0o600);
   const tokens = readTokens(lines.join(''), tokenFile);
 
-  for (const host of model.hosts.values()) host.more = { level: ownLevel, ...host.more };
   const [clock, uploads] = [new ModelClock(model, step), new ModelUploads(model)];
   await clock.press({ role: 'hosts', action: 'domain', name: 'apps.test' });
   const routes = modelRoutes({ model, clock, uploads, standbys: options.standbys ?? (() => null) });

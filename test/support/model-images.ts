@@ -23,8 +23,7 @@ export class ModelImages {
 
   constructor(cluster: ModelCluster) {
     this.#cluster = cluster;
-    for (const [hostname, host] of cluster.hosts) {
-      host.more = { ...host.more, level: 2 };
+    for (const hostname of cluster.hosts.keys()) {
       const choice = new Choice(hostname, () => undefined);
       const images = new HostImages({
         hostname,

@@ -8,7 +8,7 @@ import type { JsonObject } from '../../../src/base/json.ts';
 import { type Random, seeded } from '../../../src/base/random.ts';
 import { mayShare } from '../../../src/lithos/supervise/holders.ts';
 import { runWithApps } from '../../support/run-with-apps.ts';
-import { validateAppsState } from '../state-schema.ts';
+import { validateAnswer, validateAppsState } from '../state-schema.ts';
 import type { Folder } from './disk.ts';
 import { Machine, type Mounted, type Surroundings } from './machine.ts';
 import { Pool } from './pool.ts';
@@ -167,6 +167,7 @@ export class DataCluster implements Surroundings {
     this.schedule = JSON.parse(run.text ?? '{}');
     validateAppsState(appsStateOf(this.schedule));
     const answer = (run.answers[1] ?? {}) as Answer;
+    validateAnswer(answer);
     if (answer.note) this.#hear(answer.note);
     for (const change of (this.schedule.changes ?? []) as string[]) this.story.push(`    ${change}`);
     for (const machine of this.machines) {
@@ -266,6 +267,8 @@ export class DataCluster implements Surroundings {
     );
     const byHost = (value: (machine: Machine) => unknown) =>
       Object.fromEntries(this.connected.map((each) => [each.name, value(each)]));
+    const away = this.machines.filter((each) => !this.connected.includes(each));
+    const sightings = Object.fromEntries(away.map(({ name }) => [name, { presence: 'absent' }]));
     const { release } = (button ?? {}) as { release?: unknown };
     const input = {
       now: this.nowMs,
@@ -283,7 +286,13 @@ export class DataCluster implements Surroundings {
       peers: Object.fromEntries(peers),
       drained: Object.fromEntries([...this.drained].map((name) => [name, ''])),
       images: byHost(() => [...new Set(images)]),
-      hosts: byHost((each) => ({ id: each.id, cpu: 4, memory: 2 ** 34, labels: each.labels, apps: each.facts() })),
+      hosts: byHost((each) => ({
+        id: each.id,
+        cpu: 4,
+        memory: 2 ** 34,
+        labels: each.labels,
+        apps: { sightings, ...each.facts() },
+      })),
     };
     return JSON.parse(JSON.stringify(input));
   }

@@ -3,7 +3,6 @@ import type { AppFacts } from '../../../src/apps/host/facts.ts';
 import { appsStateOf, specOf, volumesOf } from '../../../src/apps/model/state.ts';
 import { dueClaims, duePromotions } from '../../../src/apps/storage/claims.ts';
 import { leaseStopMs, type Vote } from '../../../src/apps/storage/replication/lease.ts';
-import { ownLevel } from '../../../src/base/host-capabilities.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import type { VolumeSharing } from '../../../src/lithos/instance/desired.ts';
 import { decideClaim, identityProblem } from '../../../src/lithos/volumes/identity.ts';
@@ -42,16 +41,12 @@ export interface Surroundings {
 
 export class Machine {
   link: 'up' | 'cut' | 'off' = 'up';
-  /** Version 0.2.0 knows no identities. */
-  isOld = false;
   labels: Readonly<Record<string, string>> = {};
   disk: Disk = new Map();
   /** The disk while it is not mounted. */
   hidden: Disk | null = null;
   /** Null: it has no keeper. */
   pool: Pool | null = null;
-  /** What it reports if it has a pool. */
-  level = ownLevel;
   /** Nothing runs, and its clock continues. */
   isSuspended = false;
   /** Their ends, by name. */
@@ -116,11 +111,11 @@ export class Machine {
       router: 80,
       applied: { doors: serial, roles: serial, routes: serial },
       instances: Object.fromEntries(instances),
-      volumes: this.isOld ? undefined : Object.fromEntries(copies),
+      volumes: Object.fromEntries(copies),
       leases: Object.fromEntries(
         [...this.leases.keys()].flatMap((name) => (this.#hasLease(name) ? [[name, true]] : [])),
       ),
-      level: this.pool === null ? undefined : this.level,
+      architecture: 'amd64',
       keeper: this.pool?.facts(),
       requests: {},
       refused_images: {},
@@ -158,7 +153,7 @@ export class Machine {
     }
     for (const { volume, ...request } of duePromotions(state, this.id))
       this.pool?.promote(volume.replace('shop/', ''), request);
-    for (const { volume, ...claim } of this.isOld ? [] : dueClaims(state, this.id, this.facts().volumes)) {
+    for (const { volume, ...claim } of dueClaims(state, this.id, this.facts().volumes)) {
       const decision = decideClaim(claim, this.copyOf(volume), this.holds(volume) ? 'a container' : null);
       if (decision !== 'keep' && decision !== 'empty') continue;
       const entry = this.#entry(volume);
@@ -171,7 +166,6 @@ export class Machine {
   }
 
   #start(process: string, { image, volumes: expected }: Configs[string]): void {
-    if (this.isOld && expected !== undefined) throw new Error('version 0.2.0 refuses the key "volumes"');
     const app = appsStateOf(this.schedule)!.apps.shop!;
     const instance = app.instances[process]!;
     const volumes = volumesOf(app, instance);

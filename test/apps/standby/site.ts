@@ -6,7 +6,6 @@ import { isCleared } from '../../../src/apps/standby/clearance.ts';
 import { type Knowledge, pairView, partnerFacts } from '../../../src/apps/standby/facts.ts';
 import { readSiteReport, type SiteReport } from '../../../src/apps/standby/protocol.ts';
 import { originOf, ownReport, pairsOf, refusalsOf } from '../../../src/apps/standby/report.ts';
-import { ownLevel } from '../../../src/base/host-capabilities.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import { bootWaitMs } from '../../../src/lithos/tree/boot-wait.ts';
 import { Shop } from '../scheduled.ts';
@@ -88,7 +87,7 @@ export class Site extends Shop {
   }
 
   override input(buttons: readonly object[]): JsonObject {
-    for (const [name, machine] of this.machines) this.host(name).more = { level: ownLevel, ...machine.facts() };
+    for (const [name, machine] of this.machines) this.host(name).more = machine.facts();
     const input = super.input(buttons);
     const hosts = input.hosts as Record<string, object>;
     for (const [name, { id }] of this.machines) hosts[name] = { ...hosts[name], id };
