@@ -17,6 +17,8 @@ export type ImageState = (typeof imageStates)[number];
 export interface Progress {
   readonly state: ImageState;
   readonly reason: string | null;
+  /** With `removed`: the node does not need the image of an app, because other nodes of a large cluster keep it. */
+  readonly isElsewhere?: true;
   readonly since: number;
   readonly percent: number;
   /** Bytes per second. */

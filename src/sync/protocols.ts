@@ -25,7 +25,7 @@ export interface PieceRef extends ImageRef {
 export interface PieceRequest extends PieceRef {
   /**
    * Asks for an excerpt (image/excerpts.ts): for each outline that the node has got, the parts that it has, as bits in
-   * base64. Version 0.2.0 ignores it.
+   * base64.
    */
   readonly found?: readonly string[];
 }
@@ -40,7 +40,7 @@ export interface Found extends Data {
 }
 
 export interface IndexRequest extends ImageRef {
-  /** Ids of indexes that the node has. Version 0.3.0 and peers of version 0.4.0 ignore it. */
+  /** Ids of indexes that the node has. */
   readonly bases?: readonly string[];
 }
 
@@ -55,6 +55,7 @@ export type SourceProtocol = {
   index: [IndexRequest, IndexData];
   /** `data`: the wanted pieces as bits. The source waits briefly until it has some of them. */
   offer: [ImageRef & Data, { readonly pieces: readonly number[] }];
+  /** Only the preceding release reads `isExcerpt`. */
   piece: [PieceRequest, Data & { readonly deflated?: boolean; readonly isExcerpt?: boolean }];
 };
 
@@ -81,7 +82,7 @@ export interface Report {
 
 export type PeerProtocol = SourceProtocol & {
   /** mover/catalog.ts describes the fields. */
-  catalog: [{ readonly known?: string }, Catalog & { readonly isAsKnown?: true }];
+  catalog: [{ readonly known: string }, Catalog & { readonly isAsKnown?: true }];
   tickets: [{ readonly share: string }, { readonly tickets: readonly Signed[] }];
   /** Also delivers the ticket. The reply waits up to `waitMs` while the node works on the image. */
   report: [{ readonly ticket: Signed } & Partial<Inquiry>, Report];

@@ -18,7 +18,7 @@ describe('the limits of the router', () => {
     [2, 1],
     [4, 2],
     [6, 16],
-  ])('give one of several apps the downloads of version 0.3.0 with %i processors and %f GiB', (processors, gib) => {
+  ])('give one of several apps its downloads with %i processors and %f GiB', (processors, gib) => {
     expect(limitsOf(processors, gib).app).toBeGreaterThanOrEqual(processors * 8_192);
   });
 
@@ -27,7 +27,7 @@ describe('the limits of the router', () => {
     [8, 16],
     [16, 32],
     [64, 256],
-  ])('give one app the streams of version 0.3.0 with %i processors and %f GiB', (processors, gib) => {
+  ])('give one app its streams with %i processors and %f GiB', (processors, gib) => {
     const { app, workers, reserve } = limitsOf(processors, gib);
     // Its workers had 8192 connections each, and a stream went to one of two addresses.
     expect(app + workers * reserve).toBeGreaterThanOrEqual(Math.min(processors * 4_096, 2 * 28_232));

@@ -61,7 +61,7 @@ it('hosts that hold different images are asked only for these, and only after th
   const peers = new Peers(undefined);
   peers.at = () =>
     ({
-      async call(_: string, { known }: { known?: string }) {
+      async call(_: string, { known }: { known: string }) {
         replies.push(catalogReply(theirs.catalog!, theirs.digest!, known));
         return replies.at(-1);
       },
@@ -80,5 +80,4 @@ it('hosts that hold different images are asked only for these, and only after th
   await gossip();
   expect(replies).toEqual([{ shares: [], ready: [], held: ['/s/a'], isAsKnown: true }]);
   expect(catalogs.of('a')).toEqual(theirs.catalog);
-  expect(catalogReply(theirs.catalog!, theirs.digest!, undefined).ready, 'for version 0.2.0').toEqual(['/s/a']);
 });

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { splitAddr } from '../../base/address.ts';
 import { redactCredentials } from '../../base/credentials.ts';
-import { lackOf } from '../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { utcText } from '../../base/time-text.ts';
 import { failable, json, RequestFailure, type Route } from '../../http/route.ts';
@@ -160,11 +159,6 @@ async function setProvider(body: JsonObject, options: RouteOptions): Promise<und
       );
   }
   const isBuiltIn = lender !== undefined || ((await checkCredentials(provider, options)) && body.lego !== true);
-  // An older leader passes the other built-in providers to lego.
-  for (const { hostname, version } of lender || code === 'hook' ? options.peers.members() : []) {
-    const lack = lackOf(version, 'dns-challenges');
-    if (lack !== null) throw new RequestFailure(409, `${hostname} ${lack}`);
-  }
   const { sealed: _, ...unsealed } = provider;
   const stored = lender ? { ...unsealed, fromIngress: true } : provider;
   await records.set({ [providerKey(code)]: { ...stored, ...(isBuiltIn && { isBuiltIn }) } });

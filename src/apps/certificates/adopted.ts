@@ -1,5 +1,5 @@
 // The certificates that a standby has got from the other site. They have their own kind of record, so that they
-// replace none of this site, and a host of version 0.3.0 ignores them.
+// replace none of this site.
 import type { Entry, Issued, Records, Source } from './catalog.ts';
 import { type Choice, isRenewable, type TlsSite } from './decide.ts';
 

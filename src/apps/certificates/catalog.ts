@@ -14,7 +14,6 @@ export interface Records {
 
 export type Issued = { readonly digest: string; readonly notBefore: number; readonly notAfter: number };
 
-/** Version 0.2.0 ignores the fields that it does not know. */
 export type Entry = {
   readonly domain: string;
   readonly issued?: Issued;

@@ -44,7 +44,7 @@ export function choose(
   const single = isWaiting ? { ...entry, domain, issued: expired } : entry;
   const wildcard = wildcardFor(domain, providers);
   const shared = catalog.acme.get(wildcard ?? '');
-  // If the provider fails, or the leader is too old to use it, each domain gets a certificate of its own.
+  // If the provider fails, each domain gets a certificate of its own.
   const rest = shared?.issued && lifeLeft(shared.issued, nowMs);
   const isFailing = shared?.failure === undefined ? (rest ?? 1) < left.overdue : (rest ?? 0) < left.renewNow;
   if (wildcard === null || isFailing) return { domain, source: 'acme', entry: single };

@@ -70,7 +70,7 @@ export function orderer(options: OrdererOptions, challenge: 'http' | 'dns'): () 
     };
   }
 
-  /** Hosts of version 0.2.0 look for a certificate only in the entry of the domain itself. */
+  /** If the provider fails or is removed, a domain keeps this certificate until it has its own. */
   async function copyWildcards(choices: readonly Choice[]): Promise<void> {
     for (const { domain, wildcard } of choices) {
       const before = options.entries().get(domain);

@@ -16,7 +16,7 @@ export type Provider = {
   readonly propagationMs: number | null;
   /** Its variables, as JSON. */
   readonly sealed: string;
-  /** The agent sets the record itself. Absent: lego does, as for all providers that version 0.4.0 has stored. */
+  /** The agent sets the record itself. Absent: lego does. */
   readonly isBuiltIn?: true;
   /** It has the present credentials of `ingress dns`. Its own record has none. */
   readonly fromIngress?: true;
@@ -38,7 +38,7 @@ export interface AcmeSettings {
 export const bindingKey = 'acme-account/binding';
 /** A removed record still counts towards the limit of records, so these are reused. */
 const requestSlots = 16;
-/** A leader of version 0.2.0 answers none. */
+/** A request that no leader has answered expires after this time. */
 const requestMs = 3_600_000;
 
 export function providerKey(code: string): string {

@@ -20,7 +20,7 @@ export type Entry =
   | { readonly mayEnter: false; readonly obstacle: FloatingObstacle | null };
 
 export async function entryOf({ own, status, others, isKnown, ask }: EntryOptions): Promise<Entry> {
-  if (status.hasTable !== false) return { mayEnter: true };
+  if (status.hasTable) return { mayEnter: true };
   // The test must follow the installation of keepalived, because the tree starts it as soon as it exists.
   if (status.obstacle !== null) return { mayEnter: false, obstacle: null };
   const observed = await others();
@@ -41,7 +41,7 @@ export async function entryOf({ own, status, others, isKnown, ask }: EntryOption
 function precedes({ id, report }: Observed, own: RouterHost): boolean {
   const floating = report?.floating;
   if (!floating || (floating.obstacle !== null && floating.obstacle.cause === undefined)) return false;
-  return floating.hasTable !== false || id < own.id;
+  return floating.hasTable || id < own.id;
 }
 
 function held(cause: NonNullable<FloatingObstacle['cause']>, text: string): Entry {

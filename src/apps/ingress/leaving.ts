@@ -4,7 +4,7 @@ import { formatDuration } from '../../base/durations.ts';
 import { handicapOf } from '../../lithos/floating/handicap.ts';
 import { hookDelay, type IngressView, type RouterView } from './api.ts';
 
-export const noKeeperText = 'No host says that it keeps DNS. That needs a leader of version 0.4.0 or newer';
+export const noKeeperText = 'No host says that it keeps DNS';
 
 /** The web UI imports this file, so it cannot use node:net. */
 const isIPv4 = (ip: string): boolean => !ip.includes(':');

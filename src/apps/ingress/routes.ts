@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { errorText } from '../../base/error-text.ts';
-import { lackOf } from '../../base/host-capabilities.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { plainIp } from '../../cluster/wire/ips.ts';
 import { failable, json, RequestFailure, type Route } from '../../http/route.ts';
@@ -99,13 +98,9 @@ function ipOf(value: unknown): string {
   return ip;
 }
 
-function requireAllHosts({ peers, records }: RouteOptions): void {
+function refuseDrill({ records }: RouteOptions): void {
   if (drillOf(records))
     throw new RequestFailure(409, 'this cluster is a drill, and must not take the visitors of the original');
-  for (const { hostname, version } of peers.members()) {
-    const lack = lackOf(version, 'ingress');
-    if (lack !== null) throw new RequestFailure(409, `${hostname} ${lack}`);
-  }
 }
 
 async function setAddress(body: JsonObject, options: RouteOptions): Promise<undefined> {
@@ -120,7 +115,7 @@ async function setAddress(body: JsonObject, options: RouteOptions): Promise<unde
   if (isThere) return;
   if (floating.length >= maxFloatingAddresses)
     throw new RequestFailure(409, `a cluster can have ${maxFloatingAddresses} floating addresses`);
-  requireAllHosts(options);
+  refuseDrill(options);
   const hosts = options.routers();
   const trials = Promise.all(hosts.map((host) => trialOn(options, host, ip)));
   const paths = blockedAmong(probeAsker(options), hosts);
@@ -154,7 +149,7 @@ async function setProvider(body: JsonObject, options: RouteOptions): Promise<Dns
     return { changes: [], dropped: before.names };
   }
   const provider: Provider = { code, names: namesOf(body, others), ttl: ttlOf(body), sealed: String(body.sealed) };
-  requireAllHosts(options);
+  refuseDrill(options);
   const changes = await planOf(provider, options, body.plan !== true);
   if (body.plan !== true) await options.records.set({ [key]: { ...provider } });
   return { changes, dropped: before?.names.filter((name) => !provider.names.includes(name)) ?? [] };

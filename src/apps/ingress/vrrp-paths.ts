@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { VrrpProbe } from '../../lithos/floating/api.ts';
 import type { RouterHost } from './routers.ts';
 
-/** Returns how many packets that host has got from the peer. Null: it does not tell, as before version 0.5.0. */
+/** Returns how many packets that host has got from the peer. Null: it does not answer. */
 export type AskProbe = (host: RouterHost, probe: VrrpProbe) => Promise<number | null>;
 
 /** By hostnames. */

@@ -29,7 +29,7 @@ export type RouterLimits = {
 export const openFiles = 16_384;
 /** nginx closes idle connections when it runs out of these, but not when it runs out of files. */
 const maxConnections = (openFiles * 7) / 8;
-/** Version 0.3.0 could hold this many static downloads or HTTP/2 streams for each processor. */
+/** An app can hold this many static downloads or HTTP/2 streams for each processor. */
 const appRequests = 8_192;
 /** One of several apps may take this part of the capacity. */
 const appPart = 4 / 7;

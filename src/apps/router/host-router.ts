@@ -2,7 +2,6 @@
 
 import { mkdirSync, readFileSync } from 'node:fs';
 import { repeater } from '../../base/repeater.ts';
-import { removeFile } from '../../base/replace-file.ts';
 import type { SiteVersions } from '../host/route-progress.ts';
 import { type HostSettings, portsOfRouter, type RouterSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
@@ -227,8 +226,6 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
     metrics: logs.metrics,
     stop() {
       loop.stop();
-      // The next agent may be of version 0.3.0, which would pause an app without removing its mark.
-      removeFile(routerPath(settings, 'open'));
       logs.follow([]);
       exposures.follow([]);
     },

@@ -1,7 +1,7 @@
 import type { OwnMetric } from '../../native/scanner.ts';
 import { PathCounts } from './path-counts.ts';
 
-/** The label `group` of these metrics. Older agents read all series of the group `http`. */
+/** The label `group` of these metrics. Readers of the group `http` take all of its series. */
 export const detailGroup = 'http.detail';
 /** The upper bounds of the buckets of response times. */
 const boundsMs = [

@@ -5,7 +5,7 @@ import { readTextFile } from '../../base/text-file.ts';
 import type { Choices } from './choices.ts';
 import { ensureText } from './files.ts';
 
-/** What the sandbox allows beyond that of version 0.2.0. */
+/** What the sandbox allows only if the administrator has chosen it. */
 export type Grants = Pick<Choices, 'imageMode' | 'publishPorts'>;
 
 export interface PatternTexts {

@@ -91,7 +91,6 @@ export function diskRoutes(context: StorageContext): readonly Route[] {
       own,
       other: async ({ addr }) =>
         ((await http.getJson(addr, peerPath, measureMs, maxBytes)) as { readonly disk: HostDisk | string }).disk,
-      needs: 'disk',
     });
     const answers = replies.map((reply) => [reply.host, valueOrReason(reply)]);
     const view: DisksView = {

@@ -19,7 +19,7 @@ export function dueInspections(state: AppsState | null, hostId: string, list: Ke
   });
 }
 
-/** A leader of version 0.3.0 knows nothing of damage, so a damaged copy is not among the `replicas`. */
+/** A damaged copy is not among the `replicas`. */
 export function copyFacts(
   snapshots: readonly Snapshot[],
 ): Pick<StoredFacts, 'replicas' | 'damaged_replicas' | 'damaged_snapshots'> {

@@ -20,7 +20,7 @@ export type OrderStep = { readonly volume: string } & (
   | { readonly call: 'discard'; readonly snapshot: string }
 );
 
-/** A leader of version 0.3.0 keeps the orders, but changes the volumes without regard to them. */
+/** An order that contradicts the present volumes could destroy data. */
 function isObsolete({ identities = {}, wipe }: AppState, { kind, id, volume, awaits }: VolumeOrder): boolean {
   if (kind === 'discard') return false;
   if (kind === 'remove') return Object.values(identities).some((each) => each.id === id);

@@ -2,7 +2,6 @@
 
 import { fields, text, whole } from '../../base/checks.ts';
 import { errorText } from '../../base/error-text.ts';
-import { can, levelOfHost, peerFailure } from '../../base/host-capabilities.ts';
 import { isObject } from '../../base/json.ts';
 import { refusalFor } from '../../http/access/rights.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
@@ -68,8 +67,6 @@ export function operationObstacle(
 ): string | null {
   if (name === 'snapshot' || isSlow(name)) return null;
   if (name === 'unremove') {
-    // A leader of version 0.3.0 ends no order.
-    if (!Object.values(state?.hosts ?? {}).every((host) => can(levelOfHost(host), 'volume-orders'))) return null;
     // The order would remove the volume again.
     const removals = state?.apps[app]?.orders?.filter((order) => order.kind === 'remove' && order.volume === volume);
     const hosts = (removals ?? []).flatMap((order) => Object.values(order.hosts));
@@ -116,7 +113,6 @@ export async function listVolumes(options: VolumeRoutesOptions, query = new URLS
     own: () => ownList(options, asked),
     other: async ({ addr }) =>
       ((await options.http.getJson(addr, path, listMs, maxBytes)) as { readonly list: KeeperList | string }).list,
-    needs: 'snapshots',
   });
   return volumesView(options.state(), new Map(replies.map((reply) => [reply.host, valueOrReason(reply)])), app);
 }
@@ -190,7 +186,7 @@ export function volumeRoutes(options: VolumeRoutesOptions, copySnapshot: CopySna
     const answer = (await (node.id === peers.self.id
       ? perform(operation)
       : http.postOnce(node.addr, peerPath, operation, operationMs, maxBytes).catch((error) => ({
-          error: peerFailure(peers.members(), node.addr, isSlow(name) ? 'volume-logs' : 'snapshots', errorText(error)),
+          error: errorText(error),
           // The label makes it safe to ask again, for example after a restart of that agent.
           ...(isSlow(name) && { retry: true }),
         })))) as OperationAnswer;

@@ -155,7 +155,6 @@ export function writtenRoutes(context: StorageContext): readonly Route[] {
     const replies = await askHosts(peers, hosts.sort(), {
       own: () => own(app, withDiscarded),
       other: ({ addr }) => http.getJson(addr, path, 2 * listMs, mostListedBytes) as Promise<HostAnswer | string>,
-      needs: 'kept-files',
       lostText: 'its agent does not answer',
     });
     const answers = replies.map((reply) => [reply.host, valueOrReason(reply)] as const);

@@ -57,7 +57,7 @@ export function moveLoss(
   ];
 }
 
-/** Also has the volumes of a removed app. Empty for an agent of version 0.2.0. */
+/** Also has the volumes of a removed app. */
 export async function listedVolumes(cluster: Session['cluster'], app: string): Promise<readonly Listed[]> {
   const reply = await cluster.get(`${volumesPath}?${new URLSearchParams({ app })}`);
   return reply.status === 200 ? (reply.value as VolumesView).volumes : [];

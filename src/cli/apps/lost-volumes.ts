@@ -21,7 +21,7 @@ export interface Held {
   readonly volume: string;
 }
 
-/** Advice must not keep the command from working, also without a leader or with an older agent. */
+/** Advice must not keep the command from working, also without a leader. */
 export async function optional<T>(cluster: Pick<Cluster, 'get'>, path: string): Promise<T | undefined> {
   const reply = await cluster.get(path).catch(() => null);
   return reply?.status === 200 ? (reply.value as T) : undefined;

@@ -1,8 +1,7 @@
-import { overviewOf } from '../../agent/overview/client.ts';
 import { followMove } from '../../apps/deployment/cluster/follow-move.ts';
 import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { writtenOf } from '../../apps/deployment/cluster/written.ts';
-import type { MoveAction, ProcessView } from '../../apps/model/api.ts';
+import type { MoveAction } from '../../apps/model/api.ts';
 import { continuingText, moveText, runsText, type StartedMove } from '../../apps/model/move-view.ts';
 import { mayRun } from '../../apps/model/sighting.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
@@ -62,11 +61,7 @@ export async function move(
   );
   await confirmDiscard(app, staying, { action: 'The move', question: 'Move anyway?', yes });
   // After the question, because the operator may have copied files meanwhile.
-  if (!(await survey(session, app))) {
-    if (data !== undefined) throw new Error('the leader has a version without this option; upgrade it first');
-    if (host === undefined) throw new Error('the leader has a version that needs the name of a host');
-    if (!force && process !== undefined) await refuseLivingHome(session, process, host);
-  }
+  await sendAction(cluster, app, { action: 'survey' });
   const action: MoveAction = {
     action: 'move',
     process: name,
@@ -77,7 +72,7 @@ export async function move(
   };
   const answer = await sendAction(cluster, app, action).catch(async (error: unknown) => {
     throw error instanceof ActionRefused
-      ? new ActionRefused({ error: [error.message, ...(await ways())].join('\n') })
+      ? new ActionRefused({ code: error.code, error: [error.message, ...(await ways())].join('\n') })
       : error;
   });
   const { revision, note, dataUpTo, moving, host: target = host ?? '' } = answer;
@@ -123,24 +118,4 @@ async function transfer(
   if (outcome.kind === 'failed') throw new Error(`${app}/${name} has not moved; ${outcome.text}`);
   print({ app, done: false }, `${app}/${name} is still moving to ${host}. The move continues without this command.`);
   return exits.partly;
-}
-
-/** Returns false if the leader has version 0.2.0, which does not look at the data. */
-async function survey({ cluster }: Session, app: string): Promise<boolean> {
-  try {
-    await sendAction(cluster, app, { action: 'survey' });
-    return true;
-  } catch (error) {
-    if (error instanceof ActionRefused && error.code === 'no-action') return false;
-    throw error;
-  }
-}
-
-async function refuseLivingHome({ cluster }: Session, { name, volumes }: ProcessView, host: string): Promise<void> {
-  const [volume] = volumes;
-  const home = (await overviewOf(cluster)).nodes.find(({ hostname }) => hostname === volume?.host);
-  if (home === undefined || home.hostname === host || home.liveness === 'dead') return;
-  throw new Error(
-    `${home.hostname} is alive and has the volume "${volume?.name}". On ${host}, ${name} would start without this data; if you want that, add --force`,
-  );
 }

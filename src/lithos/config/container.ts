@@ -126,7 +126,7 @@ type Sparse<V> = V extends { readonly tag: infer Tag extends 'Persistent' | 'Tmp
   : V;
 type Unset<T> = { [Key in keyof T]: undefined extends T[Key] ? Key : never }[keyof T];
 
-/** Extensions have no defaults here, because `deploy` writes a volume back as JSON, which older trees must accept. */
+/** Extensions have no defaults here, because `deploy` writes a volume back as JSON, which becomes part of the image. */
 export type Volume = Sparse<ValueOf<typeof volumeSchema>>;
 
 const sharedVolume = record('a shared volume', {

@@ -115,7 +115,6 @@ export function encodePlan(plan: KnotPlan): readonly string[] {
   return [
     ...['name', plan.name],
     ...['kill-timeout-ms', `${plan.killTimeoutMs}`],
-    // The knot of version 0.2.0 refuses this word.
     ...(plan.stopSignal === sigterm ? [] : ['stop-signal', `${plan.stopSignal}`]),
     ...plan.normalExitCodes.flatMap((code) => ['normal-exit-code', `${code}`]),
     ...['log-file', plan.logFile, 'log-level', plan.logLevel],

@@ -10,8 +10,8 @@ import { limitLog, logSize, removeOldLogs, yieldLogs } from './limit-logs.ts';
 const oldLogsMs = 60_000;
 
 /**
- * Returns a function that applies the limits of the master config to all logs. Knots limit the output that they write.
- * Those of version 0.1.0 do not, and none limits its own messages.
+ * Returns a function that applies the limits of the master config to all logs. Knots limit the output that they write,
+ * but not their own messages. The oldest knots, which outlive every upgrade, limit nothing.
  */
 export function logLimiter(master: MasterConfig, reopenLogs: () => void): (state: State) => void {
   const { instanceLogLimit, stdioLogDir } = master;

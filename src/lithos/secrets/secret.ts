@@ -48,7 +48,7 @@ export function parseWire(text: string): Wire | { readonly problem: string } {
 
 /**
  * Seals a text for a public key as `ssh-keygen` writes it. With `isRepeatable`, equal texts give equal results. That
- * reveals nothing further, because each result has a hash of its text. Version 0.3.0 opens no value with a `salt`.
+ * reveals nothing further, because each result has a hash of its text.
  */
 export function sealSecret(
   publicLine: string,

@@ -28,7 +28,7 @@ export interface LinkEntry extends Named {
   readonly target: string;
 }
 
-/** A further name of a file. Version 0.2.0 refuses an index that has one. */
+/** A further name of a file. */
 export interface HardLinkEntry extends Named {
   readonly kind: 'hard-link';
   /** The path of an earlier file of the index, whose owner it repeats. */

@@ -22,14 +22,9 @@ export function placedIn({ ready, held = [] }: Catalog): readonly string[] {
   return held.length === 0 ? ready : [...held, ...ready];
 }
 
-/** `known`: the first half of a digest whose common part the asker has, or empty. Undefined: it has version 0.2.0. */
-export function catalogReply(
-  catalog: Catalog,
-  digest: string,
-  known: string | undefined,
-): Catalog & { readonly isAsKnown?: true } {
-  const { shares, held } = catalog;
+/** `known`: the first half of a digest whose common part the asker has, or empty. */
+export function catalogReply(catalog: Catalog, digest: string, known: string): Catalog & { readonly isAsKnown?: true } {
+  const { held } = catalog;
   if (held === undefined) return catalog;
-  if (known === undefined) return { shares, ready: placedIn(catalog) };
   return known === digest.slice(0, halfDigest) ? { shares: [], ready: [], held, isAsKnown: true } : catalog;
 }

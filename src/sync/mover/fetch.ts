@@ -290,12 +290,9 @@ export class Fetch {
 
   async #askForPiece(name: string, request: PieceRequest): ReturnType<Exchange['ask']> {
     return this.#ask(name, async (source) => {
-      const { data, deflated, isExcerpt } = await source.call('piece', request, pieceLimits);
+      const { data, deflated } = await source.call('piece', request, pieceLimits);
       this.#context.counts.bytes_received += data.length;
-      return {
-        data: deflated === true ? inflateSync(data, { maxOutputLength: maxNetworkBytes }) : data,
-        isExcerpt: isExcerpt === true,
-      };
+      return deflated === true ? inflateSync(data, { maxOutputLength: maxNetworkBytes }) : data;
     });
   }
 
@@ -327,7 +324,7 @@ export class Fetch {
     }
     const reply = await this.#askForPiece(name, request);
     if (reply === null || round.isOver) return null;
-    const verdict = await write(reply.data, 0);
+    const verdict = await write(reply, 0);
     if (verdict.kind === 'wrong') {
       counts.chunks_refused += 1;
       peers.blame(name, `sent wrong bytes for ${this.image.path}`, blameMs.wrong);

@@ -1,4 +1,3 @@
-import { keptElsewhere } from '../../base/older-hosts.ts';
 import type { ImageView, Progress } from '../api.ts';
 import type { ImageRef, StoredImage } from '../protocols.ts';
 import { isAbandoned, mayBeWithdrawn, type Prospect } from './abandoned.ts';
@@ -116,7 +115,8 @@ export class Fetches {
     if (this.isWithdrawn(path)) return { state: 'removed', reason: 'its upload was interrupted', ...rest };
     const { choice, isPlacedAtPeer } = this.#context;
     const isElsewhere = state === 'removed' && id !== '' && choice.covers(path) && isPlacedAtPeer(path);
-    if (isElsewhere || this.isDeclined(path)) return { state: 'removed', reason: keptElsewhere, ...rest };
+    if (isElsewhere || this.isDeclined(path))
+      return { state: 'removed', reason: 'other hosts keep it', isElsewhere: true, ...rest };
     return state === 'wanted'
       ? { state: 'waits: limit', reason: 'other images are fetched first', ...rest }
       : { state, reason, ...rest };

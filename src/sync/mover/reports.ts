@@ -29,6 +29,7 @@ export function readReport({ image, pieces, count: pieceCount, isVacant }: Repor
       signer: text(image.signer, 64),
       state: imageStates.find((state) => state === image.state) ?? 'wanted',
       reason: image.reason === null ? null : text(image.reason, 1_200),
+      ...(image.isElsewhere === true && { isElsewhere: true }),
       since: count(image.since),
       percent: count(image.percent),
       rate: count(image.rate),

@@ -3,7 +3,7 @@ import { type Found, maxNetworkBytes } from '../protocols.ts';
 
 export interface Exchange {
   /** The source's answer, inflated. Null: the source has failed. */
-  ask(found: readonly string[]): Promise<{ readonly data: Buffer; readonly isExcerpt: boolean } | null>;
+  ask(found: readonly string[]): Promise<Buffer | null>;
   /** Looks for the parts in the images of this node. */
   find(outline: Buffer): Promise<Found>;
 }
@@ -22,11 +22,10 @@ const unusable: Assembled = { data: null, reusedBytes: 0 };
 export async function assemble(exchange: Exchange, before: readonly string[] = []): Promise<Assembled | null> {
   const reply = await exchange.ask(before);
   if (reply === null) return null;
-  // A source of version 0.2.0 answers the first request with the whole piece.
-  if (!reply.isExcerpt || before.length === outlineCount) return { data: reply.data, reusedBytes: 0 };
-  const sizes = plausibleSizes(reply.data);
+  if (before.length === outlineCount) return { data: reply, reusedBytes: 0 };
+  const sizes = plausibleSizes(reply);
   if (sizes === null) return unusable;
-  const { found, data: local } = await exchange.find(reply.data);
+  const { found, data: local } = await exchange.find(reply);
   const rest =
     local.length === sum(sizes)
       ? { data: Buffer.alloc(0), reusedBytes: 0 }

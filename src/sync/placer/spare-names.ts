@@ -1,4 +1,4 @@
-// Spares are among the incoming trees, where version 0.3.0 deletes them. Their names begin with that of their image's tree.
+// Spares are among the incoming trees. Their names begin with that of their image's tree.
 
 /** A spare that is being made or changed. After a crash, it is useless. */
 export function draftName(tree: string): string {

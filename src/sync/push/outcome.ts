@@ -1,4 +1,3 @@
-import { keptElsewhere } from '../../base/older-hosts.ts';
 import { type ClusterImage, isPending, type NodeView, stateText } from '../api.ts';
 import type { TicketFields } from '../trust/ticket.ts';
 
@@ -23,7 +22,7 @@ export function outcomeOf({ nodes, safe }: Pick<ClusterImage, 'nodes' | 'safe'>,
   const [ready, pending, failed] = [count('ready'), count('pending'), count('failed')];
   const total = ready + pending + failed;
   const others = judged
-    .filter(({ kind, node }) => (kind !== 'ready' || node.reason !== null) && node.reason !== keptElsewhere)
+    .filter(({ kind, node }) => (kind !== 'ready' || node.reason !== null) && !node.isElsewhere)
     .map(({ node, text }) => `${node.host} ${text}`);
   const isDone =
     ready >= (typeof wait === 'number' ? wait : Math.max(1, total)) || (wait === 'safe' && safe && failed === 0);

@@ -1,11 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isKeyRefused } from '../../base/older-hosts.ts';
 import { UsageError } from '../../client/exits.ts';
 import { type Failure, unreachableText } from '../../client/unreachable.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import type { NodeView } from '../api.ts';
 import type { Accepted, SyncRefusal } from '../protocols.ts';
-import { type Greeting, keyTypeProblem } from '../trust/greeting.ts';
+import type { Greeting } from '../trust/greeting.ts';
 import { readTicket, type Ticket, type TicketFields, ticketText } from '../trust/ticket.ts';
 import { PushFailure } from './failure.ts';
 import { type Gate, openGate } from './gate.ts';
@@ -131,11 +130,9 @@ class Upload {
         continue;
       }
       if (ticket.key === first?.ticket.key) continue;
-      const error = keyTypeProblem(ticket.key, greeting);
       if (first === undefined) this.#made ??= { sign, ticket };
-      const answer =
-        error === null ? await gate.submit({ ticket: ticket.signed }) : ({ kind: 'refused', error } as const);
-      if (answer.kind === 'accepted' || (error === null && !isKeyRefused(answer))) return { sign, ticket, answer };
+      const answer = await gate.submit({ ticket: ticket.signed });
+      if (answer.kind === 'accepted' || answer.code !== 'key') return { sign, ticket, answer };
       first ??= { sign, ticket, answer };
     }
     if (first === undefined) throw failure;

@@ -13,7 +13,7 @@ export interface Grant extends Statement {
   readonly holder: string;
   /** The person may upload at and below these paths. */
   readonly paths: readonly string[];
-  /** No upload begins from this time on. Version 0.3.0 ignores it. */
+  /** No upload begins from this time on. */
   readonly expires?: number | undefined;
 }
 

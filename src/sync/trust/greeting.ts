@@ -1,18 +1,13 @@
 import { fingerprintOf, keyType } from '../../ssh/public-key.ts';
-import { signingKeyTypes, storedKey } from '../../ssh/signing-key.ts';
+import { storedKey } from '../../ssh/signing-key.ts';
 
-/** The answer to GET /v1/sync/ticket. Version 0.2.0 sends only `cluster`. */
+/** The answer to GET /v1/sync/ticket. */
 export interface Greeting {
   readonly cluster: string;
   /** The kinds of keys that all nodes can verify. */
   readonly keyTypes?: readonly string[];
   /** For `?as=NAME` from the host itself: the fingerprint of the key with which this person logs in and signs, if there is only one. */
   readonly signer?: string;
-}
-
-/** `versions` are those of all members, including lost ones, which must verify the tickets when they return. */
-export function verifiableKeyTypes(versions: readonly string[]): readonly string[] {
-  return versions.some((version) => /^0\.[0-2]\./.test(version)) ? [keyType] : signingKeyTypes;
 }
 
 /** Why the cluster cannot verify signatures of this key, or null. */

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Rises } from '../../../src/apps/host/feedback/rises.ts';
-import { MustWait, Stops, type StopsOptions } from '../../../src/apps/storage/backup/stops.ts';
+import { MustWait, Stops } from '../../../src/apps/storage/backup/stops.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { ready, shopWith } from '../scheduled.ts';
 
@@ -13,7 +13,7 @@ const release = (image: string) =>
   });
 
 /** The scheduler, and the requests of the host that has the volume. */
-async function clusterWith(leaderVersion = '0.4.0') {
+async function clusterWith() {
   const shop = await shopWith(release('a'), 2);
   const { id, generation, host: name } = shop.state.apps.shop!.identities!.data!;
   const host = shop.host(name);
@@ -22,10 +22,6 @@ async function clusterWith(leaderVersion = '0.4.0') {
   await shop.settle();
   const agent = new AbortController();
   const stops: Stops = new Stops({
-    peers: {
-      members: () => [{ id: 'leader', version: leaderVersion }],
-      leadership: () => ({ role: 'follower', leaderId: 'leader' }),
-    } as unknown as StopsOptions['peers'],
     state: () => shop.state,
     signal: agent.signal,
     onChange: () => Object.assign(host.more, { backup_stop: stops.request }),
@@ -104,8 +100,8 @@ describe('the stop for a backup without snapshots', () => {
     expect(shop.running()).toEqual(['db-r1', 'dump-r1']);
   });
 
-  it.each(['0.4.0', '0.3.0'])('waits for a job and for an update under a leader of version %s', async (version) => {
-    const { shop, stops, obtain, untilJobIsDue } = await clusterWith(version);
+  it('waits for a job and for an update', async () => {
+    const { shop, stops, obtain, untilJobIsDue } = await clusterWith();
     await untilJobIsDue();
     await expect(obtain()).rejects.toEqual(
       new MustWait('a backup without snapshots needs a stop, and dump is running'),
@@ -117,18 +113,15 @@ describe('the stop for a backup without snapshots', () => {
     expect(stops.request).toBeUndefined();
   });
 
-  it('begins without an answer of the scheduler', async () => {
+  it('is postponed without an answer of the scheduler', async () => {
     const { stops } = await clusterWith();
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const [stop] = await Promise.all([stops.obtain('shop', ['data']), vi.runAllTimersAsync()]);
-    expect(stop.containers).toHaveLength(1);
-  });
-
-  it('is not requested from a leader of version 0.3.0', async () => {
-    const { shop, obtain } = await clusterWith('0.3.0');
-    expect((await obtain()).containers).toHaveLength(1);
-    expect(shop.state.apps.shop?.backup_stops).toBeUndefined();
+    const refused = expect(stops.obtain('shop', ['data'])).rejects.toEqual(
+      new MustWait('a backup without snapshots needs a stop, and the scheduler does not answer'),
+    );
+    await Promise.all([refused, vi.runAllTimersAsync()]);
+    expect(stops.request).toBeUndefined();
   });
 
   it.each([

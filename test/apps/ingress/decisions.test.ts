@@ -14,7 +14,7 @@ import { router } from './router.ts';
 const ip = '192.0.2.80';
 const holding = { holds: [ip] };
 const floating = (changed: object) => ({
-  floating: { obstacle: null, hasHook: false, routed: [], hookResults: {}, ...changed },
+  floating: { obstacle: null, hasHook: false, routed: [], hookResults: {}, hasTable: true, strangers: {}, ...changed },
 });
 const lacking = floating({ obstacle: { kind: 'no-keepalived', text: 'keepalived is not installed' } });
 const providers = [{ code: 'hook', names: ['*.apps.test'], ttl: 60 }] as const;

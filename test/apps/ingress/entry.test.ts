@@ -4,7 +4,14 @@ import type { Observed } from '../../../src/apps/ingress/routers.ts';
 import { type AskProbe, blockedAmong } from '../../../src/apps/ingress/vrrp-paths.ts';
 import type { FloatingStatus } from '../../../src/lithos/floating/api.ts';
 
-const waiting: FloatingStatus = { obstacle: null, hasHook: false, routed: [], hookResults: {}, hasTable: false };
+const waiting: FloatingStatus = {
+  obstacle: null,
+  hasHook: false,
+  routed: [],
+  hookResults: {},
+  hasTable: false,
+  strangers: {},
+};
 const takingPart = { ...waiting, hasTable: true };
 const lacking = { ...waiting, obstacle: { kind: 'no-keepalived', text: '' } } as const;
 
@@ -56,7 +63,6 @@ describe.concurrent('the test of VRRP', () => {
 });
 
 describe.concurrent('a router', () => {
-  const { hasTable: _, ...ofOldTree } = waiting;
   const heldBack = { ...waiting, obstacle: { kind: 'no-interface', cause: 'no-vrrp', text: '' } } as const;
   const lost = { ...host(1, null), readiness: 'down' } as const;
 
@@ -64,7 +70,6 @@ describe.concurrent('a router', () => {
     ['enters if it hears the holder', waiting, host(3, takingPart), '', true],
     ['waits if it does not', waiting, host(3, takingPart), '2', 'no-vrrp'],
     ['continues after an upgrade, whatever the paths', takingPart, host(1, takingPart), '12', true],
-    ['is not held back with a tree of version 0.4.0', ofOldTree, host(1, takingPart), '12', true],
     ['leaves the address to a lower id', waiting, host(1, heldBack), '12', 'no-vrrp'],
     ['enters before a higher id', waiting, host(3, heldBack), '23', true],
     ['does not wait for a host without keepalived', waiting, host(1, lacking), '12', true],

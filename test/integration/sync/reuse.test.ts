@@ -2,7 +2,6 @@ import { createCipheriv } from 'node:crypto';
 import { statSync, writeFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { chunkBytes } from '../../../src/native/sync.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { keyText } from '../../../src/ssh/public-key.ts';
 import { signText } from '../../../src/ssh/signature.ts';
@@ -137,19 +136,6 @@ describe('a changed large file', () => {
     expect((await transfer(await nodeWithOld(), { program: shifted }, '/s/new', { through })).isPlaced).toBe(true);
     expect(counts.bytes_sent).toBeGreaterThan(0);
     expect(counts.bytes_sent).toBeLessThan(15_000);
-  });
-
-  it('comes in whole chunks from a source of version 0.2.0, which sends only the changed ones', async () => {
-    const through =
-      (piece: Piece): Piece =>
-      ({ found: _, ...request }) =>
-        piece(request);
-    const changed = { program: spliced(old, MiB, 4, 'four') };
-    expect(await transfer(await nodeWithOld(), changed, '/s/new', { through })).toMatchObject({
-      isPlaced: true,
-      received: chunkBytes,
-      requests: 1,
-    });
   });
 
   it('is mostly requested whole if it has nothing of its predecessor', async () => {

@@ -6,7 +6,6 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../../src/ssh/public-key.ts';
 import { isAuthentic, namespace, signingKey } from '../../../src/ssh/signature.ts';
 import { parseSigningKey, type SigningKey } from '../../../src/ssh/signing-key.ts';
-import { keyTypeProblem, verifiableKeyTypes } from '../../../src/sync/trust/greeting.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 
 const obstacle = missingPrograms('ssh-keygen');
@@ -46,17 +45,5 @@ describe.skipIf(skipped(obstacle === null, 'keys of OpenSSH', obstacle ?? ''))('
     const { file, parsed } = newKey('rsa', 1024);
     expect(parsed).toEqual({ problem: expect.stringContaining('RSA key of 2048 to 8192 bits') });
     expect(parseSigningKey(readFileSync(file, 'utf8'))).toEqual({ problem: expect.stringContaining('.pub file') });
-  });
-
-  it('must be an Ed25519 key while a host has version 0.2.0', () => {
-    const [ecdsa = '', ed25519 = ''] = ['ecdsa', 'ed25519'].map(
-      (type) => (newKey(type, 256).parsed as SigningKey).text,
-    );
-    const greeting = (...versions: string[]) => ({ cluster: 'c', keyTypes: verifiableKeyTypes(versions) });
-    expect(keyTypeProblem(ecdsa, greeting('0.3.0', '0.10.0'))).toBeNull();
-    for (const older of [greeting('0.3.0', '0.2.0'), { cluster: 'c' }]) {
-      expect(keyTypeProblem(ecdsa, older)).toMatch(/ecdsa-sha2-nistp256.*version 0\.2\.0.*Upgrade all hosts/);
-      expect(keyTypeProblem(ed25519, older)).toBeNull();
-    }
   });
 });

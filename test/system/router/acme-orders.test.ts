@@ -190,7 +190,7 @@ describe.skipIf(skipped(obstacle === null, 'orders of certificates', obstacle ??
     );
     expect(certificateOf('*.wiki.corp.test')?.subjectAltName).toBe('DNS:*.wiki.corp.test');
     expect(certificateOf('shop.apps.test')?.subjectAltName).toBe(`DNS:${wildcard}`);
-    // This is where version 0.2.0 looks.
+    // The domain keeps it if the provider is removed.
     await until(() => entryOf('shop.apps.test')?.issued?.digest === entryOf(wildcard)?.issued?.digest);
     expect(agents[0]?.views(['*.other.test'])[0]?.problem).toContain('a wildcard needs a DNS provider');
     expect(await stellwerk('certificates renew *.other.test')).toMatchObject({ code: 1 });

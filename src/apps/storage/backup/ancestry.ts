@@ -30,7 +30,7 @@ export interface Holding extends VolumeIdentity {
 /** A record has at most 4 KiB. */
 const maxLeft = 8;
 
-/** Among those of one subject. Version 0.4.0 numbers none. */
+/** Among those of one subject. */
 export function lastNumbered(series: readonly Backup[]): Backup | undefined {
   return series.reduce<Backup | undefined>(
     (last, each) => ((each.serial ?? 0) > (last?.serial ?? 0) ? each : last),

@@ -2,7 +2,7 @@
 
 export const backupsPath = '/v1/cluster-backups';
 
-/** GET /v1/cluster-backups. Every node answers from its shared records, without asking the repository. 404 in version 0.2.0. */
+/** GET /v1/cluster-backups. Every node answers from its shared records, without asking the repository. */
 export interface BackupsView {
   /** Without credentials. Null: backups are off, and `tasks` is empty. */
   readonly repository: string | null;
@@ -15,8 +15,8 @@ export interface BackupsView {
   readonly tasks: Readonly<Record<string, TaskView>>;
   /** The volumes with `backup: false`. */
   readonly excluded: readonly string[];
-  /** The volumes whose database the test restore starts. Version 0.3.0 omits it. */
-  readonly databases?: readonly string[];
+  /** The volumes whose database the test restore starts. */
+  readonly databases: readonly string[];
   /** The cluster deletes nothing in the repository, so `tasks` has no `prune`. */
   readonly isAppendOnly?: true;
   /** The cluster only reads the repository, so `tasks` is empty. */
@@ -151,7 +151,7 @@ export interface BackupView extends Success {
   /** `APP/VOLUME` or `state`. */
   readonly subject: string;
   readonly host: string;
-  /** Absent for the state, and in version 0.3.0. */
+  /** Absent for the state, and if the folder had no record. */
   readonly volume?: { readonly id: string; readonly generation: number };
   /** Of the state of a recovered cluster. */
   readonly origin?: Origin;
@@ -211,7 +211,7 @@ export interface FetchRequest {
 export interface FetchAnswer {
   readonly bytes: number;
   readonly snapshot?: string;
-  /** With `snapshot`, if the request has `log`. Version 0.4.0 ignores that. */
+  /** With `snapshot`, if the request has `log`. */
   readonly reached?: Reached;
 }
 

@@ -33,13 +33,13 @@ export interface Receipt {
   readonly meta?: SnapshotMeta;
   /** Of the state: the addresses of the cluster's agents, by host name. */
   readonly agents?: Readonly<Record<string, string>>;
-  /** Equal for the backups of one period, until an operator asks for a run. Absent in version 0.3.0. */
+  /** Equal for the backups of one period, until an operator asks for a run. Absent: unknown. */
   readonly run?: string;
   /** Of the state of a recovered cluster. */
   readonly origin?: Origin;
   /** Of a volume whose stage has an expiry. */
   readonly expires?: true;
-  /** Counts the backups of the subject; see ancestry.ts. Absent in version 0.4.0, and without a majority of the hosts. */
+  /** Counts the backups of the subject; see ancestry.ts. Absent: unknown, as without a majority of the hosts. */
   readonly serial?: number;
   /** The earlier backups with changes that this one lacks, until an operator has decided. */
   readonly left?: readonly LeftBackup[];

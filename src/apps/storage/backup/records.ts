@@ -62,7 +62,6 @@ export const targetKey = 'backups/target';
 export const policyKey = 'backups/policy';
 const resultKind = 'backup-result';
 const logKind = 'backup-log';
-/** Version 0.4.0 would drop these fields from a result. */
 export const ancestryKind = 'backup-ancestry';
 /** Another host may write the ancestry at the same time. */
 const acceptedKind = 'backup-accepted';

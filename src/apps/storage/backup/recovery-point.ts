@@ -14,7 +14,7 @@ export interface RecoveryPoint {
   readonly instantMs?: number | undefined;
 }
 
-/** The ids that the state has for the volumes of one app, by `APP/VOLUME`. A state of version 0.2.0 has none. */
+/** The ids that the state has for the volumes of one app, by `APP/VOLUME`. Undefined: the state knows none. */
 export type VolumeIds = ReadonlyMap<string, string | undefined>;
 
 /** A backup that is later than this after the state never counts as a part of the same run. */

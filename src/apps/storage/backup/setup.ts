@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import { accessSync, constants, existsSync, mkdtempSync, rmdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
-import { can, levelOfHost } from '../../../base/host-capabilities.ts';
 import { RequestFailure } from '../../../http/route.ts';
 import { askMembers, valueOrReason } from '../../../verwalter/ask-hosts.ts';
 import { type Access, locationOf, openAccess, sealAccess } from './access.ts';
@@ -21,10 +20,6 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
   const { records, secretsKeyFile } = context;
   const { target: before, policy } = readShared(records);
   const changed = changedPolicy(policy, request.policy ?? {});
-  const outdated = Object.entries(context.state()?.hosts ?? {}).flatMap(([name, host]) =>
-    can(levelOfHost(host), 'backups') ? [] : name,
-  );
-  if (outdated.length > 0) throw new Error(`version 0.2.0 makes no such backups; upgrade ${outdated.join(', ')} first`);
   const given = openAccess(request.sealed, secretsKeyFile);
   const stored = before?.sealed && before.repository === given.repository && openAccess(before.sealed, secretsKeyFile);
   const access: Access = {

@@ -32,7 +32,7 @@ export function startBackups(storage: StorageContext): Backups {
   const { records, cluster, http, verwalter, keeper, sync, images, settings, state, onChange, stops, warn } = storage;
   const { configDir, syncDir, storageDir, lithosMaster } = storage;
   const stopped = new AbortController();
-  const backupStops = new Stops({ peers: cluster, state, signal: stopped.signal, onChange });
+  const backupStops = new Stops({ state, signal: stopped.signal, onChange });
   const comparisons = new Comparisons();
   const context: BackupContext = {
     ...{ records, http, peers: cluster, settings, state, keeper, signal: stopped.signal, log: warn },

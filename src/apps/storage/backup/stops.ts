@@ -1,11 +1,8 @@
 // Asks the scheduler for the stop that a backup without snapshots needs. apps/backups.lua answers.
 import { randomUUID } from 'node:crypto';
-import { can, levelOfVersion } from '../../../base/host-capabilities.ts';
-import { followedLeader } from '../../../verwalter/leader.ts';
-import type { Peers } from '../../../verwalter/ports.ts';
-import type { AppState, AppsState } from '../../model/state.ts';
+import type { AppsState } from '../../model/state.ts';
 import type { StopRequest } from '../model/state.ts';
-import { type Containers, containersOf, usersOf } from '../model/users.ts';
+import { type Containers, containersOf } from '../model/users.ts';
 
 /** The task cannot run now, and nothing is wrong. */
 export class MustWait extends Error {}
@@ -18,7 +15,6 @@ export interface Stop extends Containers {
 }
 
 export interface StopsOptions {
-  readonly peers: Pick<Peers, 'members' | 'leadership'>;
   readonly state: () => AppsState | null;
   /** Aborts when the agent stops. */
   readonly signal: AbortSignal;
@@ -26,7 +22,7 @@ export interface StopsOptions {
   readonly onChange: () => void;
 }
 
-/** A scheduler that fails, or has a copy of the modules of version 0.3.0, must not keep volumes from their backups. */
+/** A scheduler that fails must not hold up the other tasks of the runner. */
 const answerMs = 15_000;
 
 /** The runner does one task at a time, so a host has at most one request. */
@@ -55,47 +51,30 @@ export class Stops {
       [this.request, this.#follow] = [undefined, () => {}];
       onChange();
     };
-    const decideLocally = (): void => {
-      const obstacle = localObstacle(state()?.apps[app], volumes);
-      if (obstacle !== null) revoke(obstacle);
-    };
-    if (this.#hasOlderLeader()) decideLocally();
-    else {
-      const request = { app, volumes, token: randomUUID() };
-      let timer: NodeJS.Timeout | undefined;
-      let isGranted = false;
-      const stopWaiting = (): void => revoke('the agent stops');
-      await new Promise<unknown>((resolve) => {
-        timer = setTimeout(() => resolve(decideLocally()), answerMs);
-        revocation.signal.addEventListener('abort', resolve);
-        signal.addEventListener('abort', stopWaiting);
-        if (signal.aborted) stopWaiting();
-        this.#follow = () => {
-          const stops = Object.values(state()?.apps[app]?.backup_stops ?? {});
-          const answer = stops.find(({ token }) => token === request.token);
-          if (answer?.obstacle !== undefined) revoke(answer.obstacle);
-          else if (answer === undefined && isGranted) revoke('the scheduler has ended it');
-          isGranted ||= answer !== undefined;
-          if (isGranted) resolve(null);
-        };
-        this.request = request;
-        onChange();
-      });
-      clearTimeout(timer);
-      signal.removeEventListener('abort', stopWaiting);
-    }
+    const request = { app, volumes, token: randomUUID() };
+    let timer: NodeJS.Timeout | undefined;
+    let isGranted = false;
+    const stopWaiting = (): void => revoke('the agent stops');
+    await new Promise<unknown>((resolve) => {
+      timer = setTimeout(() => revoke('the scheduler does not answer'), answerMs);
+      revocation.signal.addEventListener('abort', resolve);
+      signal.addEventListener('abort', stopWaiting);
+      if (signal.aborted) stopWaiting();
+      this.#follow = () => {
+        const stops = Object.values(state()?.apps[app]?.backup_stops ?? {});
+        const answer = stops.find(({ token }) => token === request.token);
+        if (answer?.obstacle !== undefined) revoke(answer.obstacle);
+        else if (answer === undefined && isGranted) revoke('the scheduler has ended it');
+        isGranted ||= answer !== undefined;
+        if (isGranted) resolve(null);
+      };
+      this.request = request;
+      onChange();
+    });
+    clearTimeout(timer);
+    signal.removeEventListener('abort', stopWaiting);
     if (revocation.signal.aborted) end();
     revocation.signal.throwIfAborted();
     return { ...containersOf(state()?.apps[app], volumes), revoked: revocation.signal, end };
   }
-
-  #hasOlderLeader(): boolean {
-    return !can(levelOfVersion(followedLeader(this.#options.peers)?.version), 'backup-stops');
-  }
-}
-
-/** The rule of version 0.3.0, for a scheduler that does not answer. */
-function localObstacle(app: AppState | undefined, volumes: readonly string[]): string | null {
-  const job = app && usersOf(app, volumes).find(([, { kind }]) => kind !== undefined)?.[1].process;
-  return job !== undefined || app?.updates[0]?.outcome === 'running' ? `${job ?? 'an update'} is running` : null;
 }

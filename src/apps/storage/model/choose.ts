@@ -45,7 +45,7 @@ function lastSetUpTo(volumes: readonly VolumeView[], atMs: number): readonly Cho
   const complete = sets.filter(({ length }) => length === volumes.length);
   const isLocal = (choice: Choice | null): boolean => choice !== null && choice.host === choice.volume.host;
   const own = complete.find((set) => set.every(isLocal));
-  // Snapshots of version 0.3.0 form no sets. A set on another host must not move volumes that have such snapshots.
+  // Snapshots that were taken alone form no set. A set on another host must not move volumes that have such snapshots.
   return own ?? (volumes.every((volume) => isLocal(lastUpTo(volume, atMs))) ? null : (complete[0] ?? null));
 }
 
@@ -63,7 +63,7 @@ export function takenWith(snapshot: SnapshotView, volume: VolumeView): Choice | 
   return choiceOf(volume, found[0] ?? member);
 }
 
-/** Version 0.3.0 took the snapshots for a copy without a set or a label, and this close to each other. */
+/** Stored snapshots for a copy may have neither a set nor a label. Those that were taken together are this close. */
 const togetherMs = 1_000;
 
 /** A choice for each volume, or null if it has no such snapshot. Volumes without one of the ids follow the first id. */

@@ -5,7 +5,7 @@ import type { PoolState, VolumeUsage } from '../pool/api.ts';
 
 export const diskPath = '/v1/disk';
 
-/** GET /v1/disk[?host=NAME]. 404 in version 0.3.0. */
+/** GET /v1/disk[?host=NAME]. */
 export interface DisksView {
   readonly hosts: Readonly<Record<string, HostDisk>>;
   /** Why a host is not listed, by its name. */

@@ -1,7 +1,6 @@
 // What people are told about the key `durability`.
-import { can, levelOfHost } from '../../../base/host-capabilities.ts';
 import type { DurabilityView } from '../../model/api.ts';
-import { type AppState, type AppsState, identityOf, volumesOf } from '../../model/state.ts';
+import { type AppState, identityOf, volumesOf } from '../../model/state.ts';
 import type { LogEnd, LogState } from './durability.ts';
 
 export function durabilityView(log: LogState | undefined): DurabilityView | undefined {
@@ -48,7 +47,7 @@ function causeOf({ host, waiting, ended, state, lax }: LogState): string {
   return ended && state !== 'synchronous' ? `${endText(ended)}. ${next}` : next;
 }
 
-function warningOf(subject: string, log: LogState, older: readonly string[]): LogWarning | undefined {
+function warningOf(subject: string, log: LogState): LogWarning | undefined {
   const state = durabilityView(log)?.state;
   const isTransient = log.ended === undefined && log.state !== 'synchronous' && !log.lax;
   const unprotected = { kind: 'commits-unprotected', subject, isTransient } as const;
@@ -61,24 +60,19 @@ function warningOf(subject: string, log: LogState, older: readonly string[]): Lo
     const text = `The commits of ${subject} are unprotected, and it cannot fail over. ${causeOf(log)}.`;
     return { ...unprotected, text };
   }
-  if (older.length > 0) {
-    const text = `A failover of ${subject} can lose commits, because an older version knows no durability. Upgrade ${older.join(', ')}.`;
-    return { ...unprotected, text };
-  }
   const text = `${subject} cannot fail over now, because its receiver ${log.host} could not run the database.`;
   return log.exposed === undefined ? undefined : { ...unprotected, isTransient: true, text };
 }
 
 /** A database that does not run has no commits. */
-export function logWarnings({ hosts }: Pick<AppsState, 'hosts'>, app: AppState): readonly LogWarning[] {
+export function logWarnings(_state: unknown, app: AppState): readonly LogWarning[] {
   return Object.keys(app.volumes).flatMap((name) => {
     const { log, away, lost } = identityOf(app, name) ?? {};
     if (log === undefined || away || lost) return [];
     const isUsed = Object.values(app.instances).some(
       (each) => each.was_ready && !each.kind && volumesOf(app, each).includes(name),
     );
-    const older = Object.keys(hosts).filter((host) => !can(levelOfHost(hosts[host]), 'volume-logs'));
-    return (isUsed && warningOf(`${app.name}/${name}`, log, older)) || [];
+    return (isUsed && warningOf(`${app.name}/${name}`, log)) || [];
   });
 }
 

@@ -5,14 +5,14 @@
 // - `away` is set beside these. With none of the four fields, it is ready.
 //
 // Programs may use a volume that is ready, copying or claimed `adopt`. An event that gives it a claim begins the next
-// generation, and on a host of version 0.2.0 each claim becomes `adopt`. The code is in src/apps/policy/apps.
-// `volume rename` and `volume remove` also give the hosts an order, which orders.ts describes.
+// generation. The code is in src/apps/policy/apps.
+// `volumes rename` and `volumes remove` also give the hosts an order, which orders.ts describes.
 //
 // | state     | event                                               | next state                   | code          |
 // | --------- | --------------------------------------------------- | ---------------------------- | ------------- |
 // | none      | its first instance is placed                        | claimed `create`             | instances.lua |
 // |           | a deployment finds its folder on a host             | claimed `keep`               | leftovers.lua |
-// |           | `volume remove --undo`, when the folder is back     | claimed `keep`               | orders.lua    |
+// |           | `volumes remove --undo`, when the folder is back    | claimed `keep`               | orders.lua    |
 // |           | a stage starts with copied data                     | promoting                    | stages.lua    |
 // |           | a restore or an import                              | promoting                    | promote.lua   |
 // | claimed   | its host reports the record                         | ready                        | volumes.lua   |
@@ -48,7 +48,7 @@
 // |           | `move` to a folder or without data, unless it moves | claimed `keep` or `empty`    | move.lua      |
 // |           | a restore or an import, unless it stops or switches | promoting                    | promote.lua   |
 // |           | a rollback with the data                            | promoting                    | saving.lua    |
-// |           | a leader of version 0.2.0 has created or moved it   | claimed `adopt`              | volumes.lua   |
+// |           | the stored state has it without an identity         | claimed `adopt`              | volumes.lua   |
 // |           | the app is removed with its volumes                 | none                         | releases.lua  |
 
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
@@ -59,7 +59,7 @@ import type { LogBasis, LogReplay, LogState } from './durability.ts';
 /**
  * How a host is to write the record of a volume.
  * - `create`: for a new folder.
- * - `adopt`: for the folder of version 0.2.0. Only this claim lets a running process continue.
+ * - `adopt`: for a folder that is in use, and has no record yet. Only this claim lets a running process continue.
  * - `keep`: for the folder that is there.
  * - `empty`: for an empty folder. The present files are kept as an old copy.
  * - `promote`: for a folder with the content of a snapshot.
@@ -86,7 +86,6 @@ export type CopyState = 'new' | 'current' | 'behind';
 export interface VolumeState extends VolumeIdentity {
   /** When the id was chosen. */
   readonly since: number;
-  /** Differs from `volumes` of the app after a leader of version 0.2.0 has moved the volume. */
   readonly host: string;
   /** The machine id of that host. It tells a renamed host from a new one with the same name. */
   readonly host_id?: string;
@@ -117,7 +116,7 @@ export interface VolumeState extends VolumeIdentity {
   readonly branches?: readonly Branch[];
   /** The host is lost. */
   readonly away?: true;
-  /** While it is lost or away. A leader of version 0.3.0 does not update it. */
+  /** While it is lost or away. */
   readonly fallback?: Fallback;
   /** Why it cannot have snapshots. */
   readonly obstacle?: string;
@@ -144,7 +143,7 @@ export interface VolumeState extends VolumeIdentity {
   readonly forks?: Readonly<Record<string, Fork>>;
   /** For a standby: when the volume has last continued without its folder. The copy there may have the only later writes. */
   readonly gap?: Fork;
-  /** The generation that began with `gap`, if that is not the present one. Version 0.4.0 omits it. */
+  /** The generation that began with `gap`, if that is not the present one. */
   readonly gap_generation?: number;
   /** By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark. */
   readonly unstopped?: Readonly<Record<string, Mark>>;

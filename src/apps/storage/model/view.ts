@@ -10,7 +10,7 @@ import type { VolumeState } from './state.ts';
 
 export const volumesPath = '/v1/volumes';
 
-/** GET /v1/volumes[?app=APP]. The figures are about 2 s old, unless the query has `fresh`. 404 in version 0.2.0. */
+/** GET /v1/volumes[?app=APP]. The figures are about 2 s old, unless the query has `fresh`. */
 export interface VolumesView {
   readonly volumes: readonly VolumeView[];
   readonly landmarks: readonly Landmark[];
@@ -18,7 +18,7 @@ export interface VolumesView {
   readonly formerNames: readonly string[];
   /** Why the snapshots of a host are not listed, by its name. */
   readonly silent: Readonly<Record<string, string>>;
-  /** With `app`: its open orders at this revision. Version 0.3.0 omits it. */
+  /** With `app`: its open orders at this revision. */
   readonly ordered?: { readonly revision: number; readonly orders: readonly VolumeOrder[] };
 }
 

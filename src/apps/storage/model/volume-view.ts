@@ -1,7 +1,6 @@
 // What people are told about volumes: those that wait for the operator, and folders that no process uses.
 
 import { advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
-import { isUnmounted } from '../../../base/older-hosts.ts';
 import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
@@ -148,12 +147,12 @@ function failoverTarget(app: AppState, volume: string, evidence: Evidence): stri
 
 function reasonOf(
   loss: NonNullable<VolumeState['lost']>,
-  { host, rival = 'HOST', ahead, ...volume }: VolumeState,
+  { host, rival = 'HOST', ahead, awaited, unmounted }: VolumeState,
 ): string {
   switch (loss) {
     case 'missing':
-      if (volume.awaited !== undefined) return `is on ${host}, and waits up to 2 minutes for its storage service`;
-      return isUnmounted(volume) ? `is in the pool of ${host}, which is not mounted` : `is missing on ${host}`;
+      if (awaited !== undefined) return `is on ${host}, and waits up to 2 minutes for its storage service`;
+      return unmounted ? `is in the pool of ${host}, which is not mounted` : `is missing on ${host}`;
     case 'copy':
       return `has been replaced by a copy on ${host}`;
     case 'outdated':

@@ -1,6 +1,5 @@
 // Ranks the ways to continue a lost volume by the data that they lose. `status`, `forget` and `move` all show this list.
 import { type AdvisedCommand, stellwerk } from '../../../base/advice.ts';
-import { isUnmounted } from '../../../base/older-hosts.ts';
 import type { IdleVolumeView, StorageView } from '../../model/api.ts';
 import { type AppState, type AppsState, identityOf, isExcludedFromBackups, specOf } from '../../model/state.ts';
 import type { BackupsView } from '../backup/api.ts';
@@ -114,7 +113,7 @@ function isAlive({ hosts }: Evidence, host: string): boolean {
 function situationOf(loss: Loss, evidence: Evidence): Situation {
   const { app, volume, isAway } = loss;
   const [home, identity] = [app.volumes[volume] ?? '', identityOf(app, volume)];
-  const mustLeave = isAway || isUnmounted(identity);
+  const mustLeave = isAway || identity?.unmounted;
   const others = Object.keys(evidence.hosts ?? {}).filter((host) => host !== home && isAlive(evidence, host));
   const chosen = others.find((host) => host === identity?.fallback?.host);
   const other = chosen ?? others.sort().find((host) => evidence.hosts?.[host]?.pool) ?? others[0] ?? 'HOST';
@@ -169,7 +168,7 @@ function original({ isAway, home: host, hosts, identity, subject }: Situation): 
     };
   if (lost === 'newer')
     return { kind: 'rival', host: rival, upToMs: null, command: stellwerk('volumes', 'move', subject, rival) };
-  if (isUnmounted(identity)) return { kind: 'pool', host, upToMs: null, command: stellwerk('pool', 'mount') };
+  if (identity.unmounted) return { kind: 'pool', host, upToMs: null, command: stellwerk('pool', 'mount') };
   return { kind: 'disk', host, upToMs: null, command: null };
 }
 
@@ -281,7 +280,7 @@ function inRepository(situation: Situation): readonly Way[] {
     return [{ kind: 'backup', host, upToMs, command: restore(), ...(upToMs === null && { isUncertain: true }) }];
   // A restore cannot take a volume to another host without the others, so all of them start empty first. That is too
   // much for a guess, or for a pool that may only need a repair.
-  if (upToMs === null || isUnmounted(identity))
+  if (upToMs === null || identity.unmounted)
     return [{ kind: 'backup', host, upToMs: null, command: stellwerk('backups', 'list', app.name), isUncertain: true }];
   // The empty volumes may get a backup before the restore.
   const command = restore('--at', new Date(Math.max(...times)).toISOString().replace(/\.\d+/, ''));
@@ -292,7 +291,7 @@ function inRepository(situation: Situation): readonly Way[] {
 
 /** The data of a pool that is not mounted is usually intact, and a replaced folder still has some. */
 function empty({ isAway, identity, subject, target: host }: Situation): readonly Way[] {
-  const isGone = isAway || (identity.lost === 'missing' && !isUnmounted(identity));
+  const isGone = isAway || (identity.lost === 'missing' && !identity.unmounted);
   return isGone
     ? [{ kind: 'empty', host, upToMs: null, command: stellwerk('volumes', 'move', subject, host, '--empty') }]
     : [];

@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { isBelow } from '../../../config/paths.ts';
 import { isDatabaseFile, isDataName, isDataPlace } from '../../model/data-names.ts';
 
-/** GET /v1/apps/APP/written. 404 in version 0.3.0. */
+/** GET /v1/apps/APP/written. */
 export interface WrittenView {
   readonly instances: readonly WrittenData[];
   /** With `?discarded`: what former instances have left on their hosts. The newest come first. */

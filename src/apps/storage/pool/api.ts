@@ -46,7 +46,7 @@ export interface SnapshotMeta {
   readonly content: VolumeContent;
   /** The id that root of the app has on the host that lists the snapshot. The receiver translates the owners with it. */
   readonly firstId: number;
-  /** Absent if it was taken alone, or by version 0.3.0. */
+  /** Absent if it was taken alone, or if the others are unknown. */
   readonly set?: SnapshotSet;
   readonly lineage?: Lineage;
   /** Absent: the volume keeps no log, or that cannot be replayed. */

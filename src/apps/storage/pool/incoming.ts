@@ -6,7 +6,6 @@
 //   .work/NAME/progress.json
 //
 // A checkpoint counts only while a file names it, so one unlink(2) gives it up, also on a full disk.
-// Version 0.4.0 expects only files in `.incoming`, and deletes the checkpoints at its start.
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { entriesOf } from '../../../base/folder-entries.ts';

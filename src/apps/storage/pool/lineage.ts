@@ -19,7 +19,7 @@ export interface Lineage {
 export interface Descendant {
   readonly id: string;
   readonly volume: VolumeIdentity | null;
-  /** Absent if version 0.4.0 has taken or received it, and for a tar stream. */
+  /** Absent: unknown, as for a tar stream. */
   readonly lineage?: Lineage;
 }
 

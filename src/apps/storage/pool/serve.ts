@@ -72,8 +72,6 @@ export async function serveKeeper(
       const failure = JSON.stringify({ code: codeOf(error), error: errorText(error) });
       if (!reply.headersSent) return void reply.writeHead(500).end(failure);
       log(`${asked.url?.split('?')[0]}: ${errorText(error)}`);
-      // A client of version 0.3.0 reads no trailer, and would take the end for that of a complete stream.
-      if (asked.headers.te !== 'trailers') return void reply.destroy();
       reply.addTrailers({ [failureTrailer]: encodeURIComponent(failure) });
       reply.end();
     };

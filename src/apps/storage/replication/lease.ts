@@ -17,7 +17,7 @@ export type Leases = Readonly<Record<string, string>>;
 export interface LeaseRequest {
   readonly hostId: string;
   readonly leases: Leases;
-  /** The volumes whose lease the holder still has. Version 0.4.0 neither sends nor reads it. */
+  /** The volumes whose lease the holder still has. */
   readonly renewals?: readonly string[];
 }
 

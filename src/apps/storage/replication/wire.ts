@@ -6,7 +6,7 @@ import { type PeerBytes, type PeerClient, type PeerRelay, peerHttp } from '../..
 import { problem, type Route } from '../../../http/route.ts';
 import type { SnapshotMeta } from '../pool/api.ts';
 
-/** The answer to an offer for which the receiver has no room. Version 0.3.0 answers 409. */
+/** The answer to an offer for which the receiver has no room. */
 export const fullStatus = 507;
 /** The answer to an offer whose copy the disk of the receiver has damaged twice. The move cannot succeed. */
 export const damagedStatus = 422;
@@ -35,9 +35,8 @@ export interface Contents {
   /** The snapshots have all writes up to this time. */
   readonly atMs: number;
   readonly parts: readonly Part[];
-  /** Version 0.3.0 neither sends nor reads it. */
   readonly check?: Check | undefined;
-  /** That of the order. Version 0.4.0 neither sends nor reads it. */
+  /** That of the order. */
   readonly isUnused?: true | undefined;
 }
 

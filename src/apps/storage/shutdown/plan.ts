@@ -15,7 +15,7 @@ export function awaitsHandover(state: AppsState | null, hostId: string, waitedMs
     ),
   );
   const mayLeave = ownIdentities(state, hostId).some(({ identity }) => identity.lease && identity.copies);
-  // A cluster without a leader, or with one of version 0.3.0, never answers.
+  // A cluster without a leader never answers.
   const isAnswered = Object.values(state?.hosts ?? {}).some(({ id, shutting_down }) => id === hostId && shutting_down);
   return waitedMs < limitsMs.handover && (isLeaving || (mayLeave && !isAnswered && waitedMs < limitsMs.answer));
 }

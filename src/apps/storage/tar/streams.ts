@@ -2,7 +2,6 @@
 
 import { TLSSocket } from 'node:tls';
 import { errorText } from '../../../base/error-text.ts';
-import { peerFailure } from '../../../base/host-capabilities.ts';
 import { isOwnAddress } from '../../../base/own-address.ts';
 import type { Audit } from '../../../http/access/audit.ts';
 import { refusalFor } from '../../../http/access/rights.ts';
@@ -120,7 +119,7 @@ function onlyTls(connector: PeerConnector, refusal: string): PeerConnector {
   };
 }
 
-function remoteTransfer({ peers, keys, connector }: TarStreamOptions, addr: string, request: TarRequest, post: Post) {
+function remoteTransfer({ keys, connector }: TarStreamOptions, addr: string, request: TarRequest, post: Post) {
   const { host } = request;
   const unencrypted = `the connection to its agent is not encrypted; see stellwerk doctor, or use --to ssh://USER@${host}`;
   if (connector === undefined) return failed(post, `${host}: ${unencrypted}`);
@@ -136,7 +135,7 @@ function remoteTransfer({ peers, keys, connector }: TarStreamOptions, addr: stri
     {
       opened: () => peer.send(Buffer.from(JSON.stringify(request))),
       message: (body) => post(Buffer.from(body).toString()),
-      lost: (_why, reason) => void failed(post, `${host}: ${peerFailure(peers.members(), addr, 'snapshots', reason)}`),
+      lost: (_why, reason) => void failed(post, `${host}: ${reason}`),
     },
   );
   return { receive: (text: string) => peer.send(Buffer.from(text)), leave: () => peer.close() };

@@ -100,8 +100,7 @@ export async function setUp(
   return unable.length === 0 && doubt === null ? exits.fine : exits.partly;
 }
 
-function appendOnlyDoubt({ isAppendOnly, mayDelete }: SetupAnswer): string | null {
-  if (!isAppendOnly) return 'The agent ignores --append-only, and prunes. Upgrade it to 0.4.0, and repeat the command.';
+function appendOnlyDoubt({ mayDelete }: SetupAnswer): string | null {
   if (mayDelete === undefined)
     return 'It is not known whether the server refuses deletions, because the repository is locked. Repeat the command.';
   return mayDelete
@@ -169,8 +168,6 @@ export async function runTasks({ cluster, print }: Session, kind: RequestKind, w
 
 export async function acceptPresent({ cluster, print }: Session, subject: string): Promise<number> {
   const reply = await post(cluster, 'accept', { subject });
-  if (reply.status === 404)
-    throw new Error('this needs version 0.5.0 on the host; see: stellwerk hosts upgrade --help');
   const given = accepted(reply) as Readonly<Record<string, readonly LeftBackup[]>>;
   const lines = Object.entries(given).flatMap(([name, left]) =>
     left.map(({ id, atMs }) => `${name} continues without the changes in the backup ${id} of ${utcText(atMs)}.`),

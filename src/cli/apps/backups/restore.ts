@@ -144,10 +144,6 @@ export async function restoreVolumes(
       progress.show(downloadText(volume, answer.bytes, backup.bytes));
       return answer.snapshot !== undefined;
     }).finally(progress.clear);
-    if (log && reached === undefined)
-      throw new Error(
-        `nothing was changed, because a host is too old to replay the log of ${volume}. Upgrade the hosts, or restore without the log: --backup ${backup.id}`,
-      );
     snapshots[nameOf(volume)] = snapshot;
     if (reached) times.set(volume, reached.atMs);
     if (reached?.warning) print({ volume, warning: reached.warning }, `warning: ${reached.warning}`);

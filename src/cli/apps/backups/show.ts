@@ -8,7 +8,6 @@ import { formatDuration } from '../../../base/durations.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
 import { type AgentClient, accepted } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
@@ -28,7 +27,7 @@ export const leftText = 'from before a reset; has changes that later backups lac
 
 export async function backupsView(cluster: Pick<AgentClient, 'get' | 'clock'>): Promise<BackupsView> {
   const reply = await patiently(clockOf(cluster), () => cluster.get(backupsPath));
-  return offered(reply, 'backups') as BackupsView;
+  return accepted(reply) as BackupsView;
 }
 
 export async function backupsIn(cluster: Pick<AgentClient, 'get' | 'clock'>): Promise<readonly BackupView[]> {
@@ -84,7 +83,7 @@ export function taskLines(tasks: readonly (readonly [string, TaskView])[], exclu
   return aligned([...rows, ...excluded.map((name) => [name, '', '', '', 'backup: false'])]).map((line) => `  ${line}`);
 }
 
-export function databaseLines({ databases = [], tasks }: BackupsView): readonly string[] {
+export function databaseLines({ databases, tasks }: BackupsView): readonly string[] {
   const rows = databases.map((volume) => {
     const { last, skipped } = tasks.verify?.last?.databases?.[volume] ?? {};
     const remarks = [

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { exits } from '../../../client/exits.ts';
 import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
@@ -20,7 +20,7 @@ export function diskCommand(): Command {
   ).action((host: string | undefined, options: RemoteOptions) =>
     onCluster(nameOf(command), options, async ({ cluster, print }) => {
       const query = host === undefined ? '' : `?${new URLSearchParams({ host })}`;
-      const view = offered(await cluster.get(`${diskPath}${query}`, timeoutMs), 'disk') as DisksView;
+      const view = accepted(await cluster.get(`${diskPath}${query}`, timeoutMs)) as DisksView;
       print(view, ...diskLines(view));
       return Object.keys(view.silent).length > 0 ? exits.partly : exits.fine;
     }),

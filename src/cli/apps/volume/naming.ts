@@ -1,7 +1,7 @@
 // Renames and removes volumes. The command sends an action, and follows the order that the scheduler gives to the hosts.
 
 import { followOrder } from '../../../apps/deployment/cluster/orders.ts';
-import { ActionRefused, appView, Ignored, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { ActionRefused, appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { lossesOf } from '../../../apps/deployment/cluster/written.ts';
 import type { VolumeOrder } from '../../../apps/storage/model/orders.ts';
@@ -18,20 +18,16 @@ import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
 import { oneVolume, unlistedText, volumeName, volumeNamed } from './requests.ts';
 import type { ReplaceOptions } from './restore.ts';
-import { homeLast, walk } from './walk.ts';
+import { walk } from './walk.ts';
 
 function failIfAny(errors: readonly string[]): void {
   if (errors.length > 0) throw new PartlyDone(`${errors.join('\n')}\nRun this command again to complete it.`);
 }
 
-/** Hosts keep the folders of apps that the scheduler has never known, and a leader of version 0.3.0 lacks some actions. */
+/** Hosts keep the folders of apps that the scheduler has never known. */
 function ignoreUnknown(error: unknown): null {
-  if (error instanceof ActionRefused && (error.code === 'no-app' || error.code === 'no-action')) return null;
+  if (error instanceof ActionRefused && error.code === 'no-app') return null;
   throw error;
-}
-
-function ignoreUnanswered(error: unknown): null {
-  return error instanceof Ignored ? null : ignoreUnknown(error);
 }
 
 async function lookUp({ cluster }: Session, app: string, name: string): Promise<VolumeView | undefined> {
@@ -59,17 +55,8 @@ export async function rename(session: Session, word: string, next: string, optio
   if (stops.length > 0 && !options.yes)
     await confirm(`This stops ${stops.join(', ')} until you deploy a release with the name "${to}". Rename it?`);
   const answer = await sendAction(cluster, app, { action: 'rename-volume', volume: name, to });
-  const { host: home, revision } = answer;
-  failIfAny(
-    (await followOrder(cluster, app, answer, options.deadline, warn)) ??
-      (await walk(
-        cluster,
-        homeLast((await lookUp(session, app, name))?.hosts ?? [], home),
-        [app, name, 'rename'],
-        { to },
-        options.deadline,
-      )),
-  );
+  const { revision } = answer;
+  failIfAny((await followOrder(cluster, app, answer, options.deadline, warn)) ?? []);
   await untilReady(session, app, to, options.deadline);
   const undo = `stellwerk volumes rename ${app}/${to} ${name}`;
   print(
@@ -106,9 +93,6 @@ export async function remove(session: Session, word: string, { yes, deadline }: 
   if (refusals === null)
     for (const [host, reason] of Object.entries(view.silent)) warn(`any copy on ${host} stays: ${reason}`);
   const after = await lookUp(session, app, name);
-  // A new leader may not know the action.
-  const left = after?.host ?? after?.snapshots.find((each) => each.removedAtMs === null)?.hosts[0];
-  if (refusals !== null && left) failIfAny([`${left} still has ${titleOf(volume)}`]);
   const removedAtMs = Math.max(0, ...(after?.snapshots ?? []).map((each) => each.removedAtMs ?? 0));
   const undo = removedAtMs === 0 ? null : `stellwerk volumes remove ${titleOf(volume)} --undo`;
   print(
@@ -149,7 +133,7 @@ export async function unremove(session: Session, word: string, { yes, deadline }
     if (!yes) await confirm(`Bring back ${titleOf(volume)}?`);
   }
   const action = { action: 'unremove-volume', volume: name } as const;
-  const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnanswered) : null;
+  const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnknown) : null;
   const refusals = await followOrder(cluster, app, answer, deadline, warn);
   failIfAny(refusals ?? (await walk(cluster, hosts, [app, name, 'unremove'], {}, deadline)));
   const after = await volumesOn(cluster, app);
@@ -199,15 +183,12 @@ export async function discard(
     );
   const { cluster } = session;
   const action = { action: 'discard-snapshot', volume: name, snapshot: id } as const;
-  const answer = await sendAction(cluster, app, action).catch(ignoreUnanswered);
+  const answer = await sendAction(cluster, app, action).catch(ignoreUnknown);
   const errors =
     (await followOrder(cluster, app, answer, deadline, warn)) ??
     (await walk(cluster, snapshot.hosts, [app, name, 'discard'], { snapshot: id }));
   if (errors.length >= snapshot.hosts.length) throw new Error(errors.join('\n'));
   failIfAny(errors);
-  // A new leader may not know the action.
-  const left = (await lookUp(session, app, name))?.snapshots.find((each) => each.id === id);
-  failIfAny(left?.hosts.map((host) => `${host} still has the snapshot`) ?? []);
   session.print({ app, volume: name, snapshot: id, removed: true }, `The snapshot ${id} is deleted.`);
   return exits.fine;
 }

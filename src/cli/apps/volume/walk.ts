@@ -1,5 +1,4 @@
-// Asks the keepers one by one where the scheduler gives no order: beside hosts of version 0.3.0, and for the folders of
-// apps that it has never known. Each step can be repeated.
+// Asks the keepers one by one about the folders of apps that the scheduler has never known. Each step can be repeated.
 
 import { operate } from '../../../apps/deployment/cluster/volumes.ts';
 import type { OperationName, OperationRequest } from '../../../apps/storage/model/operations.ts';
@@ -19,9 +18,4 @@ export async function walk(
       errors.push(message),
     );
   return errors;
-}
-
-/** Copies resume when the folder has its new name, and must find their snapshots under that name. */
-export function homeLast(hosts: readonly string[], home: string | undefined): readonly string[] {
-  return hosts.toSorted((a, b) => Number(a === home) - Number(b === home));
 }

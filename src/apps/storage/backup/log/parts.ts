@@ -4,7 +4,7 @@ import type { VolumeIdentity } from '../../../../lithos/volumes/record.ts';
 import type { LogIdentity } from '../../../databases/wal/segments.ts';
 import type { SnapshotMeta } from '../../pool/api.ts';
 
-/** These snapshots lack the tag of backups, so version 0.4.0 neither lists nor deletes them. */
+/** These snapshots have it in place of the tag of backups. */
 export const logTag = 'stellwerk-log';
 export const logFile = 'log';
 /** How long each second stays within reach. */

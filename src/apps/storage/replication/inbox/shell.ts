@@ -75,8 +75,6 @@ export class Inbox {
   readonly #waits = new Set<(failure: HttpReply) => void>();
   /** By volume: the token of the move for which its copy has been read. */
   readonly #checked = new Map<string, string>();
-  /** By volume: the move for which a second transfer was damaged too. Holders of version 0.3.0 offer it again. */
-  readonly #refused = new Map<string, { readonly token: string; readonly error: RepeatedDamage }>();
   #isStopped = false;
 
   readonly route: Route = encryptedRoute(paths.offer, 'a copy of volumes that their holder offers', ({ body }) => {
@@ -171,8 +169,6 @@ export class Inbox {
       const isNext = awaited?.moving && state()?.hosts[awaited.moving.to]?.id === hostId;
       return contents.check ?? (isNext ? checkOf(awaited) : undefined);
     };
-    for (const refused of volumes.flatMap((volume) => this.#refused.get(volume) ?? []))
-      if (refused.token === dueCheck()?.token) throw refused.error;
     for (const part of parts) {
       await receive(part, parentOf(this.#state, part, kept)).catch(async (error: unknown) => {
         if (isFull(error)) await this.#makeRoom(parts).catch(() => {});
@@ -215,13 +211,8 @@ export class Inbox {
       if ((await this.#damageOf(part, endMs, signal)).length > 0) {
         await receive(part);
         const files = await this.#damageOf(part, endMs, signal);
-        if (files.length > 0) {
-          const error = new RepeatedDamage(
-            `the disk of the target has damaged ${filesText(files)} of ${part.volume} again`,
-          );
-          this.#refused.set(part.volume, { token, error });
-          throw error;
-        }
+        if (files.length > 0)
+          throw new RepeatedDamage(`the disk of the target has damaged ${filesText(files)} of ${part.volume} again`);
       }
       this.#checked.set(part.volume, token);
     }
@@ -230,11 +221,7 @@ export class Inbox {
   /** The keeper reads on after `endMs` or an abort, which must not delay the next transfer. */
   async #damageOf({ volume, meta }: Part, endMs: number, signal: AbortSignal): Promise<readonly DamagedFile[]> {
     const { keeper, clock } = this.#options;
-    const reading = keeper.verify(volume, meta.id).catch((error: unknown) => {
-      // The keeper still has version 0.3.0.
-      if (error instanceof KeeperError && error.code === 'invalid') return [];
-      throw error;
-    });
+    const reading = keeper.verify(volume, meta.id);
     for (;;) {
       const files = await within(clock, answerMs, reading);
       signal.throwIfAborted();
