@@ -1,5 +1,5 @@
 // The rule for hosts and commands that differ in version: apps keep running, and changes are refused.
-import { objectOf } from '../base/json.ts';
+import { isObject, objectOf } from '../base/json.ts';
 import { compareVersions, minorOf } from '../base/versions.ts';
 
 /** The code of the refusal. */
@@ -29,7 +29,7 @@ const allowedActions: readonly unknown[] = [
 
 /** Whether a POST is among the changes that the rule refuses. A new route is one until it is listed above. */
 export function isChange(path: string, body: unknown): boolean {
-  const fields = objectOf(body);
+  const fields = isObject(body) ? body : {};
   if (path === '/v1/action' || path === '/v1/wait_action')
     return !allowedActions.includes(objectOf(fields.button).action);
   if (path === '/v1/peer/action') return isChange(String(fields.path), fields.action);

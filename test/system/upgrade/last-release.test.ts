@@ -14,7 +14,7 @@ import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { story } from '../../support/story.ts';
 import { current, expectVersions, letLead } from './mixed-cluster.ts';
-import { MixedShop, shopManifest, url } from './mixed-shop.ts';
+import { MixedShop, shopManifest } from './mixed-shop.ts';
 import { buildReleased, lastRelease, releasedObstacle } from './released.ts';
 
 // test/core/story.test.ts upgrades the package. This adds a new leader, the way back, a lost host, and stored data.
