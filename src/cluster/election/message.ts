@@ -16,7 +16,7 @@ export type ElectionMessage =
     }
   /**
    * A candidate sends its own id as the target to all nodes. A voter sends its vote only to the target. `life` is that
-   * of the target. `forgotten` is the version of the sender's list of removed nodes; nodes before 0.2.0 have none.
+   * of the target. `forgotten` is the version of the sender's list of removed nodes. Only a candidate sends it.
    */
   | {
       readonly kind: 'vote';
