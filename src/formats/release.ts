@@ -1,5 +1,6 @@
 // Releases are signed, so they are converted whenever they are read, and never rewritten.
-import { isObject, type Json, type JsonObject } from '../base/json.ts';
+import { isObject, type Json, type JsonObject, objectOf } from '../base/json.ts';
+import { ownEntry } from '../base/own-entry.ts';
 import { formats, knownFormat } from './table.ts';
 
 /**
@@ -19,7 +20,7 @@ export function presentRelease<T>(stored: T): T {
   const release = stored as Json;
   if (!isObject(release) || !Number.isInteger(release.format) || Number(release.format) < 1) return stored;
   if (knownFormat('release', release.format) === formats.release.number) return stored;
-  return withDatabaseFacts(withOccasion(release)) as T;
+  return withLogMarks(withDatabaseFacts(withOccasion(release))) as T;
 }
 
 /** A release that is about to be signed. It may have been derived from one that `presentRelease` has converted. */
@@ -68,4 +69,23 @@ function databaseIn(image: string): JsonObject | null {
   const parts = (/(?:^|-)pg(\d+)/.exec(tag) ?? usual)?.[1]?.split('.');
   const version = parts?.slice(0, name === 'mariadb' || name === 'mysql' ? 2 : 1).join('.');
   return { engine: isPostgres ? 'postgres' : name, ...(version && { version }) };
+}
+
+/**
+ * An entry of PostgreSQL lacks the mark of its log if it was first deployed before version 0.5.0, or without snapshots.
+ * The mark restarts nothing: the host begins to keep the log, and moves it out of the pool at the next start.
+ */
+function withLogMarks(release: JsonObject): JsonObject {
+  const { processes, storage = {} } = release;
+  if (!isObject(processes) || !isObject(storage)) return release;
+  const marked = Object.values(processes).flatMap((process) => {
+    const { database, volumes } = objectOf(process);
+    const { engine, version, password } = objectOf(database);
+    if (engine !== 'postgres' || password === undefined || !(Number(version) >= 13)) return [];
+    const [volume, other] = new Set(Array.isArray(volumes) ? volumes : []);
+    if (typeof volume !== 'string' || other !== undefined) return [];
+    const settings = objectOf(ownEntry(storage, volume));
+    return settings.log || settings.plain ? [] : [[volume, { ...settings, log: true }] as const];
+  });
+  return marked.length === 0 ? release : { ...release, storage: { ...storage, ...Object.fromEntries(marked) } };
 }

@@ -8,6 +8,7 @@ export const formats = {
   archive: { number: 1, what: 'the archive of metrics' },
   'backup-log': { number: 1, what: 'the saved log of a database' },
   'backup-receipt': { number: 1, what: 'the receipt of a backup' },
+  build: { number: 1, what: 'the record of a build' },
   clusters: { number: 1, what: 'the list of clusters' },
   doors: { number: 1, what: 'the table of doors' },
   events: { number: 1, what: 'the timeline' },
@@ -17,12 +18,15 @@ export const formats = {
   instance: { number: 1, what: 'the definition of a container' },
   'log-positions': { number: 1, what: 'the list of positions of a log drain' },
   machine: { number: 1, what: 'the record of the machine' },
+  'received-log': { number: 1, what: 'the received log of a database' },
   records: { number: 1, what: 'the list of shared records' },
   recording: { number: 1, what: 'the recording of the scheduler' },
   release: { number: 2, what: 'the release' },
   'sync-ledger': { number: 1, what: 'the ledger of images' },
   'tls-nodes': { number: 1, what: 'the list of hosts with TLS' },
   'tree-journal': { number: 1, what: 'the journal of the tree' },
+  'vagga-index': { number: 1, what: 'the index of a container' },
+  'vagga-lock': { number: 1, what: 'the lock of a project' },
 } as const satisfies Record<string, { readonly number: number; readonly what: string }>;
 
 export type FormatName = keyof typeof formats;

@@ -36,7 +36,6 @@ const web: Complete<ReleaseProcess> = {
   ...program,
   plainImage: 'a0',
   database: {
-    followsImage: true,
     engine: 'postgres',
     version: '17',
     password: 'DB_PASSWORD',
@@ -77,7 +76,8 @@ const web: Complete<ReleaseProcess> = {
 const { once: _, ...api } = { ...web, port: 3000 };
 
 const release: Complete<Release> = {
-  format: 1,
+  format: 2,
+  occasion: { code: 'upgrade', database: 'db', engine: 'postgres', version: '17' },
   app: 'shop',
   by: 'anna',
   commit: 'c0ffee',
@@ -111,7 +111,6 @@ const release: Complete<Release> = {
   redirects: ['www.shop.test'],
   static: { '/assets': '/work/public' },
   confirmedFolders: ['/assets'],
-  publicFolders: ['/assets'],
   limits: { bodyBytes: 2 ** 20, timeMs: 60_000 },
   tls: 'auto',
   router: {
@@ -222,7 +221,7 @@ const releaseEffects: Readonly<Record<Exclude<keyof Release, 'processes'>, Effec
   routes: 'keeps',
   redirects: 'keeps',
   static: 'keeps',
-  publicFolders: 'keeps',
+  occasion: 'keeps',
   confirmedFolders: 'keeps',
   neededSecrets: 'keeps',
   acceptedDoubts: 'keeps',

@@ -3,6 +3,7 @@ import { type Comparison, compareReleases, limits } from '../../apps/changes/com
 import type { Release } from '../../apps/model/release.ts';
 import { type AppState, type LoadedRelease, specOf } from '../../apps/model/state.ts';
 import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { presentRelease } from '../../formats/release.ts';
 import type { PlacedImages } from './placed-images.ts';
 
 /** The kept releases of apps, as far as this host has their files. */
@@ -30,7 +31,7 @@ export function keptReleases(runtime: () => JsonObject, images: Releases['images
     app.releases.find((release) => release.number === number)?.id ?? '';
   const find: Releases['find'] = (app, number) =>
     asDeployed(specOf(app, number)) ??
-    (valueAt(runtime(), ['releases', app.name, idOf(app, number), 'release']) as Release | undefined);
+    presentRelease(valueAt(runtime(), ['releases', app.name, idOf(app, number), 'release']) as Release | undefined);
   return {
     find,
     has: (app, id) => valueAt(runtime(), ['releases', app, id, 'release']) !== undefined,

@@ -44,7 +44,6 @@ export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutes
       ownDamages(paths),
       askMembers(holders, { other: ({ addr }) => http.postOnce(addr, peerPath, { paths }, timeoutMs, maxBytes) }),
     ]);
-    // A host of version 0.4.0 lacks the route.
     const damaged: ImageDamage[] = [...own, ...replies.flatMap(({ value }) => (Array.isArray(value) ? value : []))];
     const hasSoundCopy = (path: string): boolean =>
       Object.entries(before).some(

@@ -18,7 +18,7 @@ import type { BuildStore } from './store.ts';
 export interface BuilderOptions
   extends CallOptions,
     Pick<HostOptions, 'candidates'>,
-    Pick<SettingsRouteOptions, 'signer' | 'olderHosts'> {
+    Pick<SettingsRouteOptions, 'signer'> {
   readonly records: Pick<RecordStore, 'get' | 'set' | 'refresh' | 'onChange'>;
   readonly service: TaskService;
   readonly store: BuildStore;

@@ -58,7 +58,6 @@ export function hostCalls({ peers, http }: CallOptions): HostCalls {
                 `without TLS between the agents, only ${host} itself takes this much. Connect to that host`,
               );
             }),
-          needs: 'builder',
         });
         if (reply.silence === null) return reply.value;
         return json({ error: `${host} does not answer: ${reply.reason}`, reason: reply.reason }, 502);

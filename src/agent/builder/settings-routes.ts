@@ -20,11 +20,9 @@ export interface SettingsRouteOptions {
   readonly hosts: Pick<BuilderHosts, 'all'>;
   signer(): DeployAuthority['sign'];
   wallMs(): number;
-  /** The hosts whose version lacks the builder. */
-  olderHosts(): readonly string[];
 }
 
-export function settingsRoutes({ records, hosts, signer, wallMs, olderHosts }: SettingsRouteOptions): readonly Route[] {
+export function settingsRoutes({ records, hosts, signer, wallMs }: SettingsRouteOptions): readonly Route[] {
   const settings = () => settingsIn(records.get(builderRecord));
   const view = async (): Promise<BuilderView> => ({ settings: settings(), hosts: await hosts.all() });
   return [
@@ -44,13 +42,6 @@ export function settingsRoutes({ records, hosts, signer, wallMs, olderHosts }: S
         } catch (error) {
           return problem(400, errorText(error));
         }
-        // They would overlook the builds of a stolen key.
-        const older = changed.isEnabled && !settings().isEnabled ? olderHosts() : [];
-        if (older.length > 0)
-          return problem(
-            409,
-            `the builder needs version 0.5.0 on all hosts. Upgrade ${older.join(', ')}:  stellwerk hosts upgrade HOST…`,
-          );
         await records.set({ [builderRecord]: { ...changed } as Json }, 'derived');
         return json(await view());
       }),

@@ -3,7 +3,6 @@ import { appsOf, appsStateOf } from '../../apps/model/state.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
 import { hostOf, joinAddr, localIpOf } from '../../base/address.ts';
 import { systemClock } from '../../base/clock.ts';
-import { lackOf } from '../../base/host-capabilities.ts';
 import type { Route } from '../../http/route.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { deployAuthority } from '../access/deploy-key.ts';
@@ -81,12 +80,7 @@ export function startBuilder(
         ...[peers.self, ...peers.members()].flatMap(({ addr }) => hostOf(addr) ?? []),
       ]),
     ],
-    olderHosts: () =>
-      peers.members().flatMap(({ hostname, version }) => (lackOf(version, 'builder') === null ? [] : hostname)),
-    names: () => [
-      peers.self.hostname,
-      ...peers.members().flatMap(({ hostname, version }) => (lackOf(version, 'builder') === null ? hostname : [])),
-    ],
+    names: () => [peers.self, ...peers.members()].map(({ hostname }) => hostname),
   });
   const trimming = keepTrimming(warn);
   stops.push(

@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import type { BuildSummary } from '../../apps/builder/api.ts';
 import { fields, nullable, text, whole } from '../../base/checks.ts';
 import { errorText } from '../../base/error-text.ts';
-import { parseJson } from '../../base/json.ts';
+import { objectOf, parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { textToStore } from '../../formats/stored-file.ts';
+import { knownFormat, NewerFormat } from '../../formats/table.ts';
 
 export interface BuildStore {
   /** The newest comes first. */
@@ -61,7 +63,7 @@ export function openBuildStore(folder: string, warn: (line: string) => void): Bu
     save(build) {
       builds.set(build.id, build);
       write(() =>
-        replaceFile(join(folder, `${build.id}.json`), JSON.stringify(build), { durable: build.exit !== null }),
+        replaceFile(join(folder, `${build.id}.json`), textToStore('build', build), { durable: build.exit !== null }),
       );
       if (build.exit !== null)
         expired(list(), (id) => statSync(logOf(id), { throwIfNoEntry: false })?.size ?? 0).map(drop);
@@ -81,11 +83,12 @@ function storedIn(folder: string, warn: (line: string) => void): readonly BuildS
     .flatMap((name) => {
       const file = join(folder, name);
       try {
-        const value = parseJson(readFileSync(file, 'utf8'));
+        const { version, ...value } = objectOf(parseJson(readFileSync(file, 'utf8')));
+        knownFormat('build', version);
         if (!isSummary(value)) throw new Error('it is not the record of a build');
         return [value as unknown as BuildSummary];
       } catch (error) {
-        warn(`${file} is skipped, and can be deleted: ${errorText(error)}`);
+        warn(`${file} is skipped${error instanceof NewerFormat ? '' : ', and can be deleted'}: ${errorText(error)}`);
         return [];
       }
     });

@@ -4,10 +4,8 @@ import { type Installation, installationIn, linkObstacle } from '../../apps/data
 import { scriptExits } from '../../apps/databases/scripts.ts';
 import { selectIn } from '../../apps/databases/select.ts';
 import { spaceIn } from '../../apps/databases/upgrade.ts';
-import { appsView } from '../../apps/deployment/cluster/requests.ts';
 import { operateUntilDone, volumesOn } from '../../apps/deployment/cluster/volumes.ts';
 import { errorText } from '../../base/error-text.ts';
-import { can } from '../../base/host-capabilities.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 import type { Work } from './change.ts';
 import { ask, outputOf, type Server, serverOf, stampOf, ToolFailure } from './server.ts';
@@ -68,8 +66,6 @@ export async function prepareLink(work: Work, fresh: Server, token: string): Pro
   let next: Installation | null = null;
   try {
     if (from.volumes.length !== 1 || to.volumes.length !== 1) throw new Unfit('the database has several volumes');
-    if (!can((await appsView(cluster, '')).level ?? 0, 'database-shells'))
-      throw new Unfit('a host has a version before 0.5.0');
     const { volumes, silent } = await volumesOn(cluster, app);
     const old = volumes.find((each) => each.name === from.volumes[0]);
     // A host that is late with its list can still clone, or else refuses that.

@@ -173,7 +173,7 @@ function untilDone(
 }
 
 function idIn({ snapshot }: OperationAnswer): string {
-  if (snapshot === undefined) throw new Error('the host has named no snapshot; upgrade it to version 0.5.0 or newer');
+  if (snapshot === undefined) throw new Error('the host has named no snapshot');
   return snapshot;
 }
 

@@ -1,6 +1,5 @@
 // Starts a build in the cluster, and follows it.
 import { accepted, errorOf } from '../../client/agent.ts';
-import { offered } from '../../client/capabilities.ts';
 import { clockOf } from '../../client/clock.ts';
 import type { ClusterApi } from '../../client/cluster.ts';
 import { AgentUnreachable, errorWith } from '../../client/exits.ts';
@@ -33,7 +32,7 @@ export async function startBuild(
   request: BuildRequest,
 ): Promise<BuildSummary> {
   const reply = await cluster.post(buildsPath, { ...request, by: cluster.user }, { timeoutMs: requestMs });
-  return offered(reply, 'builder') as BuildSummary;
+  return accepted(reply) as BuildSummary;
 }
 
 export async function cancelBuild(cluster: Api, build: BuildName): Promise<BuildSummary> {

@@ -11,6 +11,8 @@ export interface Comparison {
   readonly changes: readonly string[];
   /** False: an image was not available, so variables and files may differ too. */
   readonly isComplete: boolean;
+  /** A limited token cannot compare the sealed values itself. */
+  readonly hasOtherSecrets: boolean;
 }
 
 /** The most lines, characters in a line, and files and other names in a list. */
@@ -85,6 +87,7 @@ export async function compareReleases(
       ...(rest > 0 ? [`and ${rest} more`] : []),
     ],
     isComplete: ![...found.map(({ line }) => line), ...lines].includes(notCompared),
+    hasOtherSecrets: namesLine('secrets', before.secrets, after.secrets).length > 0,
   };
 }
 

@@ -1,9 +1,10 @@
 // Decides what runs when a kept release is started again: its code and settings, with the present secrets, restrictions
 // and databases of the app.
 import { isDeepStrictEqual } from 'node:util';
+import { obsoleteReleaseFields } from '../../formats/release.ts';
 import { withKeptDatabases } from '../databases/own-release.ts';
 import type { KeptPlan, KeptWish, SecretsView } from '../model/api.ts';
-import type { Program, Release } from '../model/release.ts';
+import { derivedRelease, type Program, type Release } from '../model/release.ts';
 import { removedRestrictions, withRestrictionsOf } from '../model/restrictions.ts';
 import { hashOf } from '../model/secret-release.ts';
 import type { AppState, KeptRelease } from '../model/state.ts';
@@ -46,8 +47,11 @@ export function keptPlan(facts: KeptFacts, wish: KeptWish): KeptPlan | string | 
     !isDeepStrictEqual(secrets, own.secrets),
     !isDeepStrictEqual(restricted.router ?? {}, own.router ?? {}),
   ];
-  const databases = [...(combined?.names ?? []), ...(combined?.marked ?? [])];
-  const changes = [...databases, ...(isOfSecrets ? ['secrets'] : []), ...(isOfAccess ? ['restrictions'] : [])];
+  const changes = [
+    ...(combined?.names ?? []),
+    ...(isOfSecrets ? ['secrets'] : []),
+    ...(isOfAccess ? ['restrictions'] : []),
+  ];
   if (changes.length === 0) return { ...plan, doubts };
   if (
     isRollback &&
@@ -60,7 +64,7 @@ export function keptPlan(facts: KeptFacts, wish: KeptWish): KeptPlan | string | 
   )
     return `r${to} differs from r${app.release} only in its secrets, which a rollback keeps. For the former values:  stellwerk rollback ${app.name} r${to} --with-secrets`;
   const note = `r${to} with the present ${changes.join(' and ')}`;
-  return { ...plan, release: { ...release, note }, changes, doubts };
+  return { ...plan, release: derivedRelease(release, release.by, note), changes, doubts };
 }
 
 function keptIn({ releases }: AppState, number: number | undefined): KeptRelease | undefined {
@@ -84,9 +88,12 @@ function usualTarget({ app, release }: KeptFacts, { withData }: KeptWish): numbe
   return app.previous;
 }
 
+const besideCode = ['format', 'secrets', 'by', 'note', 'occasion', ...obsoleteReleaseFields];
+
 /** releases.lua has the same rule. */
 function hasSameCode(a: Release, b: Release): boolean {
-  const codeOf = ({ secrets: _secrets, by: _by, note: _note, ...code }: Release): object => code;
+  const codeOf = (release: Release): object =>
+    Object.fromEntries(Object.entries(release).filter(([key]) => !besideCode.includes(key)));
   return isDeepStrictEqual(codeOf(a), codeOf(b));
 }
 

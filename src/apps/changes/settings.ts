@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { formatDuration } from '../../base/durations.ts';
 import { formatBytes } from '../../base/quantities.ts';
+import { obsoleteReleaseFields } from '../../formats/release.ts';
 import type { ContainerConfig } from '../../lithos/config/container.ts';
 import { instancesText } from '../model/autoscale.ts';
 import type { Program, Release, ReleaseProcess } from '../model/release.ts';
@@ -112,7 +113,8 @@ export function programChanges(before: Configured, after: Configured, most?: num
 
 const coveredOfApp = [
   ...['format', 'app', 'by', 'commit', 'note', 'source', 'sourceFiles', 'sourceVolumes', 'image', 'shell', 'promotion'],
-  ...['processes', 'jobs', 'prepare', 'secrets', 'routes', 'limits', 'tls', 'origins', 'publicFolders'],
+  ...['processes', 'jobs', 'prepare', 'secrets', 'routes', 'limits', 'tls', 'origins', 'occasion'],
+  ...obsoleteReleaseFields,
   ...['sourceEnv', 'uncommitted', 'ignoredFiles', 'confirmedFolders', 'acceptedDoubts', 'neededSecrets'],
 ];
 
@@ -135,22 +137,11 @@ export function appChanges(before: Release, after: Release, most?: number): read
     ...namesLine('secrets', before.secrets, after.secrets, most),
     ...namesLine('addresses', routes(before), routes(after), most),
     ...valueLines(values(before), values(after)),
-    ...valueLines(logsOf(before, after), logsOf(after, before)),
     ...otherLine(changedKeys(withoutLogs(before), withoutLogs(after)), coveredOfApp, most),
   ];
 }
 
-/** Of the volumes that both releases use. No key of the project sets this mark, so it is not among the settings. */
-function logsOf(release: Release, other: Release): Table {
-  const [own = [], others = []] = [release, other].map(({ processes }) =>
-    Object.values(processes).flatMap(({ volumes }) => volumes),
-  );
-  const shared = own.filter((name) => others.includes(name));
-  return Object.fromEntries(
-    shared.map((name) => [`log of ${name}`, release.storage?.[name]?.log ? 'kept' : 'not kept']),
-  );
-}
-
+/** No key of the project sets this mark, so it is not among the settings. */
 function withoutLogs({ storage = {}, ...release }: Release): Readonly<Record<string, unknown>> {
   const entries = Object.entries(storage).map(([name, { log: _, ...rest }]) => [name, rest] as const);
   return { ...release, storage: Object.fromEntries(entries.filter(([, rest]) => Object.keys(rest).length > 0)) };

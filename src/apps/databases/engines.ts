@@ -57,11 +57,10 @@ export function startsServer(engine: Engine, line: string, mountPoints: readonly
   return mountPoints.some((point) => dataPaths.includes(point)) && !callsOnlyTools(line);
 }
 
-/** A release of version 0.3.0 tells only the name of the image. */
 export function factsOf(process: ReleaseProcess | undefined): DatabaseFacts | null {
   if (process === undefined || process.once || process.volumes.length === 0) return null;
-  const facts = process.database ?? factsOfImage(process.pulled ?? '');
-  return engineNamed(facts?.engine) ? facts : null;
+  const { database } = process;
+  return database && engineNamed(database.engine) ? database : null;
 }
 
 /** False for a process that is defined by hand. */

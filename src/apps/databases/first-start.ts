@@ -33,7 +33,7 @@ const hadNoObject = '(pg_control_checkpoint()).next_oid <= 16384';
 
 /**
  * On a server that was set up, an empty database would hide the loss of the app's own. Such a server has a database of a
- * user, or it has served and has had any object. Version 0.4.0 has also let unfinished ones serve.
+ * user, or it has served and has had any object. Having served is not enough, because its check may have asked only for a port.
  */
 const postgres = (
   isUnused: string,

@@ -65,11 +65,7 @@ export const mysql: Engine = {
 };
 
 function impliedByMariadb(own: ReadonlyMap<string, string>): readonly (readonly [string, string])[] {
-  const user = own.get('MARIADB_USER');
-  const hasOtherUser = Boolean(user) && user !== environ.MYSQL_USER;
-  // With the usual user, version 0.4.0 has ignored MARIADB_DATABASE. Such an app may have its data in the usual database.
-  const names = hasOtherUser ? ['ROOT_PASSWORD', 'USER', 'DATABASE'] : ['ROOT_PASSWORD'];
-  return names.flatMap((name) => {
+  return ['ROOT_PASSWORD', 'USER', 'DATABASE'].flatMap((name) => {
     const value = own.get(`MARIADB_${name}`);
     return value ? [[`MYSQL_${name}`, value] as const] : [];
   });

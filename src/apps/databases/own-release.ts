@@ -1,6 +1,5 @@
 // A database follows its data, and not the code. So it changes in a release of its own, and a rollback keeps it.
 import type { Release, ReleaseProcess } from '../model/release.ts';
-import { withKeptLogs } from './convert.ts';
 import { factsOf, isEntry, serverImageOf } from './engines.ts';
 import { databasesOf } from './of-release.ts';
 import { withDatabaseOf } from './upgrade.ts';
@@ -10,8 +9,6 @@ export interface Combined {
   readonly release: Release;
   /** The databases that it has from the other release. */
   readonly names: readonly string[];
-  /** Those that have only the mark of their log from it. */
-  readonly marked?: readonly string[];
 }
 
 function limitOf({ storage }: Release, { volumes }: ReleaseProcess): number {
@@ -65,18 +62,11 @@ export function withKeptDatabases(
   serving: Release,
   isReady: (name: string) => boolean,
 ): Combined | null {
-  const kept = combined(
+  return combined(
     target,
     serving,
     (own, present, name) =>
       isReady(name) &&
       (serverImageOf(own) !== serverImageOf(present) || limitOf(target, own) < limitOf(serving, present)),
   );
-  const base = kept?.release ?? target;
-  const release = withKeptLogs(base, serving);
-  if (release === base) return kept;
-  const marked = Object.entries(release.processes).flatMap(([name, { database, volumes }]) =>
-    database && volumes.some((each) => release.storage?.[each] !== base.storage?.[each]) ? name : [],
-  );
-  return { release, names: kept?.names ?? [], marked };
 }

@@ -40,10 +40,7 @@ export function rangeLines(
   if (ranges.length > 0)
     return [`${title} can return to each second from:`, ...ranges.map((each) => `  ${rangeText(each, timeOf)}`)];
   if (log?.live?.isReplayable === false) return [unreplayableText(name)];
-  const reason =
-    obstacle === null
-      ? 'Its log begins with its next snapshot once all hosts have version 0.5.0. To upgrade an older one, run "stellwerk hosts upgrade HOST"'
-      : `${host}: ${obstacle}`;
+  const reason = obstacle === null ? 'Its log begins with its next snapshot' : `${host}: ${obstacle}`;
   return [`No host has a log of ${title} to return to. ${reason}.`];
 }
 

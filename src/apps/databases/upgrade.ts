@@ -3,7 +3,7 @@
 import { formatBytes } from '../../base/quantities.ts';
 import { secretsNamedBy } from '../changes/contents.ts';
 import type { AppView, CopyView } from '../model/api.ts';
-import type { Program, Release } from '../model/release.ts';
+import type { Occasion, Program, Release } from '../model/release.ts';
 import { isEntry, titleOf } from './engines.ts';
 import type { Database } from './of-release.ts';
 import { sharesVolume, versionStep } from './versions.ts';
@@ -57,24 +57,29 @@ export function withDatabaseOf(old: Release, source: Release, name: string): Rel
   };
 }
 
-/** The note of the release to which an upgrade switches. */
-export function upgradeNote({ name, facts }: Database): string {
-  return `${name} with ${titleOf(facts)}`;
+export type Switch = 'upgrade' | 'undo';
+
+/** The note and the occasion of the release to which `db upgrade` or its `--undo` switches. */
+export function switchMarks(code: Switch, { name, facts }: Database): readonly [note: string, occasion: Occasion] {
+  const { engine, version } = facts;
+  const note = `${name} with ${code === 'undo' ? 'its former ' : ''}${titleOf(facts)}`;
+  return [note, { code, database: name, engine, ...(version && { version }) }];
 }
 
-/** That of the release to which `--undo` switches. */
-export function undoNote({ name, facts }: Database): string {
-  return `${name} with its former ${titleOf(facts)}`;
+/** How a release has switched to this version of the database. Undefined: it was made for another reason. */
+export function switchTo({ name, facts }: Database, { occasion }: Pick<Release, 'occasion'>): Switch | undefined {
+  const isSame = occasion?.database === name && occasion.engine === facts.engine && occasion.version === facts.version;
+  return isSame && occasion.code !== 'browser' ? occasion.code : undefined;
 }
 
-/** Whether the last switch to this version was an `--undo`. `notes` are those of the kept releases, newest first. */
-export function wasUndone(now: Database, notes: readonly (string | null)[]): boolean {
-  return notes.find((note) => note === upgradeNote(now) || note === undoNote(now)) === undoNote(now);
+/** Whether the last switch to this version was an `--undo`. `releases` has the newest first. */
+export function wasUndone(now: Database, releases: readonly Pick<Release, 'occasion'>[]): boolean {
+  return releases.map((each) => switchTo(now, each)).find(Boolean) === 'undo';
 }
 
 /**
  * Whether `--undo` may return from `now` to `earlier`. Equal versions do not tell an upgrade from its reversal, or from a
- * deployment with another volume. Then `seemsUpgraded` decides, which follows from the notes of the releases.
+ * deployment with another volume. Then `seemsUpgraded` decides, which follows from the occasions of the releases.
  */
 export function isUpgradeOf(earlier: Database, now: Database, seemsUpgraded = false): boolean {
   const step = versionStep(earlier.facts, now.facts);

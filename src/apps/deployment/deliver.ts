@@ -100,6 +100,6 @@ function noteTrackedFiles({ session: { app, report }, view, release, old, build 
     .map(({ name }) => `stellwerk restart ${app}/${name}`);
   if (hasTasks && restarts.length > 0)
     report.note(
-      `Volumes may keep tracked files of the failed release. To return to those of r${view?.release}, if version 0.4.0 or later has deployed it:  ${restarts.join('; ')}`,
+      `Volumes may keep tracked files of the failed release. To return to those of r${view?.release}:  ${restarts.join('; ')}`,
     );
 }

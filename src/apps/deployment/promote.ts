@@ -6,7 +6,6 @@ import { clockOf } from '../../client/clock.ts';
 import { UsageError } from '../../client/exits.ts';
 import { scanOfIndex } from '../../sync/push/index-scan.ts';
 import { keptImagesOf } from '../changes/contents.ts';
-import { withLogsAsIn } from '../databases/convert.ts';
 import type { ReleaseView } from '../model/api.ts';
 import { oneSiteText } from '../model/app-sites.ts';
 import type { Release } from '../model/release.ts';
@@ -97,7 +96,7 @@ async function checkPromotion(
   const { sourceVolumes: _ofStage, ...shared } = content;
   const sourceVolumes = old === null ? (await keptVolumes(cluster, app)).names : (old.sourceVolumes ?? {});
   const sourceEnv = promotedRecord(ofStage, withValues);
-  const own: Release = {
+  const release: Release = {
     ...shared,
     ...(Object.keys(sourceVolumes).length > 0 && { sourceVolumes }),
     app,
@@ -108,7 +107,6 @@ async function checkPromotion(
     note: note ? `${origin}: ${note}` : origin,
     ...(sourceEnv && { sourceEnv }),
   };
-  const release = withLogsAsIn(own, old);
   const images = await Promise.all(keptImagesOf(release).map((id) => imageOf(source, id)));
   return checkRelease({
     ...intent,

@@ -83,7 +83,7 @@ async function startRollback(session: Session, plan: KeptPlan | null, wish: Wish
     const former = Object.entries(plan.release.secrets).filter(
       ([name, sealed]) => known.secrets[name]?.sealed !== sealed,
     );
-    await storeSecrets(session, new Map(former), known);
+    await storeSecrets(session, new Map(former));
   }
   return code;
 }

@@ -23,7 +23,7 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
   const { view } = await checkIntent('secrets', session);
   const old = view?.release && !view.removing ? await storedRelease(session, view.release) : null;
   if (view === null || old === null || (isRemoval && !names.some((name) => Object.hasOwn(old.secrets, name)))) {
-    await storeSecrets(session, changes, known);
+    await storeSecrets(session, changes);
     const [verb, pronoun] = names.length > 1 ? ['are', 'them'] : ['is', 'it'];
     const isFirst = view === null || view.removing || view.releases.length === 0;
     const receiver = isFirst
@@ -65,7 +65,7 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
   report.print({ kind: 'release', app, release: number }, [`${app} r${number}   ${origin}`]);
   await send(session, sign, packed, []);
   // Stored first, so that the next deployment has the values even if this command is interrupted.
-  await storeSecrets(session, changes, known);
+  await storeSecrets(session, changes);
   const leftStored = ({ message }: Error): never => {
     throw new PartlyDone(`${message}\nThe change of the ${subject} is stored, so the next deployment has it.`);
   };
@@ -87,5 +87,5 @@ async function restore(session: Session, changes: Changes, known: SecretsView): 
   const now = await secretsOf(session);
   const sealedIn = ({ secrets }: SecretsView, name: string): string | null => secrets[name]?.sealed ?? null;
   const own = [...changes].filter(([name, sealed]) => sealedIn(now, name) === sealed);
-  await storeSecrets(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), now);
+  await storeSecrets(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])));
 }

@@ -1,7 +1,5 @@
 // What the caller of a deployment provides.
 
-import { offered } from '../../client/capabilities.ts';
-import { clockOf } from '../../client/clock.ts';
 import type { Cluster, ClusterOptions } from '../../client/cluster.ts';
 import type { Signers } from '../../sync/push/signer.ts';
 import type { UploadOptions } from '../../sync/push/upload.ts';
@@ -9,7 +7,7 @@ import type { AppView, SecretsView } from '../model/api.ts';
 import type { AppSites } from '../model/app-sites.ts';
 import type { Release } from '../model/release.ts';
 import { keptRelease } from './cluster/kept-release.ts';
-import { appView, patiently } from './cluster/requests.ts';
+import { appView, fetched } from './cluster/requests.ts';
 import type { Report } from './report.ts';
 import type { WarningsFor } from './start/update-printer.ts';
 
@@ -69,9 +67,8 @@ export interface Connections extends Workspace {
   readonly options: SessionOptions;
 }
 
-export async function secretsOf({ cluster, app }: Session): Promise<SecretsView> {
-  const reply = await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${app}/secrets`));
-  return offered(reply, 'apps') as SecretsView;
+export function secretsOf({ cluster, app }: Session): Promise<SecretsView> {
+  return fetched(cluster, `/v1/apps/${app}/secrets`);
 }
 
 export function storedRelease({ cluster, app }: Session, number: number): Promise<Release> {

@@ -2,20 +2,13 @@
 
 import type { AppView } from '../model/api.ts';
 import type { StandbyWish } from '../model/standby.ts';
-import { appsView, sendAction } from './cluster/requests.ts';
-import { requireOfHosts } from './cluster/spread-action.ts';
+import { sendAction } from './cluster/requests.ts';
 import type { Session } from './session.ts';
 
-/** Empty for an app without a standby, so that older leaders get the action that they know. */
-export async function standbyWish(
-  { cluster }: Session,
-  site: string | null,
-  view: AppView | null,
-): Promise<StandbyWish> {
-  if (site === null) return view?.standby ? { standby: false } : {};
-  // An older leader would ignore the key.
-  if (!view?.standby) requireOfHosts(cluster, await appsView(cluster, ''), 'standby');
-  return { standby: site };
+/** Empty for an app that neither has nor gets a standby. */
+export function standbyWish(site: string | null, view: AppView | null): StandbyWish {
+  if (site !== null) return { standby: site };
+  return view?.standby ? { standby: false } : {};
 }
 
 export function standbyDoubts(app: string, wish: StandbyWish, view: AppView | null): readonly string[] {

@@ -40,7 +40,7 @@ export interface Release {
   readonly sourceFiles?: readonly string[];
   /** The `name` that a volume has in Compose, by its name here. Only `deploy` reads it. */
   readonly sourceVolumes?: Readonly<Record<string, string>>;
-  /** Where the variables of the Compose files came from. Only `deploy` reads it. Absent: none, or version 0.4.0. */
+  /** Where the variables of the Compose files came from. Only `deploy` reads it. Absent: none, or unknown. */
   readonly sourceEnv?: SourceEnv;
   /** The image /apps/APP/ID with the files of the project. */
   readonly image: string;
@@ -65,8 +65,6 @@ export interface Release {
   readonly confirmedFolders?: readonly string[];
   /** The hashes of the doubts about its build that the user has accepted. The next release does not ask about them. */
   readonly acceptedDoubts?: readonly string[];
-  /** Version 0.5.0 has stored this after a mere warning. It has no effect. */
-  readonly publicFolders?: readonly string[];
   readonly limits: { readonly bodyBytes: number; readonly timeMs: number };
   readonly tls: 'auto' | 'own' | 'off';
   readonly router?: RouterOptions;
@@ -76,7 +74,7 @@ export interface Release {
   readonly promotion?: Promotion;
   /** The entry of the stage has `login: off`, so copied data alone does not restrict it. */
   readonly isPublic?: true;
-  /** What its images were made from. Only commands read it. Absent: unknown, as in a release of version 0.3.0. */
+  /** What its images were made from. Only commands read it. Absent: unknown. */
   readonly origins?: readonly ImageOrigin[];
 }
 
@@ -90,8 +88,14 @@ export interface Occasion {
   readonly version?: string;
 }
 
+/** `base` as the start of another release, without what says why and by whom `base` was made. */
+export function derivedRelease(base: Release, by: string, note: string, occasion?: Occasion): Release {
+  const { occasion: _, ...rest } = base;
+  return { ...rest, by, note, ...(occasion && { occasion }) };
+}
+
 export interface SourceEnv {
-  /** Of a stage: none of its sealed values comes from a file of production. Up to version 0.5.0, they could. */
+  /** Of a stage: none of its sealed values comes from a file of production. Absent: they may. */
   readonly isOwn?: true;
   readonly files?: readonly EnvFileRecord[];
   /** Those of `files` that had the values for the Compose files. A later one wins. */
@@ -167,7 +171,7 @@ export interface Program {
   readonly pulled?: string;
   /** The lithos container config in the image. */
   readonly config: string;
-  /** `amd64` or `arm64`, as its executable needs. Absent: unknown, or a release of version 0.2.0. */
+  /** `amd64` or `arm64`, as its executable needs. Absent: unknown. */
   readonly architecture?: string;
   /** Its container config selects the image mode. */
   readonly imageMode?: true;
@@ -180,7 +184,7 @@ export interface Program {
   readonly reaches: readonly string[];
   /** Labels that the host must have. */
   readonly labels: Readonly<Record<string, string>>;
-  /** The time from its stop signal to SIGKILL. Absent: at most 10 s, or a release of version 0.2.0. */
+  /** The time from its stop signal to SIGKILL. Absent: at most 10 s, or unknown. */
   readonly stopWithinMs?: number;
   /** The variables such as PROCESS_HOST that the scheduler omits, usually because its container config sets them. */
   readonly ownAddresses?: readonly string[];
@@ -188,9 +192,9 @@ export interface Program {
   readonly environTemplates?: Readonly<Record<string, string>>;
   /** For variables of `environTemplates`: the secrets that the tree fills in for `${NAME}` and `${NAME:url}`. */
   readonly references?: Readonly<Record<string, readonly string[]>>;
-  /** Names of its volumes. Version 0.2.0 accepts them only for a process. */
+  /** Names of its volumes. */
   readonly volumes?: readonly string[];
-  /** Its user id in the container. Absent: it has no volumes, or a release of version 0.2.0. */
+  /** Its user id in the container. Absent: it has no volumes, or unknown. */
   readonly user?: number;
   /** The secrets of the release that it gets, if they are set. `*` adds those that no program names. Absent: all. */
   readonly secrets?: readonly string[];
@@ -205,7 +209,7 @@ export interface Program {
 }
 
 export interface ReleaseJob extends Program {
-  /** It begins with `CRON_TZ=NAME ` if the job has a time zone. A leader of version 0.2.0 then does not start it. */
+  /** It begins with `CRON_TZ=NAME ` if the job has a time zone. */
   readonly at: string;
   /** Of one attempt. Absent: no limit. */
   readonly timeoutMs?: number;
@@ -252,8 +256,6 @@ export interface DatabaseFacts {
   readonly password?: string;
   /** With `password`: the options of its image and the user's own `args`, which the server may need to open its files. */
   readonly args?: readonly string[];
-  /** Its image has no digest, and it runs with whatever options that image has. Version 0.4.0 has left them out. */
-  readonly followsImage?: true;
   /** With `password`: the variables that name the user and the database. The image reads them only at its first start. */
   readonly environ?: Readonly<Record<string, string>>;
 }
@@ -277,7 +279,7 @@ export interface ReleaseProcess extends Program {
   readonly checkStatus?: readonly string[];
   /** For the answer to a path. Absent: 5 s. */
   readonly checkTimeoutMs?: number;
-  /** The check of a path has the headers of a routed request. Absent: only `Host`, as in version 0.2.0. */
+  /** The check of a path has the headers of a routed request. Absent: only `Host`. */
   readonly checkRouted?: true;
   /** The value of PORT, if `port` is `find`. It wins over the other ports on which the program listens. */
   readonly preferredPort?: number;

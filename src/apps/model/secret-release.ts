@@ -1,7 +1,6 @@
 // A release that differs from the serving one only in its secrets.
-import { browserMark } from '../../base/older-hosts.ts';
 import type { SecretsView } from './api.ts';
-import type { Release } from './release.ts';
+import { derivedRelease, type Release } from './release.ts';
 
 /** The answer to POST /v1/apps/APP/secret-release, which takes the same body as POST /v1/apps/APP/secrets. */
 export interface SecretReleaseAnswer {
@@ -14,8 +13,8 @@ export interface SecretReleaseAnswer {
 const maxNamed = 3;
 
 /** Its signature does not tell who has made it. */
-export function isMadeInBrowser({ note }: { readonly note?: string | null }): boolean {
-  return note?.endsWith(browserMark) === true;
+export function isMadeInBrowser({ occasion }: Pick<Release, 'occasion'>): boolean {
+  return occasion?.code === 'browser';
 }
 
 /** `changes` has sealed values; null removes a secret. */
@@ -28,7 +27,7 @@ export function withSecrets(old: Release, changes: ReadonlyMap<string, string | 
   const secrets = [...new Map([...Object.entries(old.secrets), ...changes])].flatMap(([name, sealed]) =>
     sealed === null ? [] : [[name, sealed] as const],
   );
-  const release: Release = { ...old, by, note, secrets: Object.fromEntries(secrets) };
+  const release = derivedRelease({ ...old, secrets: Object.fromEntries(secrets) }, by, note);
   // `prepare` would try the new password of a database before the database has it.
   const passwords = changedPasswords(old, release.secrets);
   const switches = passwords.length > 0;

@@ -1,5 +1,6 @@
 import { workOn } from '../../base/at-once.ts';
 import { toBytes } from '../../base/byte-text.ts';
+import { formats } from '../../formats/table.ts';
 import type { Program, Release, ReleaseProcess } from '../model/release.ts';
 import { chooser } from './choose.ts';
 import { needsBuildCommand, programsToBuild } from './database-only.ts';
@@ -16,7 +17,6 @@ import { localImagePrefix } from './manifest/values.ts';
 import { originsToRecord, type SourceUse } from './origins.ts';
 import { type Borrowed, borrowedVolumes, withImageVolumes } from './program/image-volumes.ts';
 import type { ProgramInput } from './program/input.ts';
-import { refuseNewKeys } from './program/newer-keys.ts';
 import { addJob, addProcess, addShell, volumeMounts } from './program/program.ts';
 import { withImageOptions } from './program/server-options.ts';
 import { inheritedVolumes, withInheritedVolumes } from './program/sharing.ts';
@@ -24,7 +24,6 @@ import { prepareTimeOf, runLimitsOf, startTimesOf } from './program/times.ts';
 import { type Routing, routingOf } from './routing.ts';
 import { Settings } from './settings.ts';
 import { requireLocalBuild } from './sources/local-build.ts';
-import { keptBy } from './sources/mode.ts';
 import type { BuildContext, Source } from './sources/source.ts';
 import { openSources, staticSource } from './sources/sources.ts';
 import { storageOf } from './storage.ts';
@@ -82,7 +81,7 @@ export async function buildVariants(
   const imageOf = (draft: Draft): PackedImage => {
     const { tree, source } = draft;
     const image = packed.get(draft) ?? {
-      ...pack(tree, `the image of ${context.project.folder}`, keptBy(source, context)),
+      ...pack(tree, `the image of ${context.project.folder}`, source.mode === 'image'),
       source: source.id ?? source.title,
     };
     packed.set(draft, image);
@@ -92,7 +91,7 @@ export async function buildVariants(
   const plainImageOf = (draft: Draft, config: string): Pick<ReleaseProcess, 'plainImage'> => {
     const found = plain.get(draft);
     if (found === undefined || found.tree.items.size === draft.tree.items.size || !found.tree.find(config)) return {};
-    found.id ??= pack(found.tree, 'an image', keptBy(draft.source, context)).id;
+    found.id ??= pack(found.tree, 'an image', draft.source.mode === 'image').id;
     return { plainImage: found.id };
   };
   const sourceOf = openSources(context);
@@ -167,7 +166,6 @@ async function addPrograms(
   const inputOf = async (own: Declared, heir: Heir, below: Settings): Promise<Input> => {
     const inherits = main !== null && own !== main && !hasOwnImage(own) && !own.keys.command;
     const written = inherits ? inherit(own, main, heir) : own;
-    // Version 0.2.0 ignored the Dockerfile, so such a project keeps its source.
     if (
       inherits &&
       heir === 'process' &&
@@ -181,7 +179,7 @@ async function addPrograms(
     const source = await sourceOf(isLikeMain && context.project.kind === 'vagga' ? main : written);
     if (own.name !== 'run') uses.push({ program: own.name, source });
     const borrowed = await borrowedVolumes(written, daemons, sourceOf);
-    const declared = withImageOptions(context, withVolumes(written, source, borrowed), source);
+    const declared = withImageOptions(withVolumes(written, source, borrowed), source);
     for (const path of borrowed.keys())
       if (!declared.keys.volumes?.has(path) && !written.keys.mounts?.has(path) && !written.keys.tmpfs?.has(path))
         context.warn(`${own.name} does not get the volume at ${path}, because it may have several instances.`);
@@ -209,16 +207,13 @@ async function addPrograms(
   const routing = hasRouting ? await routingOf(context, mainDraft, site, settings) : noRouting;
   choose('prepare');
   const prepareTime = prepareTimeOf(context, settings);
-  refuseNewKeys(context);
   const processInputs: Input[] = [];
   for (const each of daemons.filter(isChosen))
     processInputs.push(await inputOf(each, 'process', settings.below('processes', each.name)));
   const inherited =
     builtMain &&
     inheritedVolumes(
-      context,
       withVolumes(builtMain, await sourceOf(builtMain), await borrowedVolumes(builtMain, daemons, sourceOf)),
-      await sourceOf(builtMain),
     );
   const jobInputs: (readonly [Input, at: string])[] = [];
   for (const job of manifest.jobs.filter(isChosen)) {
@@ -238,10 +233,6 @@ async function addPrograms(
   const taskInputs = [...jobInputs.map(([input]) => input), prepareInput, shellInput].flatMap((each) => each ?? []);
   const mounts = [...processInputs, ...taskInputs].flatMap((each) => volumeMounts(each, processInputs.includes(each)));
   const processes = processInputs.map((input) => [input, addProcess(input, mounts)] as const);
-  warnOfUnkeptFiles(
-    context,
-    processes.flatMap(([{ declared }, { keepsFiles }]) => (keepsFiles ? declared.name : [])),
-  );
   const jobs = jobInputs.map(([input, times]) => {
     const at = startTimesOf(input, times);
     const limits = runLimitsOf(input);
@@ -254,7 +245,7 @@ async function addPrograms(
   const storage = storageOf(context, [...new Set([...mounts.map(({ volume }) => volume), ...ofOthers])], settings);
   return () => ({
     content: {
-      format: 1,
+      format: formats.release.number,
       ...(context.project.compose && { source: 'compose', sourceFiles: context.project.compose.files }),
       ...(context.project.compose?.volumeNames && { sourceVolumes: context.project.compose.volumeNames }),
       image: imageOf(served).id,
@@ -270,14 +261,6 @@ async function addPrograms(
     },
     files: mainDraft.files,
   });
-}
-
-/** The scheduler keeps no written files while any host has an earlier version. */
-function warnOfUnkeptFiles({ earlierHosts = [], warn }: BuildContext, keeping: readonly string[]): void {
-  if (earlierHosts.length > 0 && keeping.length > 0)
-    warn(
-      `New instances of ${keeping.join(', ')} lose their written files at each restart until Stellwerk is upgraded on ${earlierHosts.join(', ')}.`,
-    );
 }
 
 /** A registry needs several round trips for each tag, so ask for the tags together. `sourceOf` keeps the results. */

@@ -96,7 +96,7 @@ export function withDatabases(project: Project, secretNames?: readonly string[])
   return { ...project, manifest: result };
 }
 
-/** Version 0.4.0 has accepted such entries, and either name may have the data. So they are neither refused nor changed. */
+/** Either name may have the data, so such entries are neither refused nor changed. */
 export function loginWarnings(project: Project): readonly string[] {
   return withDatabases(project).manifest.processes.flatMap(({ name, database, keys: { environ } }) => {
     const engine = isEntry(database) ? engineNamed(database?.engine) : undefined;

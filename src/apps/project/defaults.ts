@@ -2,7 +2,6 @@
 
 import type { Release } from '../model/release.ts';
 import { replacesDerivedDatabase } from './databases.ts';
-import { processKeyOf } from './kind.ts';
 import type { Project } from './locate.ts';
 import { usualBuild } from './manifest/build.ts';
 import { withDefaults } from './manifest/defaults.ts';
@@ -11,12 +10,11 @@ import { siteFolder } from './private-files.ts';
 import { filesIn } from './starter/files.ts';
 import type { DatabaseForm } from './starter/starter.ts';
 import { wishesOf, withoutGeneratedBuild } from './starter/wishes.ts';
-import { servesFolder } from './unbuilt-site.ts';
 
 /** What the cluster knows of the app. It is asked only where that matters. */
 export interface AppFacts {
   serving(): Promise<Pick<Release, 'static' | 'origins' | 'secrets'> | null>;
-  /** The form of the database that fits the secrets of the app and the hosts. */
+  /** The form of the database that fits the app and its secrets. */
   databaseForm(): Promise<DatabaseForm>;
 }
 
@@ -29,15 +27,6 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
   const { manifest, build } = withoutGeneratedBuild(folder, project.manifest);
   const web = manifest.processes.find(({ name }) => name === 'web');
   if ((web === undefined ? [...manifest.processes, ...manifest.jobs] : [web]).some(hasOwnImage)) return project;
-  const asBefore: Project = { ...project, kind: files.has('index.html') && build === null ? 'static' : null };
-  // Earlier versions published such a folder without its build.
-  if (
-    asBefore.kind === 'static' &&
-    web !== undefined &&
-    processKeyOf(web) === undefined &&
-    servesFolder(await facts.serving())
-  )
-    return asBefore;
   if (kind === 'dockerfile') {
     const text = files.has(manifestFile) ? null : (await import('./starter/procfile.ts')).procfileManifest(folder);
     return text === null ? project : { ...project, manifest: withDefaults(manifest, text, 'Procfile') };
@@ -51,14 +40,14 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
   const servesSite = (title: string): boolean =>
     hasNginx(serving, title) || Object.values(serving?.static ?? {}).includes(siteFolder);
   const chosen = chooseRecipe(files, { ...own, servesSite });
-  if (chosen === null) return { ...asBefore, manifest };
+  if (chosen === null)
+    return { ...project, manifest, kind: files.has('index.html') && build === null ? 'static' : null };
   const formOf = async (): Promise<DatabaseForm> => {
-    if (manifest.processes.some(({ name }) => name === 'db')) return 'process';
+    if (manifest.processes.some((each) => each.name === 'db' && hasOwnImage(each))) return 'process';
     return replacesDerivedDatabase(manifest) ? 'own' : facts.databaseForm();
   };
   const wishes = {
     ...own,
-    needsServer: own.needsServer === true || (hasNginx(serving, chosen.recipe.title) && !manifest.keys.static),
     hasDatabase: own.hasDatabase === true || Object.hasOwn(serving?.secrets ?? {}, 'DATABASE_URL'),
   };
   const starter = starterOf(files, chosen, chosen.recipe.postgres ? await formOf() : 'key', wishes);
@@ -69,7 +58,6 @@ export async function withProjectDefaults(project: Project, facts: AppFacts = ne
   };
 }
 
-/** Unlike the router, nginx answers /about with about.html, so a site that has it keeps it. */
 function hasNginx(serving: Pick<Release, 'static' | 'origins'> | null, title: string): boolean {
   return (serving?.origins ?? []).some(({ kind, name }) =>
     // Docker and Podman do not name the base.

@@ -49,9 +49,9 @@ const generator = (title: string, command: string, output: string, marks: KindRu
 export const vaggaFiles = ['vagga.yaml', '.vagga/vagga.yaml'];
 
 /**
- * The kinds of version 0.2.0 come first, so that a project keeps its source. Projects in all languages have a package.json
- * for their assets, so Node.js follows the languages that preceded it in version 0.4.0. A folder is published last, because
- * a wrong guess would make its source code public.
+ * A file that describes containers comes before the marks of a language. Web frameworks of other languages have a
+ * package.json for their assets, so Node.js follows those. A folder is published last, because a wrong guess would make its
+ * source code public.
  */
 export const kindRules: readonly KindRule[] = [
   { kind: 'vagga', title: 'vagga project', marks: vaggaFiles },

@@ -1,6 +1,7 @@
 // Decides what a release records about the origins of its images.
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { obsoleteReleaseFields } from '../../formats/release.ts';
 import { keptImagesOf } from '../changes/contents.ts';
 import type { ImageOrigin, Release } from '../model/release.ts';
 import type { BuildContext, Source } from './sources/source.ts';
@@ -15,7 +16,7 @@ type Content = Omit<Release, 'app' | 'by' | 'secrets'>;
 
 /**
  * `variants` are those of one build, with the deployed one last. A record that differs would be a new release, so the one
- * that serves stays if nothing else has changed, also if there is none. `pull` renews it.
+ * that serves stays if nothing else has changed. `pull` renews it.
  */
 export function originsToRecord(
   uses: readonly SourceUse[],
@@ -23,8 +24,7 @@ export function originsToRecord(
   { serving, pull }: Pick<BuildContext, 'serving' | 'pull'>,
 ): Release['origins'] {
   const origins = originsOf(uses);
-  if (pull || serving === undefined || !isUnchanged(serving, variants)) return origins;
-  if (serving.origins === undefined) return undefined;
+  if (pull || serving?.origins === undefined || !isUnchanged(serving, variants)) return origins;
   const recorded = serving.origins.map(inOrder);
   return namesOf(recorded) === namesOf(origins) ? recorded : origins;
 }
@@ -51,10 +51,13 @@ function namesOf(origins: readonly ImageOrigin[]): string {
 export function isUnchanged(serving: Release, variants: readonly Content[]): boolean {
   const textOf = (content: object | undefined): string => {
     const ignored = [
+      ...obsoleteReleaseFields,
+      'format',
       'app',
       'by',
       'commit',
       'note',
+      'occasion',
       'secrets',
       'promotion',
       'origins',

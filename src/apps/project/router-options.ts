@@ -2,18 +2,15 @@
 import { posix } from 'node:path';
 import { toBytes } from '../../base/byte-text.ts';
 import { isBelow } from '../../config/paths.ts';
-import { camel } from '../../config/record.ts';
 import type { Release } from '../model/release.ts';
 import type { RouterOptions } from '../model/router-options.ts';
 import { isPagePath, maxHeaderPaths } from '../router/option-values.ts';
 import { chooser } from './choose.ts';
 import type { Tree } from './image/tree.ts';
-import { namesOf } from './manifest/declaration.ts';
 import type { Manifest } from './manifest/manifest.ts';
 import { type HeaderEntry, protocolKey, routerKeys } from './manifest/router-keys.ts';
 import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
-import { upgradeText } from './upgrade-text.ts';
 
 type Addresses = Pick<Release, 'routes' | 'static'>;
 
@@ -32,8 +29,7 @@ export function routerOptionsOf(
   // Production may state the paths for those of its stages that have the login.
   const loginExempt = choose('login-exempt');
   const [headers, fallback] = [choose('headers'), choose('fallback')];
-  // A host of version 0.2.0 would make the deployment fail for a key that the user has not written.
-  const own = fallback || context.outdatedHosts.length > 0 ? undefined : notFoundPageOf(tree, addresses);
+  const own = fallback ? undefined : notFoundPageOf(tree, addresses);
   const found = own === undefined ? null : new Map([['404', own] as const]);
   const pages = [...new Map([...(found ?? []), ...(choose('error-pages', [[found, '404.html']]) ?? [])])];
   const http2 = manifest.processes.filter(({ name, keys, pathOf }) => {
@@ -59,10 +55,7 @@ export function routerOptionsOf(
       errorPages: Object.fromEntries(pages.map(([status, path]) => [status, page(`error-pages.${status}`, path)])),
     }),
   };
-  const used = namesOf(routerKeys).find((name) => camel(name) in router) ?? http2[0]?.pathOf('protocol');
-  if (used === undefined) return {};
-  if (context.outdatedHosts.length > 0) throw manifest.errorAt(used, upgradeText('this key', context.outdatedHosts));
-  return { router };
+  return Object.keys(router).length === 0 ? {} : { router };
 }
 
 /** The URL path of the 404.html at the top of a site. Only requests for static files can get that page. */

@@ -9,7 +9,6 @@ import { appKeys } from './manifest/keys.ts';
 import { volumeNames } from './manifest/volume-use.ts';
 import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
-import { upgradeText } from './upgrade-text.ts';
 
 /** `volumes` are those of the release. */
 export function storageOf(
@@ -25,18 +24,14 @@ export function storageOf(
   return { storage: { ...given.storage, ...Object.fromEntries(entries) } };
 }
 
-/** A database that serves without a kept log stays so until `db convert`. */
-function loggedVolumes({ project, serving, ofProduction }: BuildContext): readonly string[] {
-  const old = (project.stage === undefined && ofProduction) || serving;
-  const isUnconverted = (name: string): boolean =>
-    !old?.storage?.[name]?.log && Object.values(old?.processes ?? {}).some(({ volumes }) => volumes.includes(name));
-  return project.manifest.processes
-    .flatMap(({ database, keys }) => loggedVolumeOf(database, volumeNames(keys.volumes ?? new Map())) ?? [])
-    .filter((name) => !isUnconverted(name));
+function loggedVolumes({ project }: BuildContext): readonly string[] {
+  return project.manifest.processes.flatMap(
+    ({ database, keys }) => loggedVolumeOf(database, volumeNames(keys.volumes ?? new Map())) ?? [],
+  );
 }
 
 function givenStorage(
-  { project: { manifest }, outdatedHosts }: BuildContext,
+  { project: { manifest } }: BuildContext,
   volumes: readonly string[],
   settings: Settings,
 ): Pick<Release, 'storage'> {
@@ -44,7 +39,6 @@ function givenStorage(
   const refuse = (path: string, message: string): never => {
     throw manifest.errorAt(`storage${path}`, message);
   };
-  if (outdatedHosts.length > 0) refuse('', upgradeText('this key', outdatedHosts));
   const given = chooser(appKeys, manifest.keys, manifest.originOf, settings)('storage') ?? [];
   const entries = [...given].map(([name, { copies, failover, limit, snapshots, backup }]) => {
     if (!volumes.includes(name)) refuse(`.${name}`, `no program has this volume${suggestion(name, volumes)}`);

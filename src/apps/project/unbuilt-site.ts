@@ -16,10 +16,6 @@ const projectRoot = '/work';
 
 const maxNamed = 10;
 
-export function servesFolder(release: Served | null | undefined): boolean {
-  return Object.values(release?.static ?? {}).includes(projectRoot);
-}
-
 export interface SiteFacts {
   readonly folder: string;
   readonly manifest: Manifest;
@@ -50,25 +46,19 @@ export async function unbuiltSiteRefusal(
       : signs[0] === 'package.json' && hasBuildScript(files)
         ? 'package.json has a build script, but this project is deployed without a build.'
         : `${someOf(signs)} ${signs.length === 1 ? 'shows' : 'show'} a program, but because of index.html the project counts as a static site.`;
-  const isServed = servesFolder(serving);
   const advice = [
-    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs, isServed).catch(errorText)]),
+    ...(signs.length === 0 ? [] : [await howToRun(files, manifest, signs).catch(errorText)]),
     `To publish only a part, name it in ${manifestFile}:  static: {${path}: dist}${orWithout}`,
     `To publish the whole folder on purpose, write:  static: {${path}: .}`,
   ].join('\n');
   const effect =
-    isServed && sent.length > 0
+    Object.values(serving?.static ?? {}).includes(projectRoot) && sent.length > 0
       ? `This deployment would publish ${someOf(sent)}.`
       : 'The whole folder would be public, with its sources.';
   return `${reason} ${effect}\n${advice}`;
 }
 
-async function howToRun(
-  files: Files,
-  manifest: Manifest,
-  signs: readonly string[],
-  isServed: boolean,
-): Promise<string> {
+async function howToRun(files: Files, manifest: Manifest, signs: readonly string[]): Promise<string> {
   const [{ gapOf }, { starterFor }] = await Promise.all([
     import('./starter/languages.ts'),
     import('./starter/starter.ts'),
@@ -78,12 +68,10 @@ async function howToRun(
   const writeBuild = `write into ${manifestFile}${manifest.keys.static ? ', in place of static' : ''}:  build: .`;
   if (rule?.kind === 'dockerfile' || starterFor(files) !== null) return `To build and run it, ${writeBuild}`;
   const folder = signs.map((each) => /^(.+)\/[^/]+$/.exec(each)?.[1]).find(Boolean);
-  const first =
+  return (
     gapOf(files) ??
     (folder === undefined
       ? 'To run the program, add a Dockerfile, or the list of its packages; see "stellwerk init --help".'
-      : `To run the program, add a Dockerfile, or deploy it from its own folder:  cd ${folder} && stellwerk deploy`);
-  return isServed && rule?.kind !== 'generator'
-    ? `${first}\nTo build it here in place of the site, also ${writeBuild}`
-    : first;
+      : `To run the program, add a Dockerfile, or deploy it from its own folder:  cd ${folder} && stellwerk deploy`)
+  );
 }

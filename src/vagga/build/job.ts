@@ -54,7 +54,7 @@ export interface BuildState {
   /** The distribution that a step selected. If null, the root may still contain one. */
   readonly distro: Distribution | null;
   readonly languages: LanguageState;
-  /** Absent if there are none, and in the layers of an older vagga. */
+  /** Absent: there are none, or they are unknown. */
   readonly projectWrites?: readonly ProjectWrite[];
 }
 

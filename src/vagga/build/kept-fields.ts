@@ -10,7 +10,7 @@ export function keepFields(folder: string, fields: readonly Field[]): void {
   writeFileSync(join(folder, fieldsFile), JSON.stringify(fields));
 }
 
-/** Returns null if an older vagga made the build. */
+/** Null: the build has no readable record. */
 export function fieldsOfBuild(folder: string): readonly Field[] | null {
   try {
     return JSON.parse(readFileSync(join(folder, fieldsFile), 'utf8')) as readonly Field[];

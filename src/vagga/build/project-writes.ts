@@ -63,7 +63,7 @@ export function keepProjectWrites(job: BuildJob, { projectWrites }: BuildState):
   if (projectWrites !== undefined) writeFileSync(join(dirname(job.root), writesFile), JSON.stringify(projectWrites));
 }
 
-/** Also empty for a build of an older vagga. */
+/** Also empty if the build has no readable record. */
 export function projectWritesOf(built: string): readonly ProjectWrite[] {
   try {
     return JSON.parse(readFileSync(join(built, writesFile), 'utf8')) as readonly ProjectWrite[];

@@ -5,6 +5,7 @@ import { loadConfig, readConfig } from '../../config/load.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
 import { list, optional, record, required } from '../../config/record.ts';
 import { integer, matching, type Schema, text } from '../../config/schema.ts';
+import { formats } from '../../formats/table.ts';
 import { noteInput } from '../base/noted-inputs.ts';
 import { VaggaRefusal } from '../base/refusal.ts';
 import { byBytes } from '../config/project-file.ts';
@@ -36,7 +37,7 @@ export function imageKey(image: string, platform: string | null): string {
 function hex(digits: number): Schema<string> {
   return matching(new RegExp(`^[0-9a-f]{${digits}}$`), `${digits} hex digits in lower case`);
 }
-const format = 1;
+const format = formats['vagga-lock'].number;
 const none: readonly never[] = [];
 
 const schema = record('a vagga.lock', {

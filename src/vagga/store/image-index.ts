@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { lstatSync, readlinkSync, type Stats } from 'node:fs';
 import { join } from 'node:path';
+import { formats } from '../../formats/table.ts';
 import { isFailure, type NativeFailure } from '../../native/container.ts';
 import { type HashedFile, hashAddon } from '../../native/hash.ts';
 
@@ -17,7 +18,7 @@ import { type HashedFile, hashAddon } from '../../native/hash.ts';
 // Ids are container ids, modes are octal, and sizes are in bytes. Paths are JSON strings with one character per byte.
 
 export const indexFile = 'index.ds1';
-const head = 'vagga-index 1 blake2b-256';
+const head = `vagga-index ${formats['vagga-index'].number} blake2b-256`;
 
 export type IndexEntry =
   | {

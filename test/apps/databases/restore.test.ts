@@ -160,19 +160,3 @@ describe('the operator is told', () => {
     expect([ids[0] === ids[1], ids[0] === ids[2]]).toEqual([true, false]);
   });
 });
-
-it('keeps the mark of a log in a rollback, and nothing else of that database', () => {
-  const database = { engine: 'postgres', version: '17', password: 'DB_PASSWORD' };
-  const release = (memory: number, storage: object) =>
-    releaseOf(`r${memory}`, {
-      processes: { db: processOf('pg', { volumes: ['db-17'], database, memory }) },
-      ...storage,
-    });
-  const [target, serving] = [release(1, {}), release(2, { storage: { 'db-17': { log: true } } })];
-  expect(withKeptDatabases(target, serving, () => true)).toEqual({
-    release: { ...target, storage: serving.storage },
-    names: [],
-    marked: ['db'],
-  });
-  expect(withKeptDatabases(serving, target, () => true)).toBeNull();
-});

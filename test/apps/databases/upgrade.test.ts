@@ -9,8 +9,7 @@ import {
   isUpgradeOf,
   partialCopies,
   spaceShortage,
-  undoNote,
-  upgradeNote,
+  switchMarks,
   wasUndone,
   withDatabaseOf,
 } from '../../../src/apps/databases/upgrade.ts';
@@ -19,7 +18,11 @@ import type { Release } from '../../../src/apps/model/release.ts';
 import { databaseAndWords } from '../../../src/cli/apps/db/select.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 
-const withImage = (pulled: string) => ({ processes: { db: processOf('a', { pulled, volumes: ['data'] }) } });
+const withImage = (pulled: string) => ({
+  processes: {
+    db: processOf('a', { pulled, volumes: ['data'], database: factsOfImage(pulled) ?? { engine: 'none' } }),
+  },
+});
 
 it.each([
   ['postgres:17.2-alpine@sha256:00', 'postgres', '17'],
@@ -138,8 +141,9 @@ describe('the reversal of an upgrade', () => {
 
   it('knows the last switch, also behind later releases', () => {
     const now = of('17', 'new');
-    const [up, back] = [upgradeNote(now), undoNote(now)];
-    expect([[null, back, up], ['secret A', up, back], []].map((notes) => wasUndone(now, notes))).toEqual([
+    const marked = (code: 'upgrade' | 'undo', database = now) => ({ occasion: switchMarks(code, database)[1] });
+    const [up, back, other] = [marked('upgrade'), marked('undo'), marked('undo', of('16', 'old'))];
+    expect([[{}, back, up], [other, up, back], []].map((releases) => wasUndone(now, releases))).toEqual([
       true,
       false,
       false,

@@ -39,7 +39,7 @@ async function writeLayout(...architectures: string[]): Promise<void> {
 }
 
 const builtFor = async (...hosts: string[]) =>
-  (await build('image: ./image', [], hosts)).content.processes.web?.architecture;
+  (await build('image: ./image', hosts)).content.processes.web?.architecture;
 
 describe.each(['amd64', 'arm64'])('for hosts with %s', (own) => {
   const other = own === 'amd64' ? 'arm64' : 'amd64';
@@ -60,11 +60,11 @@ describe.each(['amd64', 'arm64'])('for hosts with %s', (own) => {
   it('a folder names the architecture of its executable', async () => {
     write(lithosImage);
     writeFileSync(join(folder, 'bin/server'), elf(other));
-    expect((await build('', [], [own])).content.processes.web?.architecture).toBe(other);
+    expect((await build('', [own])).content.processes.web?.architecture).toBe(other);
   });
 });
 
-it('prefers the architecture of this machine, which hosts of version 0.2.0 are assumed to have', () => {
+it('prefers the architecture of this machine, which a host without a report is assumed to have', () => {
   expect(architecturesToTry(['arm64', 'arm64', 'amd64'], 'amd64')).toEqual(['amd64', 'arm64']);
   expect(architecturesToTry(['arm64', null], 'amd64')).toEqual(['amd64', 'arm64']);
   expect(architecturesToTry([], 'arm64')).toEqual(['arm64']);

@@ -50,6 +50,7 @@ describe('the changes of a release', () => {
     expect(await compare(first, `${base}memory: 80Mi\nenviron: { GREETING: two, CACHE: none }`)).toEqual({
       changes: ['memory: 64 MiB → 80 MiB', 'variables: CACHE added, GREETING changed'],
       isComplete: true,
+      hasOtherSecrets: false,
     });
     expect((await compare(first, first)).changes).toEqual([]);
   });
@@ -89,6 +90,7 @@ describe('the changes of a release', () => {
     expect(await compare(`${base}memory: 64Mi`, `${base}memory: 80Mi`, undefined, true)).toEqual({
       changes: ['memory: 64 MiB → 80 MiB', expect.stringContaining('could not be compared')],
       isComplete: false,
+      hasOtherSecrets: false,
     });
   });
 });

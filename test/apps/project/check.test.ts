@@ -8,10 +8,10 @@ useProjectFolder();
 const second = 1e9;
 const ready = { Test: ['CMD', 'ready', '-q'] };
 
-async function webOf(config: object, keys = '', outdatedHosts: readonly string[] = []) {
+async function webOf(config: object, keys = '') {
   const programs = ['start', 'ready', 'sh', 'bash'].map((name) => ({ name: `bin/${name}`, mode: 0o755, content: 'x' }));
   await writeArchive(join(folder, 'image.tar'), { Cmd: ['start'], ...config }, programs);
-  const { content, warnings, plan } = await build(`image: ./image.tar\n${keys}`, outdatedHosts);
+  const { content, warnings, plan } = await build(`image: ./image.tar\n${keys}`);
   return { ...content.processes.web!, warnings, plan };
 }
 
@@ -25,17 +25,11 @@ describe('a check of a path', () => {
   });
 
   it.each([
-    ['{path: /, status: 99}', [], /:2:\d+: check.status: "99"; expected a status/],
-    ['{path: up}', [], /:2:\d+: check.path: "up"; expected a path/],
-    ['{status: []}', [], /check.status: expected 1 to 100 statuses/],
-    ['{status: 200}', ['web2'], /check: status or timeout needs a newer version of Stellwerk on web2/],
-  ])('refuses %s with the outdated hosts %j', async (check, hosts, text) => {
-    await expect(webOf({}, `check: ${check}`, hosts)).rejects.toThrow(text);
-  });
-
-  it('stays that of version 0.2.0 while a host has this version', async () => {
-    const { checkRouted, preferredPort } = await webOf({}, 'check: /up', ['web2']);
-    expect([checkRouted, preferredPort]).toEqual([undefined, undefined]);
+    ['{path: /, status: 99}', /:2:\d+: check.status: "99"; expected a status/],
+    ['{path: up}', /:2:\d+: check.path: "up"; expected a path/],
+    ['{status: []}', /check.status: expected 1 to 100 statuses/],
+  ])('refuses %s', async (check, text) => {
+    await expect(webOf({}, `check: ${check}`)).rejects.toThrow(text);
   });
 });
 
@@ -49,12 +43,9 @@ describe('the key metrics', () => {
   });
 
   it.each([
-    ['metrics: stats', [], /stellwerk.yaml:2:.*metrics.*a path such as \/metrics/],
-    ['port: none\nhttp: none\nmetrics: /metrics', [], /stellwerk.yaml:4:.*the process has no port/],
-    ['metrics: /metrics', ['web2'], /stellwerk.yaml:2:.*web2/s],
-  ])('%j is refused with the old hosts %j', (keys, outdated, message) =>
-    expect(webOf({}, keys, outdated)).rejects.toThrow(message),
-  );
+    ['metrics: stats', /stellwerk.yaml:2:.*metrics.*a path such as \/metrics/],
+    ['port: none\nhttp: none\nmetrics: /metrics', /stellwerk.yaml:4:.*the process has no port/],
+  ])('%j is refused', (keys, message) => expect(webOf({}, keys)).rejects.toThrow(message));
 });
 
 describe('a check by command', () => {
@@ -78,14 +69,11 @@ describe('a check by command', () => {
   });
 
   it.each([
-    ['{run: missing}', [], /:2:1: check: missing is not in the PATH of the image/],
-    ['{every: 5s}', [], /check.*run/],
-    ['{run: ready, every: 0s}', [], /check.every: .*from 1s/],
-    ['ready', [], /\{run: COMMAND\}/],
-    ['{run: ready}', ['web2'], /check: a check by command needs a newer version of Stellwerk on web2/],
-  ])('%s is refused with the outdated hosts %j', (check, outdated, message) =>
-    expect(webOf({}, `check: ${check}`, outdated)).rejects.toThrow(message),
-  );
+    ['{run: missing}', /:2:1: check: missing is not in the PATH of the image/],
+    ['{every: 5s}', /check.*run/],
+    ['{run: ready, every: 0s}', /check.every: .*from 1s/],
+    ['ready', /\{run: COMMAND\}/],
+  ])('%s is refused', (check, message) => expect(webOf({}, `check: ${check}`)).rejects.toThrow(message));
 });
 
 describe('the HEALTHCHECK of an image', () => {
@@ -136,15 +124,14 @@ describe('the HEALTHCHECK of an image', () => {
   });
 
   it.each([
-    [ready, ['web2'], 'upgrade Stellwerk on web2, then deploy again'],
-    [{ Test: ['CMD', '/bin/curl'] }, [], '/bin/curl is not in the image'],
-    [{ Test: ['CMD-SHELL', 'curl -f http://localhost/ || exit 1'] }, [], 'curl is not in the PATH of the image'],
-    [{ Test: ['CMD'] }, [], 'it has no command'],
-    [{ Test: ['RUN', 'ready'] }, [], 'its type "RUN" is unknown'],
-    [{ Test: 'ready' }, [], 'Test is not a list of strings'],
-    ['ready', [], 'it is not an object'],
-  ])('%j is ignored with a warning, with the outdated hosts %j', async (Healthcheck, outdated, reason) => {
-    const { check, checkCommand, warnings } = await webOf({ Healthcheck }, '', outdated);
+    [{ Test: ['CMD', '/bin/curl'] }, '/bin/curl is not in the image'],
+    [{ Test: ['CMD-SHELL', 'curl -f http://localhost/ || exit 1'] }, 'curl is not in the PATH of the image'],
+    [{ Test: ['CMD'] }, 'it has no command'],
+    [{ Test: ['RUN', 'ready'] }, 'its type "RUN" is unknown'],
+    [{ Test: 'ready' }, 'Test is not a list of strings'],
+    ['ready', 'it is not an object'],
+  ])('%j is ignored with a warning', async (Healthcheck, reason) => {
+    const { check, checkCommand, warnings } = await webOf({ Healthcheck });
     expect([check, checkCommand]).toEqual(['/', undefined]);
     expect(warnings).toContain(`The HEALTHCHECK of image ./image.tar is ignored for web: ${reason}.`);
   });

@@ -58,7 +58,7 @@ case "$1 $2" in
 esac`;
     write({ Dockerfile: 'FROM scratch', 'bin/docker': docker });
     vi.stubEnv('PATH', `${join(folder, 'bin')}:${process.env.PATH}`);
-    const { content, configOf } = await build('', [], [], { builder: 'docker', pull: true });
+    const { content, configOf } = await build('', [], { builder: 'docker', pull: true });
     expect(configOf(content.processes.web).executable).toBe('/server');
     expect(content.origins).toEqual([{ kind: 'engine', name: 'Dockerfile', programs: ['web'] }]);
     expect(readFileSync(join(top, 'pulled'), 'utf8')).toBe('yes\n');

@@ -14,7 +14,7 @@ beforeEach(() =>
 );
 
 const entry = 'databases: {db: {image: ./app.tar, engine: "postgres:18"}}';
-const forUpgrade = async (manifest: string) => (await build(manifest, [], [], { upgraded: 'db' })).content;
+const forUpgrade = async (manifest: string) => (await build(manifest, [], { upgraded: 'db' })).content;
 
 describe('the build for an upgrade of a database', () => {
   it('runs neither the Dockerfile nor the build command of the app', async () => {

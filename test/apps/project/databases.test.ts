@@ -7,7 +7,6 @@ import { projectAt } from '../../../src/apps/project/locate.ts';
 import { secretsOf } from '../../../src/apps/project/program/secrets.ts';
 import type { BuildContext } from '../../../src/apps/project/sources/source.ts';
 import { keptDigest } from '../../../src/apps/project/sources/tags.ts';
-import { databaseFormFor } from '../../../src/apps/project/starter/starter.ts';
 import { filledIn } from '../../../src/lithos/secrets/references.ts';
 import { databaseRefusal } from '../../../web/src/apps/actions/database-refusal.ts';
 import { processOf, releaseOf } from '../../support/model-cluster.ts';
@@ -61,7 +60,7 @@ describe('the key databases', () => {
     ['mariadb:11.4', 'MYSQL_DATABASE: shop', '{MYSQL_DATABASE: app}'],
     ['mariadb:11.4', 'MARIADB_USER: anna', '{MYSQL_USER: app}'],
     ['mariadb:11.4', 'MARIADB_USER: anna, MYSQL_USER: app', null],
-    ['mariadb:11.4', 'MARIADB_DATABASE: shop', null],
+    ['mariadb:11.4', 'MARIADB_DATABASE: shop', 'MYSQL_DATABASE: app'],
     ['postgres:17', 'TZ: UTC', null],
   ])('of %s with data answers the new variable %s with %s', (image, variable, former) => {
     const releaseWith = (environ: string) => {
@@ -119,7 +118,7 @@ describe('a variable with the name of a secret', () => {
   it('gives it to no other program if the app lists its secrets', async () => {
     write(lithosImage);
     const processes = `{web: {}, worker: {run: [/bin/server], environ: {URL: "a/\${B}"}}}`;
-    const { content } = await build(`secrets: [A]\nprocesses: ${processes}`, [], [], { secretNames: ['A', 'B'] });
+    const { content } = await build(`secrets: [A]\nprocesses: ${processes}`, [], { secretNames: ['A', 'B'] });
     expect([content.processes.web?.secrets, content.processes.worker?.secrets]).toEqual([
       ['A', '*'],
       ['A', 'B', '*'],
@@ -144,17 +143,11 @@ describe('a variable with the name of a secret', () => {
 
   it('refers to it, and warns of a name that stays literal', async () => {
     write(lithosImage);
-    const { content, warnings } = await build(manifest, [], [], { secretNames: ['KEY'] });
+    const { content, warnings } = await build(manifest, [], { secretNames: ['KEY'] });
     expect(content.processes.web?.references).toEqual({ URL: ['KEY'] });
     expect([...new Set(warnings)].filter((each) => each.includes('stays as it is'))).toEqual([
       expect.stringMatching(/^\$\{TYPO\} stays as it is in URL/),
     ]);
-  });
-
-  it('stays literal while a host has an older version', async () => {
-    write(lithosImage);
-    const { content, warnings } = await build(manifest, [], [], { secretNames: ['KEY'], earlierHosts: ['web2'] });
-    expect([content.processes.web?.references, warnings.join()]).toEqual([undefined, expect.stringContaining('web2')]);
   });
 
   it('is filled in once', () => {
@@ -165,12 +158,10 @@ describe('a variable with the name of a secret', () => {
 
 it.each([
   ['', 'key', ['db'], ['web']],
-  ['', 'process', [], ['web', 'db']],
   ['', 'secret', [], ['web']],
-  ['processes: {db: {memory: 1Gi}}', 'key', [], ['web', 'db']],
+  ['processes: {db: {image: postgres:17}}', 'key', [], ['web', 'db']],
   ['databases: {main: postgres:18}', 'key', ['main'], ['web']],
   ['databases: {cache: valkey:8}', 'key', ['db', 'cache'], ['web']],
-  ['databases: {cache: valkey:8}', 'process', ['cache'], ['web', 'db']],
 ] as const)(
   'source code that needs PostgreSQL, with %j and the form %s, gets the databases %j',
   async (own, form, databases, processes) => {
@@ -187,18 +178,4 @@ it.each([
       processes,
     ]);
   },
-);
-
-it.each([
-  ['a new app', {}, 'key'],
-  ['an app of version 0.3.0', { secretNames: ['POSTGRES_PASSWORD', 'DATABASE_URL'] }, 'process'],
-  ['an app beside an older host', { isSupported: false }, 'process'],
-  ['an app with its own URL', { secretNames: ['DATABASE_URL'] }, 'secret'],
-  [
-    'an entry with data',
-    { hasEntry: true, secretNames: ['POSTGRES_PASSWORD', 'DATABASE_URL'], isSupported: false },
-    'key',
-  ],
-])('%s gets its derived database in the form that fits', (_, state, form) =>
-  expect(databaseFormFor({ hasEntry: false, secretNames: [], isSupported: true, ...state })).toBe(form),
 );

@@ -18,7 +18,7 @@ async function built(manifest = '', config: ImageConfig = {}, more: Partial<Buil
     { name: 'srv/www/index.html', mode: 0o600, uid: 70_000, content: 'hello' },
     { name: 'config', type: 'directory', mode: 0o755 },
   ]);
-  const result = await build(`image: ./image.tar\n${manifest}`, more.outdatedHosts, [], more);
+  const result = await build(`image: ./image.tar\n${manifest}`, [], more);
   const { web } = result.content.processes;
   const { entries, bytes } = result.open(web?.image);
   const at = (path: string) => entries.find((entry) => entry.path === path);
@@ -35,15 +35,6 @@ describe('an image in the image mode', () => {
     expect(at('/srv/www/index.html')).toMatchObject({ uid: 65_534 });
     expect(at('/tmp')).toMatchObject({ mode: 0o1777 });
     expect(bytes).toBeLessThan(2_500);
-  });
-
-  it('warns that keep-files has no effect beside a host of version 0.3.0', async () => {
-    const warnings = async (manifest: string, earlierHosts: readonly string[]) =>
-      (await built(manifest, {}, { earlierHosts })).warnings.filter((text) => text.includes('written files'));
-    expect(await warnings('keep-files: true', ['web2'])).toEqual([
-      'New instances of web lose their written files at each restart until Stellwerk is upgraded on web2.',
-    ]);
-    expect([await warnings('keep-files: true', []), await warnings('', ['web2'])]).toEqual([[], []]);
   });
 
   it('is closed to the users of the host, and leaves /config to its program', async () => {
@@ -96,18 +87,16 @@ describe('the strict mode', () => {
     expect(at('/srv')).toMatchObject({ mode: 0o755, uid: 0 });
   });
 
-  it.each([
-    [upgraded, /not allowed on web2; run "sudo stellwerk setup --image-mode" there/],
-    [{ outdatedHosts: ['web3'] }, /newer version of Stellwerk on web3/],
-  ])('remains with a warning for %j, unless the app needs the image mode', async (hosts, text) => {
-    const { web, at, warnings } = await built('processes: {worker: {}}', {}, hosts);
+  it('remains with a warning if a host lacks the image mode, unless the app needs that', async () => {
+    const text = /not allowed on web2; run "sudo stellwerk setup --image-mode" there/;
+    const { web, at, warnings } = await built('processes: {worker: {}}', {}, upgraded);
     expect([web?.imageMode, at('/bin/app')?.kind, warnings]).toEqual([
       undefined,
-      'file',
+      'hard-link',
       [expect.stringMatching(text)],
     ]);
-    await expect(built('read-only: false', {}, hosts)).rejects.toThrow(text);
-    const inUse = { ...hosts, withoutImageMode: { hosts: ['web2'], isInUse: true } };
+    await expect(built('read-only: false', {}, upgraded)).rejects.toThrow(text);
+    const inUse = { withoutImageMode: { hosts: ['web2'], isInUse: true } };
     await expect(built('', {}, inUse)).rejects.toThrow(text);
   });
 

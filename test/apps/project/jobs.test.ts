@@ -9,12 +9,9 @@ const jobWith = (keys: string) => `jobs: {clean: {run: /bin/server, at: "@daily"
 it.each([
   ['timeout', '2h', { timeoutMs: 7_200_000 }],
   ['retries', '2', { retries: 2 }],
-])('gives a job its %s, unless a host of version 0.3.0 would ignore that', async (key, value, fields) => {
+])('gives a job its %s', async (key, value, fields) => {
   const manifest = jobWith(`${key}: ${value}`);
   expect((await build(manifest)).content.jobs.clean).toMatchObject(fields);
-  await expect(build(manifest, [], [], { earlierHosts: ['web2'] })).rejects.toThrow(
-    new RegExp(`jobs.clean.${key}: .* newer version of Stellwerk on web2`),
-  );
 });
 
 it.each(['timeout: 30', 'timeout: 8d', 'retries: 11', 'retries: -1'])('refuses %s', async (keys) => {

@@ -111,12 +111,8 @@ describe('a folder with index.html', () => {
   });
 
   it.each([greeter, { ...page, Dockerfile: 'FROM scratch' }])(
-    'is refused although it is public already, until the line that the refusal names is written (%#)',
-    async (files) => {
-      expect((await opened(files, publishing)).kind).toBe('static');
-      const line = /run it, write into stellwerk.yaml: {2}(.*)/.exec((await judged(whole)) ?? '')?.[1];
-      expect((await opened({ 'stellwerk.yaml': line ?? '' }, publishing)).kind).toMatch(/starter|dockerfile/);
-    },
+    'is built although it is public already (%#)',
+    async (files) => expect((await opened(files, publishing)).kind).toMatch(/starter|dockerfile/),
   );
 });
 
@@ -202,12 +198,6 @@ it.each([
   expect(probablyPrivate(paths).toSorted()).toEqual(expected.toSorted());
 });
 
-it('an app that publishes a bare server is told both steps', async () => {
-  write({ ...page, 'server.js': nodeServer });
-  expect(await judged(whole)).toMatch(/npm init -y\n.*build: \.\n/);
-  expect(await judged()).not.toContain('build: .');
-});
-
 describe('the decision', () => {
   it.each([
     [page, 'Deploying a static site, because of index.html.'],
@@ -260,17 +250,11 @@ describe('a generated site', () => {
     );
   });
 
-  it('keeps the nginx that serves it', async () => {
-    const origins = [{ kind: 'base', name: 'nginx:stable-alpine', programs: ['web'] }] as const;
-    const { starter } = await opened(vite, { ...newApp, serving: async () => ({ static: {}, secrets: {}, origins }) });
-    expect(starter?.dockerfile).toContain('FROM nginx');
-  });
-
   it('that Docker has built with nginx is not replaced by a program in a subfolder', async () => {
     const origins = [{ kind: 'engine', name: 'generated Dockerfile for Vite with npm', programs: ['web'] }] as const;
     const files = { ...vite, 'requirements.txt': 'flask', 'backend/app.py': 'app = Flask(__name__)' };
     const { starter } = await opened(files, { ...newApp, serving: async () => ({ static: {}, secrets: {}, origins }) });
-    expect(starter?.dockerfile).toContain('FROM nginx');
+    expect(starter?.title).toBe('Vite with npm');
   });
 
   it('gets build.args, and says that other variables and secrets have no effect', async () => {

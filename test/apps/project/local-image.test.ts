@@ -38,7 +38,7 @@ async function installDocker(described: string, pulled: readonly string[]): Prom
 }
 
 async function variantFor(...hosts: readonly string[]): Promise<string | undefined> {
-  const { content, configOf } = await build('image: docker-daemon:shop', [], hosts);
+  const { content, configOf } = await build('image: docker-daemon:shop', hosts);
   return configOf(content.processes.web).arguments[0];
 }
 

@@ -5,10 +5,10 @@ import { build, folder, useProjectFolder } from './project-folder.ts';
 
 useProjectFolder();
 
-async function built(manifest: string, outdatedHosts: readonly string[] = []) {
+async function built(manifest: string) {
   const config = { Cmd: ['/bin/sleep'], Env: [`OF_IMAGE=\${DB_HOST}`] };
   await writeArchive(join(folder, 'image.tar'), config, [{ name: 'bin/sleep', mode: 0o755, content: 'x' }]);
-  return build(`image: ./image.tar\n${manifest}`, outdatedHosts);
+  return build(`image: ./image.tar\n${manifest}`);
 }
 
 describe('the address of a process in environ', () => {
@@ -23,18 +23,11 @@ describe('the address of a process in environ', () => {
     const { content } = await built(manifest(`URL: "\${DB_HOST}:\${DB_PORT}", DB_HOST: pg.example.com`));
     expect(content.processes.web?.environTemplates).toEqual({ URL: `pg.example.com:\${DB_PORT}` });
   });
-
-  it('stays as it is, with a warning, while a host has version 0.2.0', async () => {
-    const { content, warnings } = await built(manifest(`URL: "\${DB_HOST}"`), ['web3']);
-    expect(content.processes.web?.environTemplates).toBeUndefined();
-    expect(warnings.join()).toContain('not replaced in URL. Upgrade Stellwerk on web3');
-  });
 });
 
 it.each([
-  ['publish: 22000', [], /stellwerk.yaml:2:.*use the ports 20000 to 24999 among themselves/],
-  ['publish: "2222:22"\nprocesses: {git: {publish: 2222}}', [], /2222\/tcp is published by web and by git/],
-  ['publish: 2222', ['web3'], /needs a newer version of Stellwerk on web3/],
-])('refuses %j', async (manifest, outdatedHosts, message) => {
-  await expect(built(manifest, outdatedHosts)).rejects.toThrow(message);
+  ['publish: 22000', /stellwerk.yaml:2:.*use the ports 20000 to 24999 among themselves/],
+  ['publish: "2222:22"\nprocesses: {git: {publish: 2222}}', /2222\/tcp is published by web and by git/],
+])('refuses %j', async (manifest, message) => {
+  await expect(built(manifest)).rejects.toThrow(message);
 });

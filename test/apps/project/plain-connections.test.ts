@@ -16,7 +16,7 @@ async function built(keys: string, serving?: Partial<Release>) {
     ...['sh', 'other', 'postgres'].map((name) => ({ name: `bin/${name}`, mode: 0o755, content: 'x' })),
   ]);
   const manifest = `image: ./app.tar\ndatabases: {db: {image: ./app.tar, engine: "postgres:17", run: postgres}}\n${keys}`;
-  const { content, plan } = await build(manifest, [], [], serving && { serving: serving as Release });
+  const { content, plan } = await build(manifest, [], serving && { serving: serving as Release });
   expect(plan.join('\n')).toContain(content.processes.web?.environTemplates?.DATABASE_URL);
   return content;
 }

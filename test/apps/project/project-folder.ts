@@ -42,7 +42,6 @@ export function write(files: Readonly<Record<string, string>>): void {
 /** Reads the result as a node would get it. */
 export async function build(
   manifest = '',
-  outdatedHosts: readonly string[] = [],
   hostArchitectures: readonly (string | null)[] = [],
   more: Partial<BuildContext> = {},
   builder = buildProject,
@@ -52,7 +51,6 @@ export async function build(
   const context = {
     project: projectAt(folder),
     cache,
-    outdatedHosts,
     hostArchitectures,
     tell() {},
     seal: (text: string) => `sealed:${Buffer.from(text).toString('hex')}`,

@@ -42,9 +42,8 @@ headers: {X-A: '$a "b"', /app/: {X-B: ""}}`);
     expect(await valueIn('apps/shape', `shape.problem(given) or 'accepted'`, release)).toBe('accepted');
   });
 
-  it('add nothing to a release with the defaults, and are refused for hosts with version 0.2.0', async () => {
-    expect((await build('compress: true\nsticky: false', ['old'])).content).not.toHaveProperty('router');
-    await expect(build('allow: 192.0.2.1', ['old'])).rejects.toThrow(/allow: this key needs a newer version/);
+  it('add nothing to a release with the defaults', async () => {
+    expect((await build('compress: true\nsticky: false')).content).not.toHaveProperty('router');
   });
 
   it.each([

@@ -90,7 +90,7 @@ it('merged layers give the image that the file system gives', async () => {
       name: fc.tuple(folder, fc.constantFrom('.wh.a', '.wh.b', '.wh..wh..opq')).map((parts) => parts.join('')),
     }),
   );
-  const indexOf = (items: Items): string => String(pack(new Tree(items), '', 'all').scan.index());
+  const indexOf = (items: Items): string => String(pack(new Tree(items), '', true).scan.index());
   const cache = newFolder();
   await fc.assert(
     fc.asyncProperty(fc.array(fc.array(entry, { maxLength: 4 }), { minLength: 2, maxLength: 3 }), async (layers) => {

@@ -72,23 +72,6 @@ jobs: {dump: {${job}, volumes: {/a: files}}}`);
   });
 });
 
-describe('with a host of version 0.2.0', () => {
-  it.each([
-    ['volumes: {/a: d}\nprocesses: {worker: {volumes: {/a: d}}}', /worker.volumes.\/a: a shared volume needs/],
-    [`jobs: {dump: {${job}, volumes: {/a: d}}}`, /dump.volumes: a volume of a job needs/],
-    ['after: db\nprocesses: {db: }', /after: this key needs a newer version of Stellwerk on web3/],
-  ])('the build refuses %j', async (manifest, message) => {
-    await expect(build(`${image}\n${manifest}`, ['web3'])).rejects.toThrow(message);
-  });
-
-  it('prepare has no volumes, and a warning says so', async () => {
-    const { content, warnings, configOf } = await build(`${image}\nvolumes: {/db: d}\nprepare: [/bin/app]`, ['web3']);
-    expect(content.prepare).not.toHaveProperty('volumes');
-    expect(configOf(content.prepare).sharedVolumes.size).toBe(0);
-    expect(warnings).toContainEqual(expect.stringMatching(/do not get the volumes of web. Upgrade Stellwerk on web3/));
-  });
-});
-
 describe('the VOLUME of an image', () => {
   it.each(['/var/lib/db', '/var/lib', '/db'])('gets no second volume beside one at %s', async (path) => {
     const { processes, warnings } = await built(`volumes: {${path}: data}`);

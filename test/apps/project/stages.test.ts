@@ -22,7 +22,7 @@ beforeEach(async () => {
 
 async function stageOf(base: Project, stage: string, manifest = '') {
   const project = stagedProject(base, stage);
-  const built = await build(manifest, [], [], { project }, (context, settings) => buildStage(context, base, settings));
+  const built = await build(manifest, [], { project }, (context, settings) => buildStage(context, base, settings));
   const promote = (target: Partial<Target> = {}) =>
     promoted(built.content.promotion!, { app: 'shop', stage: 'production', old: null, secrets: {}, ...target });
   return { ...built, promote, notes: project.stage?.notes.join('\n') };
@@ -165,7 +165,7 @@ describe('a promotion', () => {
   shop: {image: ./app.tar, ports: ["80:8000"], environment: {KEY: "\${KEY}", MODE: live}, x-stellwerk: {http: example.com}}
 x-stellwerk: {stages: {staging: {environ: {MODE: test}, instances: 1}}}`;
     write({ '.env': 'KEY=live-key' });
-    const old = { ...(await build('', [], [], { project: (await convert(stack)).project })).content } as Release;
+    const old = { ...(await build('', [], { project: (await convert(stack)).project })).content } as Release;
     write({ '.env': 'KEY=test-key' });
     const { content, configOf, promote } = await stageOf((await convert(stack)).project, 'staging');
     expect(content).toMatchObject({ routes: [{ path: '/', process: 'shop' }], processes: { shop: { instances: 1 } } });

@@ -2,7 +2,6 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { unfitSourceVolumes } from '../../../src/apps/deployment/check/data-source.ts';
-import { unknownKeys } from '../../../src/apps/deployment/check/unknown-keys.ts';
 import { deploy } from '../../../src/apps/deployment/deploy.ts';
 import { Report, type ReportEvent } from '../../../src/apps/deployment/report.ts';
 import { deployRequest } from '../../../src/apps/project/deploy-request.ts';
@@ -146,22 +145,6 @@ describe('--data-from', () => {
     } as never);
     expect(found.map(({ severity, code }) => `${severity} ${code}`)).toEqual(expected);
   });
-});
-
-it.each([
-  ['login', { router: { login: 'team' } }],
-  ['durability', { storage: { files: {}, 'db-17': { durability: 'synchronous' } } }],
-])('refuses the key %s while a host has version 0.4.0', async (key, more) => {
-  async function textsWith(value: object, release = releaseOf('a', more as never)) {
-    const cluster = { get: async () => ({ status: 200, value }) };
-    // A leader of version 0.4.0 accepts the plan.
-    const plan = { refusal: null };
-    return (await unknownKeys({ session: { cluster }, release, plan } as never)).map(({ text }) => text);
-  }
-  // An agent of version 0.4.0 states no level.
-  for (const view of [{}, { level: 3 }])
-    expect(await textsWith(view)).toEqual([`the key ${key} needs Stellwerk 0.5.0; upgrade all hosts first`]);
-  expect([await textsWith({ level: 4 }), await textsWith({}, releaseOf('a'))]).toEqual([[], []]);
 });
 
 describe('a change of secrets', () => {

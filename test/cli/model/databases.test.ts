@@ -53,44 +53,20 @@ describe('a kept release with another image of its database', () => {
   });
 });
 
-describe('a database without the mark of its log', () => {
-  /** A plain folder gets no mark, and a later deployment adds none. */
-  async function unmarked() {
-    const commands = await shop();
-    const { deploy, folder, model } = commands;
-    const stages = 'stages: {"*": {environ: {MODE: test}}}\n';
-    folder('shop', { 'stellwerk.yaml': `${manifest}storage: {db: {snapshots: false}}` });
-    await deploy('v1', 'first');
-    expect(await commands.exits(1, 'db convert --yes')).toContain('"snapshots: false"');
-    folder('shop', { 'stellwerk.yaml': manifest + stages });
-    await deploy('v1', 'first');
+describe('the mark of the log of a database', () => {
+  it('comes with the deployment that allows snapshots, and restarts nothing', async () => {
+    const { deploy, folder, model, exits, app } = await shop();
     const isMarked = () => storageOf(model.state.apps.shop!, 'db-17')?.log === true;
-    // The model has no keeper, so the command ends after the deployment.
-    const convert = async () => expect(await commands.exits(4, 'db convert --yes')).toContain('has not found its log');
-    return { ...commands, isMarked, convert };
-  }
-
-  it('gets it only from db convert, after which the project is unchanged', async () => {
-    const { exits, numbers, isMarked, convert, app } = await unmarked();
-    expect(await exits(0, 'db list')).toContain('stellwerk db convert shop/db');
-    expect(await exits(1, 'db restore --at 1s')).toMatch(/db convert shop\/db\n.*volumes restore shop\/db-17/);
     const containers = async () =>
       (await app('shop')).processes.flatMap((it) => it.instances.map((each) => each.container));
+    folder('shop', { 'stellwerk.yaml': `${manifest}storage: {db: {snapshots: false}}` });
+    await deploy('v1', 'first');
+    expect(isMarked()).toBe(false);
+    expect(await exits(1, 'db restore --at 1s')).toMatch(/"snapshots: false".*\n.*volumes restore shop\/db-17/);
     const before = await containers();
-    for (const _ of ['conversion', 'repetition']) await convert();
-    expect([isMarked(), await numbers(), await containers()]).toEqual([true, [3, 2, 1], before]);
-    expect(await exits(0, 'releases diff shop r2 r3')).toMatch(/convert\s+log of db-17: not kept → kept\s+secrets/);
-    expect(await exits(0, 'deploy')).toContain('Nothing has changed since shop r3');
-    await exits(0, 'deploy --plan');
-    expect(await exits(0, 'db list')).not.toContain('db convert --yes');
-  });
-
-  it('keeps it in the promotion of an earlier stage', async () => {
-    const { exits, isMarked, convert } = await unmarked();
-    await exits(0, 'deploy --stage staging');
-    await convert();
-    await exits(0, 'releases promote staging');
-    expect(isMarked()).toBe(true);
+    folder('shop', { 'stellwerk.yaml': manifest });
+    await deploy('v1', 'first');
+    expect([isMarked(), await containers()]).toEqual([true, before]);
   });
 });
 
@@ -99,11 +75,11 @@ it('says that the hosts keep no log of another engine', async () => {
   folder('shop', { 'stellwerk.yaml': manifest.replace('postgres:17', 'mariadb:11.4') });
   await deploy('v1', 'first');
   expect(await exits(1, 'db restore --at 1s')).toMatch(/only for PostgreSQL 13 and later\.\n.*volumes restore/);
-  expect(await exits(1, 'db convert --yes')).toContain('only for PostgreSQL 13 and later');
 });
 
 it.each([
-  ['MARIADB_DATABASE: shop', 'MARIADB_DATABASE'],
+  ['MARIADB_DATABASE: shop', undefined],
+  ['MARIADB_DATABASE: shop, MYSQL_DATABASE: app', 'MARIADB_DATABASE'],
   ['MARIADB_PASSWORD: x', 'MARIADB_PASSWORD'],
   ['MARIADB_USER: anna, MYSQL_USER: app', 'MARIADB_USER'],
   ['MARIADB_DATABASE: shop, MYSQL_DATABASE: shop', undefined],
@@ -125,4 +101,19 @@ it('refuses another name for the database that a failed first deployment has cre
   );
   folder('shop', { 'stellwerk.yaml': manifest });
   await exits(0, 'deploy');
+});
+
+it('refuses source code whose project no longer defines the process db that has its data', async () => {
+  const { deploy, exits, folder } = await shop();
+  const [own] = manifest.split('databases');
+  folder('shop', { 'stellwerk.yaml': `${own}processes: {db: {image: ./db.tar, volumes: {/data: database}}}` });
+  await deploy('v1', 'first');
+  folder('shop', {
+    'stellwerk.yaml': '',
+    'requirements.txt': 'django\npsycopg\n',
+    'manage.py': 'os.environ.setdefault("DJANGO_SETTINGS_MODULE", "shop.settings")',
+    'shop/settings.py': 'DATABASES = {"default": dj_database_url.config()}',
+    'shop/wsgi.py': '',
+  });
+  expect(await exits(1, 'deploy --yes')).toMatch(/db of shop has data in the volume "database".*databases: \{\}/);
 });

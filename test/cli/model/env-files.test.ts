@@ -33,7 +33,7 @@ async function start(compose: string, ignored: Files, shared: Files = {}) {
   const commit = (text: string): void => {
     for (const name of ['laptop', 'ci']) commands.folder(name, { 'compose.yaml': text });
   };
-  /** As if version 0.4.0 had deployed the first release. The state has a copy of it. */
+  /** Makes the first release one without a record of its variables. The state has a copy of it. */
   const forgetRecord = async (): Promise<void> => {
     for (const release of [await serving(), commands.model.state!.apps.shop!.specs.r1!])
       Reflect.deleteProperty(release, 'sourceEnv');
@@ -140,53 +140,24 @@ describe('a checkout without its env files', () => {
     expect(await exits(2, 'deploy', ci)).toMatch(/compose.yaml:2.*working_dir.*needs the value of ADMIN.*\.env/);
   });
 
-  it('keeps the values of a release that has no record of them', async () => {
-    const compose = composeOf('env_file: a.env, environment: {KEY: "%{ADMIN:-x}", B: "%{B:-b}"}');
-    const { exits, laptop, ci, serving, commit, forgetRecord } = await start(compose, {
-      ...dotEnv,
-      'a.env': 'A=hunter4\n',
-    });
+  it.each<[string, string, string, Files?]>([
+    ['a variable with a default', composeOf('environment: {KEY: "%{ADMIN:-changeme}"}'), 'ADMIN'],
+    [
+      'a file that may have overridden a tracked one',
+      composeOf('env_file: [usual.env, {path: .env, required: false}]'),
+      '.env',
+      { 'usual.env': 'ADMIN=a\nMAIL=b\n' },
+    ],
+  ])('doubts %s until a release has recorded its values', async (_, compose, lacking, shared) => {
+    const { exits, laptop, ci, serving, commit, forgetRecord } = await start(compose, dotEnv, shared);
     await exits(0, 'deploy', laptop);
     const { sealed } = (await serving()).processes.web!;
     await forgetRecord();
-    for (const image of ['v2', 'v1']) {
-      commit(compose.replace('v1', image));
-      expect(await exits(0, 'deploy --strict', ci)).not.toContain('warning');
-      expect((await serving()).processes.web?.sealed).toEqual(sealed);
-    }
-  });
-
-  it('doubts an unrecorded file that may have overridden a tracked one', async () => {
-    const compose = composeOf('env_file: [usual.env, {path: .env, required: false}]');
-    const { exits, laptop, ci, forgetRecord } = await start(compose, dotEnv, { 'usual.env': 'ADMIN=a\nMAIL=b\n' });
-    await exits(0, 'deploy', laptop);
-    await forgetRecord();
-    expect(await exits(1, 'deploy --strict', ci)).toContain('which of its values came from .env');
-  });
-
-  it('doubts the defaults of a renamed service if the release has no record', async () => {
-    const compose = composeOf('environment: {KEY: "%{ADMIN:-changeme}"}');
-    const { exits, laptop, ci, commit, forgetRecord } = await start(compose, dotEnv);
-    await exits(0, 'deploy', laptop);
-    await forgetRecord();
-    commit(compose.replace('web:', 'api:'));
-    expect(await exits(1, 'deploy --strict', ci)).toContain('which of its values came from .env');
-  });
-
-  it('doubts the text around a variable until a release has recorded it', async () => {
-    const compose = composeOf('environment: {URL: "db://%{ADMIN}@db/one"}');
-    const { exits, laptop, ci, serving, commit, forgetRecord } = await start(compose, dotEnv);
-    await exits(0, 'deploy', laptop);
-    const { sealed } = (await serving()).processes.web!;
-    await forgetRecord();
-    commit(compose.replace('/one', '/two').replace('v1', 'v2'));
-    expect(await exits(1, 'deploy --strict', ci)).toMatch(/text around the variables in URL of web.*has \.env/);
-    await exits(0, 'deploy --yes', ci);
+    expect(await exits(1, 'deploy --strict', ci)).toContain(`this machine lacks ${lacking}.`);
+    commit(compose.replace('v1', 'v2'));
+    await exits(0, 'deploy --strict', laptop);
+    await exits(0, 'deploy --strict', ci);
     expect((await serving()).processes.web?.sealed).toEqual(sealed);
-    expect((await serving()).sourceEnv).toBeUndefined();
-    await exits(0, 'deploy', laptop);
-    expect((await serving()).processes.web?.sealed).not.toEqual(sealed);
-    expect(await exits(0, 'deploy --strict', ci)).not.toContain('warning');
   });
 
   it('keeps the keys of a bound folder only if git ignores them and all are missing', async () => {

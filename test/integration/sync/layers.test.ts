@@ -52,7 +52,7 @@ const first: Changes = {
 };
 
 /** Null removes a path with everything below it. */
-function scanOf(changes: Changes, kept: 'all' | 'hard links' = 'all') {
+function scanOf(changes: Changes, keepsAttributes = true) {
   const isReplaced = (path: string) =>
     Object.keys(changes).some((top) => changes[top]?.kind !== 'folder' && path.startsWith(`${top}/`));
   const tree = new Tree();
@@ -61,7 +61,7 @@ function scanOf(changes: Changes, kept: 'all' | 'hard links' = 'all') {
     '/',
     items.flatMap(([path, item]) => (item === null || isReplaced(path) ? [] : [[path, item] as const])),
   );
-  return pack(tree, 'an image', kept).scan;
+  return pack(tree, 'an image', keepsAttributes).scan;
 }
 
 async function host(config = '') {
@@ -216,7 +216,7 @@ describe.skipIf(skipped(process.getuid?.() === 0, 'layers', 'it needs root'))('a
   it('is not made for a large change, or for an image that is not mounted as an overlay', async () => {
     const { node, push, stored } = await host();
     await push('b', library('changed', 400));
-    await node.push(scanOf({ '/app/main': file('two') }, 'hard links'), '/apps/c');
+    await node.push(scanOf({ '/app/main': file('two') }, false), '/apps/c');
     expect(stored()).toEqual(['a', 'b', 'c']);
   });
 

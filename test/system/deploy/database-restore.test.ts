@@ -1,8 +1,10 @@
-// `db restore` and `db convert` with a real PostgreSQL, first on one host and then on three.
+// `db restore` and the log of a real PostgreSQL, first on one host and then on three.
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { releasePath } from '../../../src/apps/model/missing-images.ts';
+import { type Release, releaseFile } from '../../../src/apps/model/release.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { hostsReaching, reaches } from '../../../src/apps/storage/model/log-view.ts';
 import type { VolumesView } from '../../../src/apps/storage/model/view.ts';
@@ -195,7 +197,7 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
 });
 
 describe.skipIf(isSkipped)('the log of a database on several hosts', { timeout: 400_000 }, () => {
-  // A plain folder gets no mark, and a later deployment adds none. A move then puts the files into the pool.
+  // A plain folder gets no log. A move then puts the files into the pool.
   const { run, output, ask, volume, second, orders, undo, writeManifest, cluster } = shopOn(3, 'snapshots: false');
   const step = story();
   const startTime = () => ask('SELECT pg_postmaster_start_time()');
@@ -206,26 +208,45 @@ describe.skipIf(isSkipped)('the log of a database on several hosts', { timeout: 
     return other;
   }
 
-  step('converts a release without the mark, once', async () => {
-    expect(await run('db convert --yes')).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining('snapshots: false'),
+  /** Deploys the serving release with this format, and without the mark of the log. */
+  async function deployUnmarked(format: Release['format']): Promise<void> {
+    const { entry, home } = cluster();
+    const serving = await entry.get<Release>(`/v1/apps/shop/releases/${(await cluster().app('shop')).release}`);
+    const id = `${format}`.repeat(20);
+    ensureText(
+      join(home, id, releaseFile),
+      JSON.stringify({ ...serving, format, storage: { 'db-17': { copies: 0 } } }),
+    );
+    await succeed(cluster().run(['sync', 'push', `${join(home, id)}:${releasePath('shop', id)}`]));
+    await cluster().until(`the release ${id}`, async () => {
+      const { releases, updates } = await cluster().app('shop');
+      if (releases[0]?.id !== id) await cluster().act('shop', { by: 'anna', action: 'deploy', release: id });
+      return releases[0]?.id === id && updates[0]?.outcome === 'done';
     });
-    writeManifest('copies: 0');
-    await output('deploy');
+  }
+
+  step('gives an entry of format 1 its log without a restart, and moves that at the next one', async () => {
+    const placeOfLog = async () => (await volume()).log?.live?.place;
+    // No migration applies to format 2, so the database serves from the pool without a log, as before an upgrade.
+    await deployUnmarked(2);
     await move();
     await cluster().until('snapshots', async () => (await volume()).obstacle === null);
-    expect(await output('db list')).toContain('stellwerk db convert shop/db');
     expect(await run('db restore --at 1s --yes')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('db convert'),
+      stderr: expect.stringContaining('No host keeps the log of shop/db'),
     });
-    expect(await output('db convert --yes')).toContain('The log of shop/db is outside the pool');
     const started = await startTime();
-    expect(await output('db convert --yes')).toContain('The log of shop/db is outside the pool');
+
+    await deployUnmarked(1);
+    await cluster().until('the log', async () => (await placeOfLog()) === 'movable');
+    writeManifest('copies: 0');
+    await output('deploy');
     expect(await output('deploy')).toContain('Nothing has changed');
-    expect([await startTime(), await orders()]).toEqual([started, '1']);
-    expect(await output('db list')).not.toContain('db convert');
+    expect([await startTime(), await placeOfLog()]).toEqual([started, 'movable']);
+
+    await output('restart shop/db');
+    await cluster().until('the move of the log', async () => (await placeOfLog()) === 'outside');
+    expect(await orders()).toBe('1');
     expect(await output('hosts disk')).toContain('logs of databases');
   });
 

@@ -1,5 +1,5 @@
 // What an upgrade does if the volume of the new version exists.
-import { upgradeNote } from '../../../apps/databases/upgrade.ts';
+import { switchTo } from '../../../apps/databases/upgrade.ts';
 import { allowOption } from '../../../apps/databases/versions.ts';
 import { storedRelease } from '../../../apps/deployment/session.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
@@ -32,10 +32,11 @@ export async function leftovers(plan: Plan): Promise<readonly VolumeView[]> {
 /** Whether the last release with the new volume is that of an upgrade that has never switched. */
 async function wasOnlyImported({ session, from, to }: Plan): Promise<boolean> {
   const { releases } = from.view;
-  for (const [index, { number, state, note }] of releases.entries()) {
+  for (const [index, release] of releases.entries()) {
+    const { number, state } = release;
     // A release that is no longer kept may have served with it.
     if (number + index !== releases[0]?.number) return false;
-    if (state === 'superseded' && note === upgradeNote(to)) return true;
+    if (state === 'superseded' && switchTo(to, release) === 'upgrade') return true;
     const { processes } = await storedRelease(session, number);
     if (
       processes[to.name]?.volumes.some(

@@ -3,10 +3,10 @@
 import { keptImagesOf } from '../../../apps/changes/contents.ts';
 import { type Database, portOf } from '../../../apps/databases/of-release.ts';
 import { databaseIn, type Selected } from '../../../apps/databases/select.ts';
-import { withDatabaseOf } from '../../../apps/databases/upgrade.ts';
+import { type Switch, switchMarks, withDatabaseOf } from '../../../apps/databases/upgrade.ts';
 import { send, signerOf } from '../../../apps/deployment/send/send.ts';
 import type { Session } from '../../../apps/deployment/session.ts';
-import type { Release } from '../../../apps/model/release.ts';
+import { derivedRelease, type Release } from '../../../apps/model/release.ts';
 import type { PackedImage } from '../../../apps/project/image/pack.ts';
 import { packRelease } from '../../../apps/project/image/pack-release.ts';
 import type { Change, Side } from '../change.ts';
@@ -27,17 +27,14 @@ export interface Plan {
   send(): Promise<Change>;
 }
 
-export function planOf(session: Session, from: Selected, source: Source, note: (to: Database) => string): Plan {
+export function planOf(session: Session, from: Selected, source: Source, code: Switch): Plan {
   if (!Object.hasOwn(source.release.processes, from.name))
     throw new Error(
       `the project in this folder has no database "${from.name}"; run this command in that of ${from.app}`,
     );
   const to = databaseIn(source.release, from.name);
-  const release = {
-    ...withDatabaseOf(from.release, source.release, from.name),
-    by: session.cluster.user,
-    note: note(to),
-  };
+  const combined = withDatabaseOf(from.release, source.release, from.name);
+  const release = derivedRelease(combined, session.cluster.user, ...switchMarks(code, to));
   const packed = packRelease(release);
   const images = source.images.filter(({ id }) => keptImagesOf(release).includes(id));
   return {

@@ -25,11 +25,11 @@ export async function locate(cluster: Reader, selected: Selected): Promise<Locat
 }
 
 /** Why the hosts cannot keep the log of this database, as a sentence. Null: they can. */
-export function unloggableText({ title, facts, engine, process, release }: Selected): string | null {
+function unloggableText({ title, facts, engine, process, release }: Selected): string | null {
   const volume = loggedVolumeOf(facts, process.volumes);
   if (volume !== null)
     return release.storage?.[volume]?.plain
-      ? `${title} has "snapshots: false", so no host keeps its log. Remove that key, deploy, and run:  stellwerk db convert ${title}`
+      ? `${title} has "snapshots: false", so no host keeps its log. Remove that key, and deploy.`
       : null;
   if (engine.family !== 'postgres' || Number(facts.version) < firstLoggedVersion)
     return `${title} has ${titleOf(facts)}. The hosts keep a log only for PostgreSQL ${firstLoggedVersion} and later.`;
@@ -46,8 +46,7 @@ export function requireLog(source: Located): void {
   const reason = unloggableText(source);
   throw new Error(
     [
-      reason ??
-        `No host keeps the log of ${title} yet. To restore to any second from now on:  stellwerk db convert ${title}`,
+      reason ?? `No host keeps the log of ${title} yet. See:  stellwerk status ${app}`,
       `To return to a snapshot:  stellwerk volumes restore ${volumes} --at TIME`,
     ].join('\n'),
   );

@@ -3,7 +3,7 @@
 import { titleOf } from '../../../apps/databases/engines.ts';
 import { databasesOf } from '../../../apps/databases/of-release.ts';
 import type { Selected } from '../../../apps/databases/select.ts';
-import { isUpgradeOf, undoNote, upgradeNote, wasUndone } from '../../../apps/databases/upgrade.ts';
+import { isUpgradeOf, switchTo, wasUndone } from '../../../apps/databases/upgrade.ts';
 import { type Session, storedRelease } from '../../../apps/deployment/session.ts';
 import type { ReleaseView } from '../../../apps/model/api.ts';
 import type { VolumeView } from '../../../apps/storage/model/view.ts';
@@ -19,16 +19,13 @@ export async function planUndo(
   build: () => Promise<Source | null>,
 ): Promise<readonly [Plan, Omit<Undo, keyof Change>]> {
   const kept = await keptSource(session, from);
-  const notes = servedReleases(from).map(({ note }) => note);
+  const seemsUpgraded = !wasUndone(from, servedReleases(from));
   const source = kept ?? (await build());
-  if (
-    !source ||
-    (kept === null && !databasesOf(source.release).some((each) => isUpgradeOf(each, from, !wasUndone(from, notes))))
-  )
+  if (!source || (kept === null && !databasesOf(source.release).some((each) => isUpgradeOf(each, from, seemsUpgraded))))
     throw new Error(
       `no kept release has ${from.title} with an older version. If it was upgraded, write the former version in the project, and run this in its folder`,
     );
-  const plan = planOf(session, from, source, undoNote);
+  const plan = planOf(session, from, source, 'undo');
   const { to } = plan;
   const volumes = await volumesOnlyOf(session, to.process, from.process);
   const gone = to.process.volumes.find((name) => !volumes.some((each) => each.name === name && hasData(each)));
@@ -58,15 +55,12 @@ async function keptSource(
   from: Selected,
 ): Promise<(Source & { readonly upgradedMs: number }) | null> {
   let upgradedMs = 0;
-  let nextNote: string | undefined;
+  let isNextUpgrade = false;
   for (const { number, at, state } of servedReleases(from)) {
     const release = await storedRelease(session, number);
-    if (
-      state === 'served' &&
-      databasesOf(release).some((each) => isUpgradeOf(each, from, nextNote === upgradeNote(from)))
-    )
+    if (state === 'served' && databasesOf(release).some((each) => isUpgradeOf(each, from, isNextUpgrade)))
       return { release, images: [], upgradedMs };
-    [upgradedMs, nextNote] = [at, release.note];
+    [upgradedMs, isNextUpgrade] = [at, switchTo(from, release) === 'upgrade'];
   }
   return null;
 }

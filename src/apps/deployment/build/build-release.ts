@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashJson } from '../../../base/canonical-json.ts';
 import type { Signers } from '../../../sync/push/signer.ts';
-import { orSameConversion } from '../../databases/convert.ts';
 import type { SecretsView } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
 import { stageOf } from '../../model/stages.ts';
@@ -24,7 +23,7 @@ import type { ComposeDeployment } from '../read/compose.ts';
 import { signerOf } from '../send/send.ts';
 import { type Session, secretsOf, servingRelease } from '../session.ts';
 import { hasBuilder, hostsForBuild } from './hosts.ts';
-import { keptValue, lackingValues, withSourceEnv } from './kept-values.ts';
+import { keptValue, lackingValues } from './kept-values.ts';
 import { unpublishedIn } from './published.ts';
 import { chooseSecrets, type Passwords, requireSecrets, seal, withPasswords } from './release-secrets.ts';
 
@@ -118,10 +117,10 @@ export async function buildRelease(session: Session, wish: BuildWish): Promise<B
     secrets: sealed,
     ...(needed.length > 0 && { neededSecrets: needed }),
     ...(accepted.size > 0 && { acceptedDoubts: [...accepted].sort() }),
+    ...(wish.compose?.sourceEnv && { sourceEnv: wish.compose.sourceEnv }),
   };
-  const release = withSourceEnv(marked(session, made, project, built, hosts.serving), wish.compose?.env, hosts.serving);
   return {
-    release: orSameConversion(release, hosts.serving),
+    release: marked(session, made, project, built, hosts.serving),
     built,
     context,
     sign,

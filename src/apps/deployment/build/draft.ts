@@ -44,7 +44,7 @@ export async function buildDraft(
   // Another release may have come during the build.
   const view = await appView(cluster, app, '');
   const old = await readableRelease(session, view);
-  const standby = await standbyWish(session, manifest.keys.standby, view);
+  const standby = standbyWish(manifest.keys.standby, view);
   const wishes = { ...historyClaim(folder, options.allowUnrelatedHistories), ...standby };
   const dataSource = dataFrom
     ? await (await import('../send/data-from.ts')).dataSourceOf(session, dataFrom, release)

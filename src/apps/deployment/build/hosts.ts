@@ -9,25 +9,20 @@ import { type Session, servingRelease } from '../session.ts';
 export async function hostsForBuild(
   session: Session,
   keepsImages: boolean,
-): Promise<
-  Pick<BuildContext, 'outdatedHosts' | 'earlierHosts' | 'hostArchitectures' | 'withoutImageMode' | 'serving'>
-> {
+): Promise<Pick<BuildContext, 'hostArchitectures' | 'withoutImageMode' | 'serving'>> {
   const { cluster, app } = session;
   const [view, own] = await Promise.all([appsView(cluster, ''), appView(cluster, app, '')]);
-  const asked = cluster.targets().slice(0, 1);
-  const { outdated = asked, earlier = asked, architectures = {}, strict = [] } = view;
-  const mayLackImageMode = outdated.length + strict.length > 0;
+  const { architectures = {}, strict = [] } = view;
+  const lacksImageMode = strict.length > 0;
   // A deployment should be able to replace a release that no host can read.
   const serving = await servingRelease(session, own).catch((error: Error) => {
-    if (mayLackImageMode || keepsImages) throw error;
+    if (lacksImageMode || keepsImages) throw error;
     return null;
   });
   return {
-    outdatedHosts: outdated,
-    earlierHosts: earlier,
     hostArchitectures: Object.values(architectures),
     ...(serving && { serving }),
-    ...(mayLackImageMode && {
+    ...(lacksImageMode && {
       withoutImageMode: { hosts: strict, isInUse: serving !== null && hasImageMode(serving) },
     }),
   };

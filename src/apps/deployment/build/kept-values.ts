@@ -1,10 +1,7 @@
 // Uses the values that the cluster has in place of the env files that this machine lacks.
 
-import type { Release } from '../../model/release.ts';
 import type { Project } from '../../project/locate.ts';
 import type { KeptValue } from '../../project/manifest/manifest.ts';
-import { isUnchanged } from '../../project/origins.ts';
-import type { ComposeDeployment } from '../read/compose.ts';
 
 function standingFor({ manifest }: Project, text: string): KeptValue | undefined {
   return manifest.processes.find(({ sealed }) => sealed?.kept?.has(text))?.sealed?.kept?.get(text);
@@ -32,12 +29,4 @@ export function lackingValues(app: string, project: Project): string | null {
       : `${refusal} Or store the whole value:  stellwerk secrets set ${app} ${variable}`;
   });
   return lines.length === 0 ? null : [...new Set(lines)].join('\n');
-}
-
-/** The record alone would be a new release after an upgrade, so it waits for a change if it can. */
-export function withSourceEnv(release: Release, env: ComposeDeployment['env'], serving: Release | undefined): Release {
-  if (env === undefined) return release;
-  const { record, isEssential } = env;
-  const isSame = serving?.by === release.by && serving.commit === release.commit && isUnchanged(serving, [release]);
-  return isSame && serving.sourceEnv === undefined && !isEssential ? release : { ...release, sourceEnv: record };
 }

@@ -1,7 +1,7 @@
 // Selects the secrets of a new release.
 
 import { randomBytes } from 'node:crypto';
-import { sealSecret, secretHashOf } from '../../../lithos/secrets/secret.ts';
+import { sealSecret } from '../../../lithos/secrets/secret.ts';
 import type { SecretsView } from '../../model/api.ts';
 import type { DatabaseFacts, Release } from '../../model/release.ts';
 import type { Project } from '../../project/locate.ts';
@@ -95,14 +95,18 @@ export function namedByPrograms(
 
 export function seal(
   { app, cluster }: Session,
-  { publicKey, salt, usedHashes = [] }: SecretsView,
+  { publicKey, salt }: SecretsView,
   value: string,
   isRepeatable = false,
 ): string {
   if (publicKey === null) throw new Error(`${cluster.targets()[0]} is not set up for apps; run there: stellwerk setup`);
-  // Another form of an unchanged value would restart its processes.
-  const isSalted = salt !== undefined && !(isRepeatable && usedHashes.includes(secretHashOf(value)));
-  const sealed = sealSecret(publicKey, app, value, isRepeatable, isSalted ? Buffer.from(salt, 'base64') : undefined);
+  const sealed = sealSecret(
+    publicKey,
+    app,
+    value,
+    isRepeatable,
+    salt === undefined ? undefined : Buffer.from(salt, 'base64'),
+  );
   if ('problem' in sealed) throw new Error(sealed.problem);
   return sealed.wire;
 }
@@ -110,16 +114,8 @@ export function seal(
 /** Sealed values by name; null removes a secret. */
 export type Changes = ReadonlyMap<string, string | null>;
 
-export async function storeSecrets(
-  { app, cluster }: Session,
-  changes: Changes,
-  { takesSeveral }: SecretsView,
-): Promise<void> {
-  const bodies =
-    takesSeveral === true && changes.size > 1
-      ? [{ secrets: Object.fromEntries(changes) }]
-      : [...changes].map(([name, sealed]) => ({ name, sealed }));
-  for (const body of bodies) await posted(cluster, `/v1/apps/${app}/secrets`, body);
+export async function storeSecrets({ app, cluster }: Session, changes: Changes): Promise<void> {
+  if (changes.size > 0) await posted(cluster, `/v1/apps/${app}/secrets`, { secrets: Object.fromEntries(changes) });
 }
 
 export interface Passwords {
@@ -144,6 +140,6 @@ export function withPasswords(
   return {
     stored: known.secrets,
     known: { ...known, secrets: { ...known.secrets, ...Object.fromEntries(entries) } },
-    store: () => storeSecrets(session, new Map(added), known),
+    store: () => storeSecrets(session, new Map(added)),
   };
 }

@@ -23,7 +23,6 @@ import { ineffectiveVariables, keptDoubts, missingSecrets, replacedSecrets } fro
 import { unequalImages, unequalSecrets, unequalVariables } from './site-comparison.ts';
 import { changedSites } from './site-doubts.ts';
 import { inheritedFromProduction } from './stage-isolation.ts';
-import { unknownKeys } from './unknown-keys.ts';
 
 type Entry<Facts> = readonly [check: (facts: Facts) => Findings | Promise<Findings>, kinds: readonly ChangeKind[]];
 
@@ -42,7 +41,6 @@ const ofIntent: readonly Entry<Intent>[] = [
 
 const ofCandidate: readonly Entry<Candidate>[] = [
   [distrustedRelease, ['kept']],
-  [unknownKeys, deployments],
   // The others get the present restrictions.
   [liftedRestrictions, ['project', 'promotion']],
   [unfitSourceVolumes, ['project']],

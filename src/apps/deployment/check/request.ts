@@ -6,7 +6,6 @@ import { refusalFor } from '../../../http/access/rights.ts';
 import { notIdleText } from '../../model/progress.ts';
 import { production, stageOf } from '../../model/stages.ts';
 import { anyStage, matchingKeys } from '../../project/stages/select.ts';
-import { upgradeText } from '../../project/upgrade-text.ts';
 import type { Intent } from '../candidate.ts';
 import { appNamed, appsView, ownRights } from '../cluster/requests.ts';
 import type { Findings } from './finding.ts';
@@ -28,10 +27,8 @@ export function mistakenName({ session: { app }, view, named }: Intent): Finding
   return findings('doubt', 'name-mistaken', text, { question: `Create the app ${app}?` });
 }
 
-export async function unfitStage({ session: { app, cluster, options }, view }: Intent): Promise<Findings> {
+export function unfitStage({ session: { app, options }, view }: Intent): Findings {
   if (stageOf(app) === null) return [];
-  const { outdated = cluster.targets().slice(0, 1) } = await appsView(cluster, '');
-  if (outdated.length > 0) return findings('error', 'hosts-outdated', upgradeText('a stage', outdated));
   if (typeof options.expires !== 'number' || view === null || view.removing || view.expiresAt !== undefined) return [];
   const text = `${app} was deployed without --expires, so it and its data stay. To replace it with a stage that expires, first run: stellwerk apps remove ${app} --volumes`;
   return findings('error', 'stage-permanent', text);

@@ -1,8 +1,8 @@
 // Checks that ask the scheduler.
 
-import { warnsOfEndedConnection } from '../../../base/older-hosts.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { poll } from '../../../client/poll.ts';
+import { releaseToStore } from '../../../formats/release.ts';
 import type { PlanAnswer, PlanRequest } from '../../model/api.ts';
 import type { ConnectionsView } from '../../model/connections.ts';
 import { connectionsPath, endedText } from '../../model/connections.ts';
@@ -17,7 +17,7 @@ import { findings } from './finding.ts';
 const reportsMs = 15_000;
 
 export async function planOf({ app, cluster, options }: Session, request: PlanRequest): Promise<PlanAnswer> {
-  const body = { ...request, takeFrom: options.takeFrom };
+  const body = { ...request, release: releaseToStore(request.release), takeFrom: options.takeFrom };
   const ask = () => posted<PlanAnswer>(cluster, `/v1/apps/${app}/plan`, body);
   return poll(clockOf(cluster), reportsMs, ask, ({ retry }) => !retry);
 }
@@ -48,7 +48,7 @@ export function schedulerObjections({ kind, session, view, kept, plan }: Candida
 export async function endedConnections({ session: { app, cluster }, plan, isUnchanged }: Candidate): Promise<Findings> {
   const view = isUnchanged ? await fetchedOrNull<ConnectionsView>(cluster, connectionsPath) : null;
   const texts = view?.connections.flatMap(({ app: caller, target, state }) => {
-    const isTold = plan && warnsOfEndedConnection(plan, app, target);
+    const isTold = plan?.ended?.includes(target);
     return caller === app && state === 'ended' && !isTold ? endedText(app, target) : [];
   });
   return findings('warning', 'connection-ended', texts);

@@ -16,7 +16,7 @@ export async function imageReader(
   const scanOf = (image: string) => built.find(({ id }) => id === image)?.scan;
   const query = new URLSearchParams(indexed.flatMap((id): [string, string][] => (scanOf(id) ? [] : [['index', id]])));
   const reply = await client.get(`/v1/apps/${serving.release.app}/releases/${serving.number}/contents?${query}`);
-  // Version 0.2.0 has no such route. The comparison then says what it lacks.
+  // After a failure, the comparison says what it lacks.
   const { configs = {}, indexes = {} } = reply.status === 200 ? (reply.value as Partial<ContentsView>) : {};
   return {
     async config(image, path) {

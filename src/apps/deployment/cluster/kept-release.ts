@@ -2,6 +2,7 @@
 
 import type { AgentClient } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { presentRelease } from '../../../formats/release.ts';
 import type { Comparison } from '../../changes/compare.ts';
 import type { AppView, KeptPlan, KeptWish, ReleaseView } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
@@ -20,7 +21,7 @@ export async function keptRelease(
   app: string,
   number: number,
 ): Promise<Release> {
-  return fetched(cluster, `/v1/apps/${app}/releases/${number}`);
+  return presentRelease(await fetched<Release>(cluster, `/v1/apps/${app}/releases/${number}`));
 }
 
 /** What the cluster would run for a kept release. Null: it has none, which the action reports. */

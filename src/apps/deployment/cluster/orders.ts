@@ -9,7 +9,7 @@ import type { VolumesView } from '../../storage/model/view.ts';
 import type { ActionResult } from './requests.ts';
 import { volumesOn } from './volumes.ts';
 
-/** Returns the refusals of the keepers. Null: there is no order, or the agent is too old to show it. */
+/** Returns the refusals of the keepers. Null: there is no order. */
 export async function followOrder(
   cluster: Pick<Cluster, 'get' | 'clock'>,
   app: string,
@@ -28,9 +28,8 @@ export async function followOrder(
     clockOf(cluster),
     deadline,
     () => volumesOn(cluster, app),
-    (each) => each.ordered === undefined || remaining(each)?.some(isAtWork) === false,
+    (each) => remaining(each)?.some(isAtWork) === false,
   );
-  if (view.ordered === undefined) return null;
   const hosts = remaining(view);
   if (hosts === null) throw new PartlyDone('the scheduler has not confirmed the change; run this command again');
   const slow = hosts.filter(isAtWork).map(({ name, failure = 'it has not finished yet' }) => `${name}: ${failure}`);

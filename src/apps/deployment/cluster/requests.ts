@@ -2,9 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { workOn } from '../../../base/at-once.ts';
 import { backoffMs } from '../../../base/backoff.ts';
 import type { RefusalCode } from '../../../base/codes.ts';
-import { refusalCodeOf } from '../../../base/older-hosts.ts';
 import { accepted, type ClientReply, errorOf } from '../../../client/agent.ts';
-import { lackIn } from '../../../client/capabilities.ts';
 import { clockOf, type WaitClock } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
@@ -42,13 +40,13 @@ export class ActionRefused extends Error {
 
   constructor({ error, code, unused, retry }: Extract<ActionAnswer, { readonly error: string }>) {
     super(error);
-    this.code = refusalCodeOf(error, code);
+    this.code = code;
     this.unused = unused;
     this.isPassing = retry === true;
   }
 }
 
-/** The scheduler has not answered an action. That of version 0.3.0 does so for new actions on a removed app. */
+/** The scheduler has not answered an action. */
 export class Ignored extends Error {}
 
 /** Long enough for an election or the restart of an agent. */
@@ -207,7 +205,7 @@ export async function appsView(cluster: Reader, only: string | null = null): Pro
     cluster.get(`/v1/apps${only === null ? '' : `?only=${encodeURIComponent(only)}`}`),
   );
   // Commands such as `logs` and `drain` also work with an agent that has no apps.
-  return lackIn(reply, 'apps') === null ? (accepted(reply) as Partial<AppsView>) : {};
+  return reply.status === 404 ? {} : (accepted(reply) as AppsView);
 }
 
 export async function allApps(cluster: Reader): Promise<readonly AppView[]> {
@@ -215,11 +213,7 @@ export async function allApps(cluster: Reader): Promise<readonly AppView[]> {
 }
 
 export async function appNames(cluster: Reader): Promise<readonly string[]> {
-  return namesIn(await appsView(cluster, ''));
-}
-
-function namesIn({ names, apps = [] }: Partial<AppsView>): readonly string[] {
-  return names ?? apps.map(({ name }) => name);
+  return (await appsView(cluster, '')).names ?? [];
 }
 
 /** Call before saying that something does not exist. */
@@ -240,7 +234,7 @@ export function appNamed(view: Partial<AppsView>, name: string): AppView {
   const found = view.apps?.find((app) => app.name === name);
   if (found !== undefined) return found;
   requireSchedule(view);
-  const names = namesIn(view);
+  const { names = [] } = view;
   throw new Error(
     `there is no app "${name}"${names.length === 0 ? '; deploy one with: stellwerk deploy' : suggestion(name, names)}`,
   );
@@ -272,7 +266,7 @@ export async function measuredApps(
   const needsPeaks = isTrafficOnly && apps.some(({ processes }) => processes.some(({ unplaced }) => unplaced !== null));
   const all = first !== null && needsPeaks ? await ofAll(false) : first;
   const usage = new Map<string, UsageView | null>(Object.entries(all ?? {}));
-  // An agent of version 0.2.0 measures only single apps, as does one whose hosts have too many series for one query.
+  // An agent measures only single apps if the hosts have too many series for one query.
   if (all === null)
     await workOn(apps, 4, async ({ name }) => void usage.set(name, await usageOf(cluster, name, seconds)));
   return { view, apps: apps.map((app) => ({ ...app, usage: usage.get(app.name) ?? null })) };

@@ -1,11 +1,10 @@
 // An action is safe from the loss of the leader only once the other hosts have its schedule.
 
-import { type Capability, capabilities } from '../../../base/host-capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster, ClusterApi } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import type { AppAction, AppsView, AppView } from '../../model/api.ts';
+import type { AppAction, AppView } from '../../model/api.ts';
 import type { OverviewSubset } from './overview.ts';
 import { type ActionResult, appView, fetched, sendAction } from './requests.ts';
 
@@ -64,17 +63,4 @@ export function lateHosts(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<read
 
 export function lateLines(late: readonly string[]): readonly string[] {
   return late.length === 0 ? [] : [`Not applied yet on ${late.join(', ')}. See:  stellwerk status --all`];
-}
-
-/** For a capability of version 0.4.0. An older leader would only answer that it does not know the action. */
-export function requireOfHosts(
-  cluster: Pick<Cluster, 'targets'>,
-  { earlier }: Partial<AppsView>,
-  capability: Capability,
-): void {
-  const older = earlier ?? cluster.targets().slice(0, 1);
-  if (older.length > 0)
-    throw new Error(
-      `the version on ${older.join(', ')} lacks ${capabilities[capability].what}; upgrade all hosts to 0.4.0 first`,
-    );
 }

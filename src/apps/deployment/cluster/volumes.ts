@@ -4,7 +4,6 @@ import { randomUUID } from 'node:crypto';
 import type { JsonObject } from '../../../base/json.ts';
 import type { ClientReply } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
-import { offered } from '../../../client/capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { poll } from '../../../client/poll.ts';
@@ -27,9 +26,7 @@ export async function keptVolumes(cluster: Pick<Cluster, 'get' | 'clock'>, app: 
   const schedule = status === 200 ? (value as { readonly data?: JsonObject } | null) : null;
   const state = appsStateOf(schedule?.data)?.apps[app];
   if (state === undefined || state.wipe) return { volumes: [], names: {} };
-  // A leader of version 0.3.0 keeps the names of volumes that are gone.
-  const names = Object.entries(state.source_volumes ?? {}).filter(([volume]) => Object.hasOwn(state.volumes, volume));
-  return { volumes: Object.keys(state.volumes), names: Object.fromEntries(names) };
+  return { volumes: Object.keys(state.volumes), names: state.source_volumes ?? {} };
 }
 
 /** `app` is null for all apps. */
@@ -37,7 +34,7 @@ export async function volumesOn(cluster: Pick<Cluster, 'get' | 'clock'>, app: st
   // Equal requests would share an answer.
   const query = new URLSearchParams({ ...(app !== null && { app }), fresh: randomUUID() });
   const reply = await patiently(clockOf(cluster), () => cluster.get(`${volumesPath}?${query}`));
-  return offered(reply, 'snapshots') as VolumesView;
+  return accepted(reply) as VolumesView;
 }
 
 /** Asks the keeper of a host, and repeats that for `patienceMs` while the volume is in use. */

@@ -5,7 +5,7 @@ import type { AppView } from '../../model/api.ts';
 import type { WrittenData, WrittenView } from '../../storage/model/written.ts';
 import { writtenText } from '../../storage/model/written-text.ts';
 
-/** Empty if the agent is too old to know. */
+/** Empty after a failure. */
 export async function writtenOf(
   cluster: Pick<Cluster, 'get'>,
   app: string,

@@ -6,16 +6,9 @@ import type { ComposeCandidate } from '../../project/candidates.ts';
 import { doubtsOf } from '../../project/compose/doubts.ts';
 import { ifOwnValues } from '../../project/compose/keep/promoted.ts';
 import { recordOf } from '../../project/compose/keep/record.ts';
-import {
-  fallbackDoubts,
-  keptNotes,
-  missingFileAdvice,
-  unverifiedDoubts,
-  withheldNotes,
-} from '../../project/compose/keep/remarks.ts';
+import { fallbackDoubts, keptNotes, missingFileAdvice, withheldNotes } from '../../project/compose/keep/remarks.ts';
 import { restoreVariables } from '../../project/compose/keep/restore.ts';
 import type { Stored } from '../../project/compose/keep/restored.ts';
-import { unsealedUses } from '../../project/compose/keep/uses.ts';
 import { type Converted, convertStack, type Deployed, notDeployed } from '../../project/compose/project.ts';
 import { notesOf, planSettings } from '../../project/compose/remarks.ts';
 import { webLine } from '../../project/compose/routing.ts';
@@ -34,8 +27,7 @@ export interface ComposeDeployment {
   readonly project: Project;
   /** Set if the files name the project. */
   readonly nameOrigin: string | null;
-  /** `isEssential`: variables are also used in keys that are not sealed, which no other field of a release shows. */
-  readonly env?: { readonly record: SourceEnv; readonly isEssential: boolean };
+  readonly sourceEnv?: SourceEnv;
   /** Completes the settings for the plan. */
   planned(settings: readonly Setting[]): readonly Setting[];
   /** Warnings about forgotten options and variables. `old` is the release that serves. */
@@ -99,24 +91,17 @@ export async function composeDeployment(session: Session, stack: Stack, stage?: 
     throw new ManifestError([errorOf(problems).message, ...missingFileAdvice(app, restored)].join('\n'));
   for (const note of [...notesOf(conversion, project.manifest), ...keptNotes(conversion.kept)]) report.note(note);
   for (const warning of conversion.warnings) report.warn(warning);
-  const unverified = unverifiedDoubts(conversion.kept);
-  // A record would claim that the kept values were made from the present text.
-  const record = unverified.length > 0 ? undefined : recordOf(restored, conversion.kept.forms);
-  const isEssential = [...loaded.trace.uses.keys()].some((name) => unsealedUses(loaded, name).length > 0);
+  const record = recordOf(restored, conversion.kept.forms);
   const promoted =
     stored.reading &&
     convertStack(stack, { ...deployed, restored: restoreVariables(stack, { ...stored, reading: 'promotion' }) });
   if (promoted?.project === null) throw errorOf(promoted.problems);
   return {
     project: promoted ? { ...project, ofProduction: promoted.project } : project,
-    ...(record && { env: { record, isEssential } }),
+    ...(record && { sourceEnv: record }),
     nameOrigin: loaded.hasName ? conversion.originOf(['name']) : null,
     planned: (settings) => planSettings(settings, conversion, project.manifest),
-    doubts: (release, old) => [
-      ...doubtsOf(loaded, project, release, old),
-      ...fallbackDoubts(app, restored),
-      ...unverified,
-    ],
+    doubts: (release, old) => [...doubtsOf(loaded, project, release, old), ...fallbackDoubts(app, restored)],
   };
 }
 

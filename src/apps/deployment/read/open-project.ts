@@ -6,11 +6,11 @@ import type { ComposeOptions } from '../../project/compose/options.ts';
 import { decisionOf, decisionText } from '../../project/decision.ts';
 import { withProjectDefaults } from '../../project/defaults.ts';
 import { type Project, projectAt, projectIn } from '../../project/locate.ts';
+import { manifestFile } from '../../project/manifest/manifest.ts';
 import { nothingToDeploy } from '../../project/sources/sources.ts';
 import { adviceInStage, inStage } from '../../project/stages/names.ts';
 import { clusterOf } from '../../project/stages/select.ts';
-import { type DatabaseForm, databaseFormFor } from '../../project/starter/starter.ts';
-import { appsView } from '../cluster/requests.ts';
+import type { DatabaseForm } from '../../project/starter/starter.ts';
 import type { Workspace } from '../session.ts';
 import { type Session, secretsOf, servingRelease } from '../session.ts';
 import type { ComposeDeployment } from './compose.ts';
@@ -58,13 +58,16 @@ function announced(folder: string, opened: OpenedProject, stage: string | undefi
   return opened;
 }
 
+/** Only an explicit change of the project takes a database away. */
 async function databaseFormOf(session: Session): Promise<DatabaseForm> {
-  const [{ secrets }, { earlier }] = await Promise.all([secretsOf(session), appsView(session.cluster, '')]);
-  return databaseFormFor({
-    hasEntry: isEntry((await servingRelease(session))?.processes.db?.database),
-    secretNames: Object.keys(secrets),
-    isSupported: earlier?.length === 0,
-  });
+  const [{ secrets }, serving] = await Promise.all([secretsOf(session), servingRelease(session)]);
+  const { db } = serving?.processes ?? {};
+  if (isEntry(db?.database)) return 'key';
+  if (!db?.volumes.length) return Object.hasOwn(secrets, 'DATABASE_URL') ? 'secret' : 'key';
+  throw new Error(
+    `the process db of ${session.app} has data in the volume "${db.volumes[0]}", but the project does not define it. ` +
+      `Write it under "processes" in ${manifestFile}, with its image and volume. To go without it, write:  databases: {}`,
+  );
 }
 
 /** Null: the app has another source. */

@@ -8,7 +8,7 @@ import type { Session } from '../session.ts';
 
 type Subject = { readonly images: readonly string[] } | { readonly release: number | 'previous' };
 
-/** An agent of version 0.4.0 cannot verify, and newer hosts do it again before a start. So a failure counts as no damage. */
+/** The hosts verify again before a start, so a failure counts as no damage. */
 export async function verifyStored({ app, cluster, report }: Session, subject: Subject): Promise<ImageDamages> {
   const reply = await cluster.post(`/v1/apps/${app}/verify-images`, subject, { timeoutMs: 30_000 }).catch(() => null);
   const { damaged = [], lost = [] } = reply?.status === 200 ? (reply.value as Partial<ImageDamages>) : {};

@@ -5,8 +5,7 @@ import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client
 import { observerOf } from '../../../client/observer.ts';
 import { type DatacentersView, datacentersPath } from '../../../datacenters/api.ts';
 import { type AppSites, otherSites, siteOfJobs, toEach } from '../../model/app-sites.ts';
-import { appsView, fetched } from '../cluster/requests.ts';
-import { requireOfHosts } from '../cluster/spread-action.ts';
+import { fetched } from '../cluster/requests.ts';
 import type { Connect, Connections } from '../session.ts';
 
 export interface Site {
@@ -15,11 +14,8 @@ export interface Site {
   readonly connect: Connect;
 }
 
-/** Throws if a site among `names` has an older host, whose leader would ignore the list and run the jobs. */
-async function siteNameOf(cluster: Cluster, names: readonly string[]): Promise<string | null> {
-  const { self } = await fetched<DatacentersView>(cluster, datacentersPath);
-  if (self !== null && names.includes(self)) requireOfHosts(cluster, await appsView(cluster, ''), 'app-sites');
-  return self;
+async function siteNameOf(cluster: Cluster): Promise<string | null> {
+  return (await fetched<DatacentersView>(cluster, datacentersPath)).self;
 }
 
 /** Commands without --to reach the first site. */
@@ -33,7 +29,7 @@ export async function openSites(connections: Connections, names: readonly string
   const plain = [{ sites: undefined, connect }];
   if (names === null) return plain;
   if (options.to !== undefined) {
-    const here = await siteNameOf(await clusterAt(options.to), names);
+    const here = await siteNameOf(await clusterAt(options.to));
     if (here !== null && names.includes(here)) return [siteAt(connections, options.to, { names, here })];
     report.warn(
       `${options.to} is none of the sites ${names.join(', ')}, so the app there runs its own jobs and prepare.`,
@@ -43,7 +39,7 @@ export async function openSites(connections: Connections, names: readonly string
   if (!options.wait) throw new UsageError('--no-wait cannot stop at the failure of a site; name one site with --to');
   for (const name of names) {
     const here = await clusterAt(name)
-      .then((cluster) => siteNameOf(cluster, names))
+      .then(siteNameOf)
       .catch((error: Error) => {
         const others = otherSites({ names, here: name });
         error.message = `site ${name}: ${error.message}\nNothing was changed.`;

@@ -1,6 +1,5 @@
 // Deploys the changed databases of a release before its code.
 
-import { can } from '../../../base/host-capabilities.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
@@ -9,9 +8,10 @@ import { keptImagesOf } from '../../changes/contents.ts';
 import { databasesFirst } from '../../databases/own-release.ts';
 import type { AppView } from '../../model/api.ts';
 import { imagePath, missingImages } from '../../model/missing-images.ts';
+import { derivedRelease } from '../../model/release.ts';
 import { packRelease } from '../../project/image/pack-release.ts';
 import type { Checked } from '../candidate.ts';
-import { appsView, appView, placedImagesOf } from '../cluster/requests.ts';
+import { appView, placedImagesOf } from '../cluster/requests.ts';
 import { send, signerOf } from '../send/send.ts';
 import { start } from './start.ts';
 
@@ -23,9 +23,9 @@ export async function deployDatabases(checked: Checked): Promise<Checked | numbe
   const { session, old, release, plan, upload } = checked;
   const { app, cluster, report, options } = session;
   const first = old && plan.refusal === null && databasesFirst(old, release);
-  if (!first || !can((await appsView(cluster, '')).level ?? 0, 'database-releases')) return checked;
+  if (!first) return checked;
   const names = first.names.join(' and ');
-  const own = { ...first.release, by: cluster.user, note: `only ${names}` };
+  const own = derivedRelease(first.release, cluster.user, `only ${names}`);
   const images = upload?.images.filter(({ id }) => keptImagesOf(own).includes(id)) ?? [];
   const stored = keptImagesOf(own).flatMap((id) => (images.some((each) => each.id === id) ? [] : imagePath(app, id)));
   // After a recovery, the cluster has lost the code that serves.

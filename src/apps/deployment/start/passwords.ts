@@ -3,6 +3,7 @@
 import { exits, PartlyDone } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
 import type { AppView } from '../../model/api.ts';
+import { derivedRelease } from '../../model/release.ts';
 import { changedPasswords } from '../../model/secret-release.ts';
 import { packRelease } from '../../project/image/pack-release.ts';
 import type { Candidate } from '../candidate.ts';
@@ -24,7 +25,7 @@ export async function alignPasswords({ session, view, old, release }: Candidate)
   if (!old || !view?.release || names.length === 0) return null;
   const { app, cluster, report } = session;
   const secrets = { ...old.secrets, ...Object.fromEntries(names.map((name) => [name, release.secrets[name] ?? ''])) };
-  const packed = packRelease({ ...old, by: cluster.user, note: `secret ${names.join(', ')}`, secrets });
+  const packed = packRelease(derivedRelease({ ...old, secrets }, cluster.user, `secret ${names.join(', ')}`));
   report.note(`r${view.release} has another ${names.join(' and ')}. Its databases get that of the new release first.`);
   warnOfEndedRuns(session, view);
   await send(session, await signerOf(session), packed, []);

@@ -1,7 +1,6 @@
 import type { Cause } from '../../../base/codes.ts';
 import { isMisfit } from '../../../base/codes.ts';
 import { formatSeconds } from '../../../base/durations.ts';
-import { isAcmeOff } from '../../../base/older-hosts.ts';
 import type { AgentClient } from '../../../client/agent.ts';
 import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
@@ -217,9 +216,7 @@ function missingInstances({ name, processes }: AppView): readonly string[] {
 function remarkOn({ name, paused, certificates, releases }: AppView): string {
   if (paused !== null) return ` The app is paused; visitors reach it after: stellwerk apps resume ${name}`;
   const isFirst = (): boolean => !releases.some(({ state }) => state === 'served');
-  const missing = certificates.find(
-    ({ notAfter, problem, code }) => notAfter === null && (!isAcmeOff({ problem, code }) || isFirst()),
-  );
+  const missing = certificates.find(({ notAfter, code }) => notAfter === null && (code !== 'acme-off' || isFirst()));
   if (missing === undefined) return '';
   if (missing.problem !== null) return ` ${missing.domain} has no certificate: ${missing.problem}`;
   return ' A certificate is ordered; https and the redirect follow by themselves.';

@@ -59,17 +59,10 @@ export function addMounts(context: BuildContext, { keys, pathOf }: Declared, tre
 }
 
 /** Other files of the folder may be the data of local runs, so they only become the first content of the volume. */
-function addTrackedList(
-  { project, earlierHosts = [], warn }: BuildContext,
-  tree: Tree,
-  point: string,
-  source: string,
-): void {
+function addTrackedList({ project }: BuildContext, tree: Tree, point: string, source: string): void {
   const tracked = new Set(gitFiles(join(project.folder, source), 'tracked'));
   // An empty list would remove all files, as in a copy of the project without its repository.
   if (tracked.size === 0) return;
-  if (earlierHosts.length > 0)
-    warn(`Changes in ${source} do not reach its volume until Stellwerk is upgraded on ${earlierHosts.join(', ')}.`);
   const list = [...tracked].flatMap((path) => {
     const place = `${point}/${fromBytes(path)}`;
     const isFile = tree.items.get(toBytes(tree.resolve(point) + place.slice(point.length)))?.kind === 'file';

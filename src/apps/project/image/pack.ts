@@ -17,17 +17,14 @@ export interface PackedImage {
   readonly source?: string;
 }
 
-/** What an image keeps of the attributes of its items. Hosts of version 0.2.0 accept only `nothing`. */
-export type Kept = 'nothing' | 'hard links' | 'all';
-
 /** Computes the index of a tree for an upload. `title` names the image in messages. */
-export function pack({ items }: Tree, title: string, kept: Kept = 'nothing'): PackedImage {
+export function pack({ items }: Tree, title: string, keepsAttributes = false): PackedImage {
   if (items.size > maxEntries) throw new Error(`${title} has more than ${maxEntries} files and folders`);
   const firstNames = new Map<number, string>();
   const entries = [...items.keys()].sort().map((path): Entry => {
     const item = items.get(path) as Item;
-    const entry = entryOf(path, item, kept === 'all');
-    const inode = kept !== 'nothing' && item.kind === 'file' ? item.attributes?.inode : undefined;
+    const entry = entryOf(path, item, keepsAttributes);
+    const inode = item.kind === 'file' ? item.attributes?.inode : undefined;
     const target = inode === undefined ? undefined : firstNames.get(inode);
     if (target !== undefined) return { kind: 'hard-link', path, uid: entry.uid, gid: entry.gid, target };
     if (inode !== undefined) firstNames.set(inode, path);

@@ -57,7 +57,7 @@ export function memoryOf({ declared: { keys }, own, choose }: ProgramDraft): Mem
 
 /**
  * The weight of an instance when the processors are busy. A reserved core weighs as much as 100 instances without a
- * reservation. Their weight is that of version 0.2.0, so that their images keep their ids.
+ * reservation.
  */
 export function cpuShares(reserved: number | null, limit: number | null): number {
   if (reserved === null) return Math.round(Math.min(0.1, limit ?? 0.1) * 1024);

@@ -38,7 +38,7 @@ export function privateAccess(
 
 /**
  * Private files keep their modes in the volumes that follow the project. Call it before the volumes get their owner. Other
- * first content stays as version 0.3.0 has packed it, because another image would restart the process.
+ * first content is copied only once, and gets the usual modes.
  */
 export function keepTrackedPrivate(input: ProgramDraft, ids: Ids): void {
   const { declared, tree } = input;

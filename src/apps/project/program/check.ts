@@ -4,7 +4,6 @@ import type { CheckCommand, ReleaseProcess } from '../../model/release.ts';
 import { type Check, type CommandCheck, checkText, type PathCheck } from '../manifest/check.ts';
 import { processKeys } from '../manifest/keys.ts';
 import type { Candidate } from '../settings.ts';
-import { upgradeText } from '../upgrade-text.ts';
 import { commandLineOf, type ProgramPlace } from './command-line.ts';
 import { type Healthcheck, readHealthcheck } from './healthcheck.ts';
 import type { ProgramDraft } from './input.ts';
@@ -38,21 +37,16 @@ export function checkOf(input: ProgramDraft, { port, hasRoutes, place }: Checked
   const readyMs = ofImage?.startPeriodMs ? Math.min(maxReadyMs, ofImage.startPeriodMs + usualMs) : null;
   const readyWithin = [readyMs, source.origin] as const;
   if (typeof chosen === 'string' && chosen.startsWith('/'))
-    return { fields: pathFields(input, { path: chosen, status: null, timeout: null }, hasRoutes), readyWithin };
+    return { fields: pathFields({ path: chosen, status: null, timeout: null }, hasRoutes), readyWithin };
   if (typeof chosen === 'string')
     return { fields: { check: chosen === 'auto' && port === 'none' ? 'none' : chosen }, readyWithin };
-  if ('path' in chosen) return { fields: pathFields(input, chosen, hasRoutes), readyWithin };
+  if ('path' in chosen) return { fields: pathFields(chosen, hasRoutes), readyWithin };
   const command = commandOf(input, chosen, place);
   const checkCommand: CheckCommand = ofImage === null ? command : { ...command, ofImage: true };
   return { fields: { check: byPort, checkCommand }, readyWithin };
 }
 
-function pathFields(input: ProgramDraft, { path, status, timeout }: PathCheck, hasRoutes: boolean): Checking['fields'] {
-  const { declared, project, outdatedHosts } = input;
-  if (outdatedHosts.length > 0) {
-    if (status === null && timeout === null) return { check: path };
-    throw project.manifest.errorAt(declared.pathOf('check'), upgradeText('status or timeout', outdatedHosts));
-  }
+function pathFields({ path, status, timeout }: PathCheck, hasRoutes: boolean): Checking['fields'] {
   return {
     check: path,
     ...(status && { checkStatus: status }),
@@ -61,18 +55,15 @@ function pathFields(input: ProgramDraft, { path, status, timeout }: PathCheck, h
   };
 }
 
-function commandOf(input: ProgramDraft, check: CommandCheck, place: ProgramPlace): CheckCommand {
-  const { declared, project, outdatedHosts } = input;
-  const refusal = (text: string): Error => project.manifest.errorAt(declared.pathOf('check'), text);
-  if (outdatedHosts.length > 0) throw refusal(upgradeText('a check by command', outdatedHosts));
+function commandOf({ declared, project }: ProgramDraft, check: CommandCheck, place: ProgramPlace): CheckCommand {
   const line = commandLineOf(check.run, place);
-  if ('problem' in line) throw refusal(line.problem);
+  if ('problem' in line) throw project.manifest.errorAt(declared.pathOf('check'), line.problem);
   return { words: line.words, intervalMs: check.every, timeoutMs: check.timeout, retries: check.retries };
 }
 
 /** A HEALTHCHECK that cannot run is left out, because the project did not ask for it and must stay deployable. */
 function healthcheckOf(input: ProgramDraft, place: ProgramPlace): Healthcheck | null {
-  const { declared, source, own, outdatedHosts, warn } = input;
+  const { declared, source, own, warn } = input;
   // The check says nothing about another program.
   if (declared.keys.run || own.executable) return null;
   const found = readHealthcheck(source.healthcheck, source.healthcheckShell);
@@ -82,7 +73,6 @@ function healthcheckOf(input: ProgramDraft, place: ProgramPlace): Healthcheck | 
     return null;
   };
   if ('problem' in found) return ignore(found.problem);
-  if (outdatedHosts.length > 0) return ignore(`upgrade Stellwerk on ${outdatedHosts.join(', ')}, then deploy again`);
   const programs = [
     found.check.run,
     ...(found.needs === null ? [] : [{ kind: 'words', words: [found.needs] } as const]),

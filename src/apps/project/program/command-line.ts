@@ -57,12 +57,3 @@ function located([name = '', ...args]: readonly string[], { tree, workdir, path,
     problem: name.includes('/') ? `${candidates[0]} is not in the image` : `${name} is not in the PATH of the image`,
   };
 }
-
-/** Programs that only wait, in the order in which an image is searched for them. */
-export const waitingPrograms: readonly Run[] = [
-  ['sleep', '2000000000'],
-  ['/bin/sleep', '2000000000'],
-  ['busybox', 'sleep', '2000000000'],
-  ['node', '-e', 'setInterval(() => {}, 1e9)'],
-  ['python3', '-c', 'import signal; signal.pause()'],
-].map((words) => ({ kind: 'words', words }));

@@ -15,7 +15,7 @@ export function environTemplates(
   environ: ReadonlyMap<string, string>,
   ownAddresses: readonly string[],
 ): Pick<Program, 'environTemplates' | 'references'> {
-  const { declared, project, outdatedHosts, earlierHosts = [], warn } = input;
+  const { declared, project } = input;
   const references = referencesOf(input, environ);
   const { keys } = project.manifest;
   // A secret overrides the address, and must not become part of a value that is stored in clear text.
@@ -33,21 +33,8 @@ export function environTemplates(
     )
     .map(([name, value]) => [name, value.replace(reference, withOwnAddress)] as const);
   if (templates.length === 0) return {};
-  const [name, value = ''] = templates.find(([, text]) => appVariableIn(text)) ?? [];
-  if (name !== undefined && earlierHosts.length > 0)
-    throw project.manifest.errorAt(
-      declared.keys.environ?.has(name) ? declared.pathOf(`environ.${name}`) : `environ.${name}`,
-      `${appVariableIn(value)} needs version 0.4.0; upgrade Stellwerk on ${earlierHosts.join(', ')}`,
-    );
-  if (outdatedHosts.length === 0)
-    return {
-      environTemplates: Object.fromEntries(templates),
-      ...(references.size > 0 && { references: Object.fromEntries(references) }),
-    };
-  // An older leader would leave the text as it is, so each election would restart the process.
-  warn(
-    `Addresses of processes are not replaced in ${templates.map(([name]) => name).join(' and ')}. ` +
-      `Upgrade Stellwerk on ${outdatedHosts.join(', ')}, then deploy again.`,
-  );
-  return {};
+  return {
+    environTemplates: Object.fromEntries(templates),
+    ...(references.size > 0 && { references: Object.fromEntries(references) }),
+  };
 }

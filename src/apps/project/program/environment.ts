@@ -52,14 +52,13 @@ export function environOf(input: ProgramDraft, port: ReleaseProcess['port']): Re
   return new Map([...all].map(([name, [value]]) => [name, value] as const).sort());
 }
 
-/** A leader of version 0.2.0 would not lead the door to this port, and the instance would never become ready. */
 export function preferredPortOf(
-  { declared, outdatedHosts }: ProgramDraft,
+  { declared }: ProgramDraft,
   environ: ReadonlyMap<string, string>,
 ): Pick<ReleaseProcess, 'preferredPort'> {
   const text = declared.sealed?.environ.get('PORT')?.value ?? environ.get('PORT') ?? '';
   const isPort = /^[1-9]\d*$/.test(text) && Number(text) <= 65_535;
-  return isPort && outdatedHosts.length === 0 ? { preferredPort: Number(text) } : {};
+  return isPort ? { preferredPort: Number(text) } : {};
 }
 
 export function refuseSubstitution({ project, declared }: ProgramDraft, key: string, text: string): void {

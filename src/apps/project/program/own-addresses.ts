@@ -22,21 +22,15 @@ export function addressVariables({ processes }: Manifest): readonly string[] {
  * The variables of a process that is named after its program. Programs such as Ollama and n8n read them as the address on
  * which they must listen. `texts` are the words and variables of the program, which may ask for them.
  */
-function misleadingAddresses(
-  { declared, source, serving, outdatedHosts }: ProgramDraft,
-  texts: readonly string[],
-): readonly string[] {
+function misleadingAddresses({ declared, source }: ProgramDraft, texts: readonly string[]): readonly string[] {
   const { name, keys } = declared;
-  if (source.kind !== 'oci' || roles.test(name) || outdatedHosts.length > 0) return [];
+  if (source.kind !== 'oci' || roles.test(name)) return [];
   const names = variablesOf(name);
   const reference = parseReference(keys.image ?? '');
   const isNamesake =
     ('repository' in reference && reference.repository.split('/').at(-1) === name) ||
     [...(source.environ?.keys() ?? [])].some((each) => each.startsWith(`${names[0]?.slice(0, -'HOST'.length)}`));
-  // A process that serves with them keeps them, and so keeps running.
-  const before = serving?.processes[name];
-  const isKept = (variable: string): boolean => before !== undefined && !before.ownAddresses?.includes(variable);
-  return isNamesake ? names.filter((each) => !isKept(each) && !texts.some((text) => text.includes(each))) : [];
+  return isNamesake ? names.filter((each) => !texts.some((text) => text.includes(each))) : [];
 }
 
 /**
@@ -44,19 +38,12 @@ function misleadingAddresses(
  * of vagga.yaml do not count: they are defaults for other places, such as localhost.
  */
 export function ownAddresses(input: ProgramDraft, texts: readonly string[]): readonly string[] {
-  const { declared, own, project, outdatedHosts, warn } = input;
+  const { declared, own, project } = input;
   if (declared.keys.defaultEnviron === false) return [];
   const { keys } = project.manifest;
   const misleading = misleadingAddresses(input, texts);
   const isSet = (name: string): boolean => [declared.keys, keys, own].some(({ environ }) => environ?.has(name));
-  const names = [...addressVariables(project.manifest), ...appVariables]
+  return [...addressVariables(project.manifest), ...appVariables]
     .filter((name) => isSet(name) || misleading.includes(name))
     .sort();
-  if (names.length === 0 || outdatedHosts.length === 0) return names;
-  // An older leader would set the addresses again, so each election would restart the process.
-  warn(
-    `The address of a process replaces your value of ${names.join(' and ')}. ` +
-      `Upgrade Stellwerk on ${outdatedHosts.join(', ')}, then deploy again.`,
-  );
-  return [];
 }

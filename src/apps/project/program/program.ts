@@ -19,7 +19,7 @@ import { adjustments, cpuShares, memoryOf } from './adjustments.ts';
 import { architectureOf } from './architecture.ts';
 import { keepTrackedPrivate, ownMounts } from './bound-files.ts';
 import { checkOf } from './check.ts';
-import { commandLineOf, type ProgramPlace, waitingPrograms } from './command-line.ts';
+import { commandLineOf, type ProgramPlace } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
 import { databaseOf } from './database.ts';
 import { environTemplates } from './environ-templates.ts';
@@ -62,7 +62,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   const exposed = isChanged || own.executable ? null : exposedPort(source, usual.length > 0);
   const wish = keys.once ? 'none' : keys.port;
   const port = wish === 'detect' ? 'find' : (wish ?? exposed ?? 'find');
-  const container = addContainer(input, { port, run: null, usesSignal: true, mounts });
+  const container = addContainer(input, { port, usesSignal: true, mounts });
   if (!keys.once) settings.pick<unknown>('port', [given('port', wish), [exposed, source.origin]], null);
   const routes = choose('http', [], [...usual]);
   // The plan already lists the variables.
@@ -118,18 +118,11 @@ export function addJob(program: ProgramInput, mounts: readonly VolumeMount[]): U
   const input = inputOf(program);
   if (program.declared.keys.volumes) input.choose('volumes');
   // A job with a program of its own is not the server for which the image names its signal.
-  return addContainer(input, { port: 'none', run: null, usesSignal: !program.declared.keys.run, mounts });
+  return addContainer(input, { port: 'none', usesSignal: !program.declared.keys.run, mounts });
 }
 
-/** Null: the image has no program that can wait, and hosts of version 0.2.0 need one. */
-export function addShell(program: ProgramInput, mounts: readonly VolumeMount[]): Unpacked<Program> | null {
-  const input = inputOf(program);
-  const place = placeOf(input, environOf(input, 'none'));
-  // With one of these, the image of an earlier version keeps its id, and its processes keep running.
-  const programs = input.source.mode === 'image' ? [] : waitingPrograms;
-  const waiting = programs.find((each) => 'words' in commandLineOf(each, place));
-  const run = waiting ?? (input.outdatedHosts.length === 0 ? 'idle' : undefined);
-  return run === undefined ? null : addContainer(input, { port: 'none', run, usesSignal: false, mounts });
+export function addShell(program: ProgramInput, mounts: readonly VolumeMount[]): Unpacked<Program> {
+  return addContainer(inputOf(program), { port: 'none', isIdle: true, usesSignal: false, mounts });
 }
 
 function inputOf(program: ProgramInput): ProgramDraft {
@@ -152,14 +145,14 @@ function inputOf(program: ProgramInput): ProgramDraft {
 
 interface Purpose {
   readonly port: ReleaseProcess['port'];
-  /** Replaces the program. `idle`: the container has none. */
-  readonly run: Run | 'idle' | null;
+  /** The container has no program. */
+  readonly isIdle?: true;
   /** Whether the stop signal of the source applies. */
   readonly usesSignal: boolean;
   readonly mounts: readonly VolumeMount[];
 }
 
-function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Purpose): Unpacked<Program> {
+function addContainer(input: ProgramDraft, { port, isIdle, usesSignal, mounts }: Purpose): Unpacked<Program> {
   const { declared, source, tree, settings, own, choose } = input;
   const { keys } = declared;
   if (keys.image) choose('image');
@@ -170,7 +163,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   if (keys.files) choose('files');
   const given = environOf(input, port);
   const place = placeOf(input, given);
-  const [executable = '', ...args] = run === 'idle' ? ['/'] : wordsOf(input, run, place);
+  const [executable = '', ...args] = isIdle ? ['/'] : wordsOf(input, place);
   const environ = withPlainConnections(input, given, [executable, ...args], place);
   if (port !== 'none') warnOfDevelopment(input, [executable, ...args], environ, place);
   const memory = memoryOf(input);
@@ -206,13 +199,12 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
     'cpu-shares': (cpu === null ? own.cpuShares : null) ?? cpuShares(cpu, cpuLimit),
     'fileno-limit': openFilesOf(input, [...args, ...environ.values()]),
     'kill-timeout': stopping.withinMs / 1000,
-    // Without the usual value, the image of an earlier version keeps its id, and its processes keep running.
     'stop-signal': stopping.signal === sigterm ? undefined : signalName(stopping.signal),
     'shared-volumes': sharedVolumes(declared.name, mounts),
     ...imageModeKeys(input, user),
     ...readOnlyPaths(input, volumes),
     ...adjustments(input),
-    ...(run === 'idle' && { idle: true }),
+    ...(isIdle && { idle: true }),
   };
   const text = configText(own, values, volumes);
   const config = configPathOf(input, isNamedByOthers(declared.name, mounts) ? undefined : text);
@@ -222,7 +214,7 @@ function addContainer(input: ProgramDraft, { port, run, usesSignal, mounts }: Pu
   const reaches = choose('reaches');
   const labels = choose('place.labels');
   const addresses = ownAddresses(input, [...args, ...environ.values(), JSON.stringify(keys.check ?? '')]);
-  const architecture = architectureOf(tree, run === 'idle' ? '/bin/sh' : executable);
+  const architecture = architectureOf(tree, isIdle ? '/bin/sh' : executable);
   return {
     ...(architecture === undefined ? {} : { architecture }),
     ...pulledOf(declared, source),
@@ -271,16 +263,16 @@ function placeOf({ declared, tree, own, source }: ProgramDraft, environ: Readonl
   };
 }
 
-function wordsOf(input: ProgramDraft, fixed: Run | null, place: ProgramPlace): readonly string[] {
+function wordsOf(input: ProgramDraft, place: ProgramPlace): readonly string[] {
   const { declared, source, own, settings, given, project } = input;
   const executable = own.executable?.replace(/^(?!\/)/, './');
-  const args = fixed === null ? input.choose('args') : null;
+  const args = input.choose('args');
   const ofConfig: Run | null =
     executable === undefined ? null : { kind: 'words', words: [executable, ...(args ?? own.arguments)] };
   const ofImage: Run | null =
     args && source.entrypoint ? { kind: 'words', words: [...source.entrypoint, ...args] } : null;
   const candidates: Candidate<Run>[] = [
-    given('run', fixed ?? declared.keys.run),
+    given('run', declared.keys.run),
     [ofConfig, own.file],
     [ofImage ?? source.run, source.origin],
   ];

@@ -3,7 +3,6 @@
 import { doorPorts } from '../../../lithos/doors/api.ts';
 import { portText } from '../../../lithos/doors/ports.ts';
 import type { PublishedPort, ReleaseProcess } from '../../model/release.ts';
-import { upgradeText } from '../upgrade-text.ts';
 import type { ProgramDraft } from './input.ts';
 
 export function publishOf(input: ProgramDraft): Pick<ReleaseProcess, 'publish'> {
@@ -15,7 +14,7 @@ export function publishOf(input: ProgramDraft): Pick<ReleaseProcess, 'publish'> 
   return publish.length === 0 ? {} : { publish };
 }
 
-function problemOf({ project, outdatedHosts }: ProgramDraft, wish: PublishedPort): string | null {
+function problemOf({ project }: ProgramDraft, wish: PublishedPort): string | null {
   const [text, { first, last }] = [portText(wish), doorPorts];
   if (wish.port >= first && wish.port <= last) {
     return `the hosts use the ports ${first} to ${last} among themselves; choose another one, as in "${last + 1}:${wish.target}"`;
@@ -23,7 +22,5 @@ function problemOf({ project, outdatedHosts }: ProgramDraft, wish: PublishedPort
   const users = project.manifest.processes.flatMap(({ name, keys }) =>
     (keys.publish ?? []).filter((each) => portText(each) === text).map(() => name),
   );
-  if (users.length > 1) return `${text} is published by ${users.join(' and by ')}; use each port once`;
-  if (outdatedHosts.length === 0) return null;
-  return upgradeText('a published port', outdatedHosts);
+  return users.length > 1 ? `${text} is published by ${users.join(' and by ')}; use each port once` : null;
 }

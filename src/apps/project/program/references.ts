@@ -28,7 +28,7 @@ export function referencesOf(
   input: ProgramDraft,
   environ: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, readonly string[]> {
-  const { declared, project, secretNames = [], earlierHosts = [], warn, doubt = warn } = input;
+  const { declared, project, secretNames = [], warn, doubt = warn } = input;
   const { manifest } = project;
   const passwords = manifest.processes.flatMap(({ database }) => database?.password ?? []);
   const secrets = [...secretNames, ...passwords, ...(manifest.keys.secrets ?? [])];
@@ -45,12 +45,7 @@ export function referencesOf(
         `\${${name}} stays as it is in ${variable}, because no secret or address has this name. For a secret, run "stellwerk secrets set ${name}", and deploy again.`,
       );
     const known = names.filter((each) => secrets.includes(each));
-    if (known.length === 0) continue;
-    if (earlierHosts.length === 0) found.set(variable, known);
-    else
-      warn(
-        `\${${known[0]}} stays as it is in ${variable}. Upgrade Stellwerk on ${earlierHosts.join(', ')}, then deploy again.`,
-      );
+    if (known.length > 0) found.set(variable, known);
   }
   return found;
 }

@@ -4,15 +4,14 @@ import type { ReleaseProcess } from '../../model/release.ts';
 import { rangeMistakes } from '../manifest/rules.ts';
 import { type InstanceRange, maxOf } from '../manifest/scaling-keys.ts';
 import { withoutNulls } from '../manifest/values.ts';
-import { upgradeText } from '../upgrade-text.ts';
 import type { ProgramDraft } from './input.ts';
 
 type Scaling = Pick<ReleaseProcess, 'instances' | 'autoscale' | 'priority' | 'rebalance'>;
 
 /** `usual` is the number of instances if the manifest has none. */
 export function scalingOf(input: ProgramDraft, hasRoutes: boolean, usual: 1 | null): Scaling {
-  const { declared, project, choose, outdatedHosts } = input;
-  const { keys, pathOf } = declared;
+  const { declared, project, choose } = input;
+  const { keys } = declared;
   const instances = choose('instances', [], usual);
   const priority = keys.priority ? choose('priority') : null;
   const others = {
@@ -20,10 +19,6 @@ export function scalingOf(input: ProgramDraft, hasRoutes: boolean, usual: 1 | nu
     ...(keys.rebalance === false && !choose('rebalance') && { rebalance: false as const }),
   };
   const isRange = typeof instances === 'object' && instances !== null;
-  if (outdatedHosts.length > 0 && (isRange || priority)) {
-    const [key, what] = isRange ? ['instances', 'a range of instances'] : ['priority', 'this key'];
-    throw project.manifest.errorAt(pathOf(key), upgradeText(what, outdatedHosts));
-  }
   if (!isRange) return { ...(instances !== null && { instances }), ...others };
   // Only the image tells that a process is a database, which gets no route.
   const [mistake] = rangeMistakes(declared, hasRoutes, project.manifest.processes);

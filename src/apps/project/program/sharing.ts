@@ -2,7 +2,7 @@
 
 import { type Declared, hasOwnImage } from '../manifest/manifest.ts';
 import { volumeUseOf } from '../manifest/volume-use.ts';
-import type { BuildContext, Ids, Source } from '../sources/source.ts';
+import type { Ids } from '../sources/source.ts';
 import { configPathOf } from './image-mode.ts';
 import type { ProgramDraft } from './input.ts';
 
@@ -31,8 +31,8 @@ export function volumeMountsOf(input: ProgramDraft, user: Ids, isProcess: boolea
 }
 
 /**
- * The key `shared-volumes` of a program's container config. Undefined if it shares nothing, so that its image keeps the
- * id that version 0.2.0 gave it. `all` is in the order of the manifest.
+ * The key `shared-volumes` of a program's container config. Undefined if it shares nothing. `all` is in
+ * the order of the manifest.
  */
 export function sharedVolumes(program: string, all: readonly VolumeMount[]): object | undefined {
   const entries = all
@@ -59,22 +59,8 @@ export function isNamedByOthers(program: string, all: readonly VolumeMount[]): b
 }
 
 /** The volumes of the main program, which jobs, `prepare` and `stellwerk run` get. */
-export function inheritedVolumes(
-  { outdatedHosts, warn }: BuildContext,
-  main: Declared,
-  { kind, mode }: Source,
-): Declared['keys'] {
-  const { volumes } = main.keys;
-  if (!volumes?.size) return {};
-  // Until its user chooses a mode, an OCI image keeps the id that version 0.2.0 gave it, and so keeps running.
-  const isUndecided = kind === 'oci' && mode === undefined;
-  if (outdatedHosts.length === 0 && !isUndecided) return { volumes };
-  const fix =
-    outdatedHosts.length > 0
-      ? `Upgrade Stellwerk on ${outdatedHosts.join(', ')}`
-      : 'Allow the image mode or set read-only: true';
-  warn(`Jobs, prepare and stellwerk run do not get the volumes of ${main.name}. ${fix}, then deploy again.`);
-  return {};
+export function inheritedVolumes({ keys: { volumes } }: Declared): Declared['keys'] {
+  return volumes?.size ? { volumes } : {};
 }
 
 /** Without these volumes, the job would find the image's folder in place of the data, and could report success. */

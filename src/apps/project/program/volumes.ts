@@ -51,7 +51,7 @@ export function volumesOf(
 
 /** The key `read-only-paths`. A write to a mount fails unless the manifest allows it, because it would not last. */
 export function readOnlyPaths(input: ProgramDraft, volumes: ReadonlyMap<string, Volume>): object {
-  const { declared, source, tree, choose, project, outdatedHosts } = input;
+  const { declared, source, tree, choose, project } = input;
   if (declared.keys.trackedMounts) choose('tracked-mounts');
   const paths = [...(choose('mounts')?.keys() ?? [])].flatMap((point) => {
     const real = tree.resolve(point);
@@ -60,7 +60,7 @@ export function readOnlyPaths(input: ProgramDraft, volumes: ReadonlyMap<string, 
     const above = [...volumes.keys()].find((other) => isBelow(real, other));
     if (above === undefined)
       return source.mode === 'image' && !declared.keys.writableMounts?.includes(point) ? [real] : [];
-    if (outdatedHosts.length === 0 && above !== real) return [real];
+    if (above !== real) return [real];
     throw project.manifest.errorAt(
       declared.pathOf(`mounts.${point}`),
       `the writable folder ${above} would hide it; choose a path outside it`,

@@ -1,5 +1,4 @@
 // Decides between the image mode and the strict mode.
-import type { Kept } from '../image/pack.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import type { BuildContext, Source } from './source.ts';
 
@@ -26,15 +25,7 @@ export function modeChooser(context: BuildContext): (program: Declared, isOci: b
   };
 }
 
-function obstacleOf({ outdatedHosts, withoutImageMode }: BuildContext): string | null {
-  const command = '"sudo stellwerk setup --image-mode"';
-  if (outdatedHosts.length > 0)
-    return `the image mode needs a newer version of Stellwerk on ${outdatedHosts.join(', ')}; upgrade, then run ${command} on each host`;
+function obstacleOf({ withoutImageMode }: BuildContext): string | null {
   if (withoutImageMode === undefined) return null;
-  return `the image mode is not allowed on ${withoutImageMode.hosts.join(', ')}; run ${command} there`;
-}
-
-/** Without `read-only`, a strict image keeps the id that version 0.2.0 gave it, so its processes keep running. */
-export function keptBy({ mode }: Source, { outdatedHosts }: BuildContext): Kept {
-  return mode === 'image' ? 'all' : mode === 'strict' && outdatedHosts.length === 0 ? 'hard links' : 'nothing';
+  return `the image mode is not allowed on ${withoutImageMode.hosts.join(', ')}; run "sudo stellwerk setup --image-mode" there`;
 }

@@ -26,7 +26,7 @@ type Open = (use: (opened: OpenImage, found: Image) => Promise<Pulled>) => Promi
 
 interface LastUse {
   readonly id: string;
-  /** Of the index or manifest. Version 0.3.0 has not stored it. */
+  /** Of the index or manifest. Absent: unknown. */
   readonly digest?: string;
   readonly atMs: number;
 }

@@ -17,10 +17,6 @@ export interface BuildContext {
   readonly cache: BuildCache;
   /** The result of `build-command`. It replaces the files of the project. */
   readonly buildOutput?: BuildOutput;
-  /** Hosts that run version 0.2.0. A release must not use what they lack. */
-  readonly outdatedHosts: readonly string[];
-  /** Hosts that run version 0.3.0 or an older one. */
-  readonly earlierHosts?: readonly string[];
   /** The release that serves. */
   readonly serving?: Release;
   /** Absent: nothing is public. */
@@ -40,7 +36,7 @@ export interface BuildContext {
     /** The release that serves has the image mode. */
     readonly isInUse: boolean;
   };
-  /** One for each host. Null: the host does not report it. */
+  /** One for each host. Null: the host has not reported it. */
   readonly hostArchitectures: readonly (string | null)[];
   /** Builds Dockerfiles instead of vagga. */
   readonly builder?: 'docker' | 'podman';

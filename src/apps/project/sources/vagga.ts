@@ -117,7 +117,7 @@ export function openVagga(context: BuildContext): (program: Declared) => Promise
   return (program) => withManifestErrors(sourceOf(program));
 }
 
-/** True for a container with packages of pip that vagga 0.2.0 has built on Debian or Ubuntu. */
+/** True for a container of Debian or Ubuntu that has packages of pip, but no CA certificates. */
 function lacksCertificates(root: Items): boolean {
   return (
     root.some(([path]) => /^\/usr\/local\/lib\/python[\d.]+\/dist-packages\/./.test(path)) &&

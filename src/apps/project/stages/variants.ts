@@ -1,6 +1,7 @@
 // The release of a stage also describes how its images run in production and in each other stage. `promote` therefore
 // needs neither the project nor a build, and the settings of one stage never reach another.
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { presentRelease } from '../../../formats/release.ts';
 import { keptImagesOf } from '../../changes/contents.ts';
 import type { SecretsView } from '../../model/api.ts';
 import type { Program, Release } from '../../model/release.ts';
@@ -43,7 +44,8 @@ export function variantsOf({ variants }: Promotion): Variants {
 
 export function variantFor(promotion: Promotion, stage: string): Variant {
   const variants = variantsOf(promotion);
-  return variants[variantKey(Object.keys(variants), stage)] as Variant;
+  const variant = variants[variantKey(Object.keys(variants), stage)] as Variant;
+  return variant && { ...variant, content: presentRelease(variant.content) };
 }
 
 export interface Target {

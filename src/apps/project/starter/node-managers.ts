@@ -21,7 +21,7 @@ export interface Manager {
   readonly hooks: readonly string[];
 }
 
-/** Bun is last, because version 0.4.0 has built a project with two lock files by the other one. */
+/** Bun is last, because it also runs the program, and a second lock file suggests that the project runs on Node.js. */
 const locks: Readonly<Record<ManagerName, readonly string[]>> = {
   pnpm: ['pnpm-lock.yaml'],
   yarn: ['yarn.lock'],

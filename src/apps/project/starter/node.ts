@@ -46,8 +46,8 @@ export function node(files: Files, procfile: Procfile): Recipe | Gap | null {
 }
 
 /**
- * A member with its own lock file is built alone. So is one whose manifest names a path in /app, where version 0.4.0 has
- * put it: a volume there would no longer get the files that the program writes.
+ * A member with its own lock file is built alone. So is one whose manifest names a path in /app: in the image of the
+ * workspace, the program runs in another folder, and a volume there would not get the files that it writes.
  */
 function workspaceOf(files: Files): WorkspaceRoot | undefined {
   const workspace = hasLock(files) ? undefined : workspaceAbove(files);

@@ -282,13 +282,12 @@ function laravel(files: Files, procfile: Procfile): Laravel {
         `The volume storage keeps uploads${hasSqlite ? ' and the SQLite database' : ''}. It starts empty.`,
         !hasSqlite && 'Set DB_HOST, DB_DATABASE, DB_USERNAME and DB_PASSWORD with "stellwerk secrets set".',
         queueNote(files, procfile),
-        // Not a derived key: version 0.3.0 lacks the variable, and the first address may not be the public one.
+        // Not a derived key, because the first address may not be the public one.
         !/\bAPP_URL\b/.test(codeOf(files, manifestFile)) &&
           'Without APP_URL, links to stored files and links from jobs point to http://localhost. ' +
             (/^environ:/m.test(files.text(manifestFile))
-              ? `Add "APP_URL: \${STELLWERK_URL}" to "environ:" in ${manifestFile}. `
-              : `Add the line "environ:" to ${manifestFile}, and below it, indented, "APP_URL: \${STELLWERK_URL}". `) +
-            'If a host runs version 0.3.0, write the address itself.',
+              ? `Add "APP_URL: \${STELLWERK_URL}" to "environ:" in ${manifestFile}.`
+              : `Add the line "environ:" to ${manifestFile}, and below it, indented, "APP_URL: \${STELLWERK_URL}".`),
       ],
     },
   };

@@ -12,7 +12,7 @@ export interface Recipe {
   readonly context?: string | undefined;
   /** The program catches SIGTERM by itself and then, as process 1, does not end. It needs an init above it. */
   readonly init?: boolean;
-  /** The program may be a mere tool of the project. Version 0.4.0 did not find it, and has deployed the rest. */
+  /** The program may be a mere tool of the project. So it replaces no site that serves. */
   readonly isTentative?: boolean;
   /** In addition to the patterns that all languages have. */
   readonly ignore: Lines;

@@ -43,26 +43,10 @@ export interface Starter {
 }
 
 /**
- * How an app that needs PostgreSQL gets it: from the key `databases`, as the process that version 0.3.0 has derived, from
- * the secret DATABASE_URL, or from the user's own key `databases`.
+ * How an app that needs PostgreSQL gets it: from a derived entry of `databases`, from the user's process `db`, from the
+ * secret DATABASE_URL, or from the user's own key `databases`.
  */
 export type DatabaseForm = 'key' | 'process' | 'secret' | 'own';
-
-export interface DatabaseState {
-  /** The process `db` of the serving release is an entry of `databases`. */
-  readonly hasEntry: boolean;
-  readonly secretNames: readonly string[];
-  /** All hosts know the key `databases`. */
-  readonly isSupported: boolean;
-}
-
-/** An app keeps the database that version 0.3.0 has derived for it. That one needs the secret POSTGRES_PASSWORD. */
-export function databaseFormFor({ hasEntry, secretNames, isSupported }: DatabaseState): DatabaseForm {
-  // Only an explicit change of the project takes a database away.
-  if (hasEntry) return 'key';
-  if (secretNames.includes('POSTGRES_PASSWORD') || !isSupported) return 'process';
-  return secretNames.includes('DATABASE_URL') ? 'secret' : 'key';
-}
 
 /** Null if the language is unknown, or if nothing shows how to start the app. Throws a ManifestError. */
 export function starterFor(files: Files, form: DatabaseForm = 'key', wishes: Wishes = {}): Starter | null {
@@ -121,19 +105,11 @@ function textOf(lines: Lines): string {
   return `${present(lines).join('\n')}\n`;
 }
 
-const databaseSecrets = {
-  key: [],
-  own: [],
-  secret: ['DATABASE_URL'],
-  process: ['POSTGRES_PASSWORD', 'DATABASE_URL'],
-} as const;
 const elsewhere = `To use another database, remove db from the ${manifestFile} that "stellwerk init" writes`;
 const databaseNotes: Readonly<Record<DatabaseForm, string | false>> = {
   key: `PostgreSQL runs as the database db, and the app gets DATABASE_URL. ${elsewhere}, and set that variable as a secret.`,
-  process:
-    'PostgreSQL runs as the process db. Set the secret POSTGRES_PASSWORD to a new password, and DATABASE_URL to ' +
-    'postgres://postgres:PASSWORD@db/postgres.',
   secret: 'The app uses the database that the secret DATABASE_URL names.',
+  process: false,
   own: false,
 };
 
@@ -144,7 +120,6 @@ function manifestValues(
   { paths = ['/'] }: Wishes,
 ): ManifestValues {
   const { check, volumes = {} } = recipe;
-  const postgres = database === 'process';
   const { program, fallback } = recipe.site ?? {};
   if (program === 'none')
     return {
@@ -153,12 +128,12 @@ function manifestValues(
       processes: {},
     };
   const prepare = procfile.release ?? recipe.prepare;
-  const secrets = [...(recipe.secrets ?? []), ...(database ? databaseSecrets[database] : [])];
+  const secrets = [...(recipe.secrets ?? []), ...(database === 'secret' ? ['DATABASE_URL'] : [])];
   const shared = {
     ...(recipe.init && { init: true }),
     ...(recipe.readyWithin !== undefined && { update: { 'ready-within': recipe.readyWithin } }),
     ...(Object.keys(volumes).length > 0 && { volumes }),
-    ...(postgres && { after: ['db'] }),
+    ...(database === 'process' && { after: ['db'] }),
   };
   // The command of `web` is the CMD of the Dockerfile.
   const web = { ...(check !== undefined && { check }), ...shared };
@@ -166,14 +141,13 @@ function manifestValues(
   const processes = {
     ...((others.length === 0 || procfile.processes.has('web')) && { web }),
     ...Object.fromEntries(others.map(([name, run]) => [name, { run, ...shared }])),
-    ...(postgres && { db: { image: 'postgres:17', volumes: { '/var/lib/postgresql/data': 'database' } } }),
   };
   return {
     ...(secrets.length > 0 && { secrets }),
     ...(database === 'key' && { databases: { db: 'postgres:17' } }),
     ...(prepare !== undefined && { prepare }),
     ...(recipe.static && { static: recipe.static }),
-    ...(others.length > 0 || postgres ? { processes } : web),
+    ...(others.length > 0 || database === 'process' ? { processes } : web),
   };
 }
 

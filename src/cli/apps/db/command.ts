@@ -10,7 +10,6 @@ import { collect } from '../arguments.ts';
 import { exitStatus } from '../commands.ts';
 import { builderOption, withIdentity } from '../deploy/release-options.ts';
 import { stageName, withStage } from '../stage-option.ts';
-import type { ConvertOptions } from './convert.ts';
 import { dump } from './dump.ts';
 import { type DatabaseOption, list, openConsole, url } from './inspect.ts';
 import { type LoadOptions, load } from './load.ts';
@@ -179,23 +178,6 @@ function restoreCommand(): Command {
   });
 }
 
-function convertCommand(): Command {
-  const command = new Command('convert')
-    .description('Let the hosts keep the log of an older PostgreSQL entry, for "db restore" and faster writes')
-    .argument('[name]', oneDatabase)
-    .option('-y, --yes', 'do not ask; required without a terminal', false)
-    .action(async (word: Word, options: ConvertOptions) => (await import('./convert.ts')).convert(word, options));
-  return withNotes(withIdentity(withRemoteOptions(command)), {
-    text: [
-      'A database needs this if it was first deployed before version 0.5.0, or with "snapshots: false". In the second case, remove that key and deploy first. The command deploys the serving release again, without a build, and restarts the database once. The project stays as it is. A repetition is harmless.',
-    ],
-    exitStatus: exitStatus(
-      'the hosts keep the log',
-      'the database is not ready, or its log could not be moved or cannot be replayed',
-    ),
-  });
-}
-
 function upgradeCommand(): Command {
   const command = new Command('upgrade')
     .description('Bring a database with its data to the version that the project names')
@@ -250,7 +232,6 @@ export function dbCommand(): Command {
     dumpCommand,
     loadCommand,
     restoreCommand,
-    convertCommand,
     upgradeCommand,
     reindexCommand,
   ];

@@ -3,7 +3,6 @@
 import { ask } from '../../../agent/databases/server.ts';
 import { urlOf } from '../../../apps/databases/engine.ts';
 import { titleOf } from '../../../apps/databases/engines.ts';
-import { loggedVolumeOf } from '../../../apps/databases/logged.ts';
 import { databasesOf } from '../../../apps/databases/of-release.ts';
 import { scriptCall } from '../../../apps/databases/scripts.ts';
 import { keptRelease } from '../../../apps/deployment/cluster/kept-release.ts';
@@ -41,9 +40,7 @@ export async function list({ cluster, print }: Session, app: string | null): Pro
       const { engine, version = null } = facts;
       const own = { app: view.name, name, engine, version, image: process.pulled ?? null, state: readyText(found) };
       const { ranges = [] } = kept?.volumes.find((it) => it.app === view.name && it.name === volume.name)?.log ?? {};
-      const { log, plain } = release.storage?.[volume.name] ?? {};
-      const isConvertible = !log && !plain && loggedVolumeOf(facts, process.volumes) !== null;
-      return { ...own, volume: volume.name, host: volume.host, bytes: volume.bytes, ranges, isConvertible };
+      return { ...own, volume: volume.name, host: volume.host, bytes: volume.bytes, ranges };
     });
   };
   const databases = (await Promise.all((app === null ? (all.apps ?? []) : [appNamed(all, app)]).map(ofApp))).flat();
@@ -55,11 +52,7 @@ export async function list({ cluster, print }: Session, app: string | null): Pro
   ]);
   const none = `${app === null ? 'There are' : `${app} has`} no databases. Add one to stellwerk.yaml:  databases: {db: postgres:17}`;
   const head = ['DATABASE', 'ENGINE', 'STATE', 'VOLUME', 'SIZE', 'HOST', 'RESTORE FROM'];
-  const hints = databases
-    .filter(({ isConvertible }) => isConvertible)
-    .map((each) => `${each.app}/${each.name}`)
-    .map((title) => `To restore ${title} to any second from now on:  stellwerk db convert ${title}`);
-  print({ databases }, ...(rows.length === 0 ? [none] : aligned([head, ...rows], { gap: '   ' })), ...hints);
+  print({ databases }, ...(rows.length === 0 ? [none] : aligned([head, ...rows], { gap: '   ' })));
   return exits.fine;
 }
 

@@ -1,10 +1,8 @@
 // `stellwerk db shell`. A server that keeps restarting has no container to enter, and would write to the files under repair.
 import { randomBytes } from 'node:crypto';
 import { Isolation } from '../../../agent/databases/isolation.ts';
-import { overviewOf } from '../../../agent/overview/client.ts';
 import { repairedRelease } from '../../../apps/databases/select.ts';
 import { requireActive } from '../../../apps/deployment/cluster/requests.ts';
-import { lackOf } from '../../../base/host-capabilities.ts';
 import { confirm } from '../../../terminal/ask.ts';
 import { tell } from '../../../terminal/tell.ts';
 import { startProgram } from '../../cluster/containers/cp/program.ts';
@@ -43,10 +41,6 @@ export async function openShell(
   const needsStop = view.release !== null && !view.stopped;
   const host = (volumes[0] ?? view.storage?.find((each) => each.name === own.volumes[0]))?.host;
   if (!host) throw new Error(`no host has the volume of ${title}. See:  stellwerk status ${app}`);
-  for (const { hostname, version } of (await overviewOf(cluster)).nodes) {
-    const lack = lackOf(version ?? undefined, 'database-shells');
-    if (lack !== null) throw new Error(`${hostname} ${lack}`);
-  }
   const stops = `${title} is not ready. ${app} is stopped until the shell ends.`;
   if (needsStop) await (yes ? tell(stops) : confirm(`${stops} Continue?`));
 

@@ -10,11 +10,9 @@ import { upgrade as upgradeOperation } from '../../../agent/databases/upgrade.ts
 import { serverImageOf, titleOf } from '../../../apps/databases/engines.ts';
 import type { Database } from '../../../apps/databases/of-release.ts';
 import { type Selected, selectIn } from '../../../apps/databases/select.ts';
-import { upgradeNote } from '../../../apps/databases/upgrade.ts';
 import { needsCopy, renamingRefusal, sharesVolume } from '../../../apps/databases/versions.ts';
 import { buildRelease } from '../../../apps/deployment/build/build-release.ts';
 import { replacedIds } from '../../../apps/deployment/candidate.ts';
-import { appsView } from '../../../apps/deployment/cluster/requests.ts';
 import { openProject } from '../../../apps/deployment/read/open-project.ts';
 import type { ReportEvent } from '../../../apps/deployment/report.ts';
 import type { Session, Workspace } from '../../../apps/deployment/session.ts';
@@ -25,7 +23,6 @@ import { stageOf } from '../../../apps/model/stages.ts';
 import type { RequestOptions } from '../../../apps/project/deploy-request.ts';
 import { Settings } from '../../../apps/project/settings.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
-import { can } from '../../../base/host-capabilities.ts';
 import { exits } from '../../../client/exits.ts';
 import { confirm } from '../../../terminal/ask.ts';
 import { type FollowOptions, followOperation, runningOperation, runOperation } from '../../remote/operations/run.ts';
@@ -61,7 +58,7 @@ export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'w
     requireIdle(from.view);
     const build = (): Promise<Source> => builtSource(workspace, from, options);
     if (options.undo) return undo(session, from, build, options);
-    const plan = planOf(session, from, await build(), upgradeNote);
+    const plan = planOf(session, from, await build(), 'upgrade');
     const renaming = renamingRefusal(from.name, from.facts, plan.to.facts);
     if (renaming !== null) throw new Error(`${renaming}\nNothing was changed.`);
     const isMajor = needsCopy(from.process, plan.to.process) || !sharesVolume(from.process, plan.to.process);
@@ -114,16 +111,10 @@ async function inPlace(plan: Plan, { yes }: UpgradeOptions): Promise<number> {
 }
 
 async function permitRebuild({ session, from, to }: Plan): Promise<void> {
-  const isNoticed = can((await appsView(session.cluster, '')).level ?? 0, 'database-releases');
-  if (!isNoticed)
-    session.report.warn(
-      `A host before version 0.5.0 does not notice another sort order. Afterwards, run:  stellwerk db reindex ${from.title}`,
-    );
   await ask(serverIn(session.cluster, from), 'permit', [serverImageOf(to.process)]);
-  if (isNoticed)
-    session.report.note(
-      `If the new image sorts with another library, ${from.title} rebuilds its indexes before it is ready.`,
-    );
+  session.report.note(
+    `If the new image sorts with another library, ${from.title} rebuilds its indexes before it is ready.`,
+  );
 }
 
 async function byCopy(plan: Plan, { yes, dump }: UpgradeOptions): Promise<number> {

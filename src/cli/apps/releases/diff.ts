@@ -1,8 +1,7 @@
 import type { Comparison } from '../../../apps/changes/compare.ts';
 import { keptRelease, releaseBefore, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
 import { appNamed, appsView, patiently } from '../../../apps/deployment/cluster/requests.ts';
-import { isAboutSecrets } from '../../../base/older-hosts.ts';
-import { offered } from '../../../client/capabilities.ts';
+import { accepted } from '../../../client/agent.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Session } from '../../remote/session.ts';
@@ -32,9 +31,9 @@ export async function diff(
     keptRelease(cluster, app, from.number),
     keptRelease(cluster, app, to.number),
   ]);
-  const { changes: compared, isComplete } = offered(reply, 'release-contents') as Comparison;
+  const { changes: compared, isComplete, hasOtherSecrets } = accepted(reply) as Comparison;
   const changes = differenceLines(before, after, compared);
-  const hasSameSecrets = Object.keys(after.secrets).length > 0 && !changes.some(isAboutSecrets);
+  const hasSameSecrets = Object.keys(after.secrets).length > 0 && !hasOtherSecrets;
   print(
     { app, from: from.number, to: to.number, changes, isComplete },
     `${app} r${from.number} → r${to.number}`,

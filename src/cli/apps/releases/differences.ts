@@ -5,9 +5,8 @@ import { listText } from '../../../apps/changes/settings.ts';
 import { uncommittedText } from '../../../apps/model/process-text.ts';
 import type { ImageOrigin, Release } from '../../../apps/model/release.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { withoutInternals } from '../../../base/older-hosts.ts';
 
-/** `compared` are the lines of `compareReleases`, from an agent of any version. */
+/** `compared` are the lines of `compareReleases`. */
 export function differenceLines(before: Release, after: Release, compared: readonly string[]): readonly string[] {
   const commitOf = ({ commit, uncommitted }: Release): string =>
     `${commit?.slice(0, 7) ?? 'none'}${uncommitted ? ` ${uncommittedText}` : ''}`;
@@ -16,7 +15,7 @@ export function differenceLines(before: Release, after: Release, compared: reado
       ? []
       : [`commit: ${commitOf(before)} → ${commitOf(after)}`]),
     ...originLines(before, after),
-    ...compared.flatMap(withoutInternals),
+    ...compared,
   ];
 }
 

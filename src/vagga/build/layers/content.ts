@@ -44,7 +44,7 @@ export async function stepContent(job: BuildJob, given: Step): Promise<StepConte
     case 'Py3Install':
     case 'Py2Requirements':
     case 'Py3Requirements':
-      // Excludes the layers of vagga 0.2.0, which lack the CA certificates.
+      // The step also installs these, so a cached layer without them must not match.
       return { kind: 'known', content: ['ca-certificates'] };
     case 'Copy':
       // Files in external volumes are not hashed.

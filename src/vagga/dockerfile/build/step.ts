@@ -75,7 +75,7 @@ async function layerOf(
   return name;
 }
 
-/** The layers that version 0.3.0 has cached for an archive in the root have folders with the mode 0700. */
+/** Part of the key of a layer. Raising it for one kind of step keeps the cached layers of all others. */
 function revisionOf(action: Step['action']): readonly number[] {
   if (action.kind !== 'copy' || action.destination !== '/') return [];
   return action.sources.some((source) => source.kind !== 'text' && source.unpacks) ? [2] : [];

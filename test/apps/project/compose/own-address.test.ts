@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { Release } from '../../../../src/apps/model/release.ts';
 import { writeArchive } from '../oci-archive.ts';
 import { build, folder, useProjectFolder, write } from '../project-folder.ts';
 import { convert, services } from './converted.ts';
@@ -17,11 +16,8 @@ describe('a variable about the app', () => {
     await image();
     write({ '.env': `SITE=${url}\n` });
     const { project } = await convert(web(`environment: {A: "\${STELLWERK_URL:-http://localhost}/a", B: "\${SITE}"}`));
-    const { content } = await build('', [], [], { project });
+    const { content } = await build('', [], { project });
     expect(content.processes.web?.environTemplates).toEqual({ A: `${url}/a`, B: url });
-    await expect(build('', [], [], { project, earlierHosts: ['web2'] })).rejects.toThrow(
-      /compose.yaml:2.*STELLWERK_URL needs version 0.4.0; upgrade Stellwerk on web2/,
-    );
   });
 
   it.each([`command: serve ${url}`, `environment: {A: "${url}?key=\${KEY}"}`])('is refused in %s', async (keys) => {
@@ -71,17 +67,13 @@ describe('an address with localhost', () => {
 });
 
 describe('a process that is named after its program', () => {
-  const omitted = async (name: string, keys = '', serving?: Release) =>
-    (await build(`processes: {${name}: {image: ./app.tar, ${keys}}}`, [], [], serving && { serving })).content
-      .processes[name]?.ownAddresses;
+  const omitted = async (name: string, keys = '') =>
+    (await build(`processes: {${name}: {image: ./app.tar, ${keys}}}`)).content.processes[name]?.ownAddresses;
 
-  it('does not get the address of its own door, unless it asks for it or serves with it', async () => {
+  it('does not get the address of its own door, unless it asks for it', async () => {
     await image('OLLAMA_HOST=0.0.0.0:11434', 'APP_ENV=production');
     expect(await omitted('ollama')).toEqual(['OLLAMA_HOST', 'OLLAMA_PORT']);
     expect(await omitted('ollama', `environ: {SELF: "\${OLLAMA_PORT}"}`)).toEqual(['OLLAMA_HOST']);
     expect([await omitted('app'), await omitted('llm')]).toEqual([undefined, undefined]);
-    expect(
-      await omitted('ollama', '', { processes: { ollama: { volumes: [] } }, routes: [] } as unknown as Release),
-    ).toBeUndefined();
   });
 });

@@ -15,7 +15,7 @@ const sealed = (text: string): string => `sealed:${Buffer.from(text).toString('h
 
 async function release(text: string) {
   const { project, conversion, manifest } = await convert(text);
-  const built = await build('', [], [], { project });
+  const built = await build('', [], { project });
   return { ...built, plan: settingsLines(planSettings(built.settings, conversion, manifest)).join('\n') };
 }
 
@@ -140,7 +140,7 @@ secrets: {token: {file: token.txt}}
   it('is refused while a host does not allow the image mode', async () => {
     const { project } = await convert(stack);
     const withoutImageMode = { hosts: ['web2'], isInUse: false };
-    await expect(build('', [], [], { project, withoutImageMode })).rejects.toThrow(/not allowed on web2/);
+    await expect(build('', [], { project, withoutImageMode })).rejects.toThrow(/not allowed on web2/);
   });
 });
 

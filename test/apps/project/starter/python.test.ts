@@ -135,11 +135,8 @@ describe('the packages of a Python project', () => {
 
 describe('Django', () => {
   const manage = (module: string) => `os.environ.setdefault("DJANGO_SETTINGS_MODULE", "${module}")`;
-  const django = (settings: string, requirements = 'django', form?: 'process') =>
-    starter(
-      { 'manage.py': manage('shop.settings'), 'shop/settings.py': settings, 'requirements.txt': requirements },
-      form,
-    );
+  const django = (settings: string, requirements = 'django') =>
+    starter({ 'manage.py': manage('shop.settings'), 'shop/settings.py': settings, 'requirements.txt': requirements });
   const sqlite = "DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3'}}";
 
   it('runs a new project without DEBUG, with its database on a volume', () => {
@@ -159,11 +156,6 @@ describe('Django', () => {
     const settings = `${sqlite}\nDATABASES['default'] = dj_database_url.config()`;
     expect(django(settings).keys.databases).toBeUndefined();
     expect(django(settings, 'psycopg[binary]').keys).toMatchObject({ databases: { db: 'postgres:17' } });
-    expect(django(settings, 'django', 'process').keys.processes).toBeUndefined();
-    expect(django(settings, 'psycopg[binary]', 'process').keys).toMatchObject({
-      secrets: ['POSTGRES_PASSWORD', 'DATABASE_URL'],
-      processes: { web: { after: ['db'] }, db: { volumes: { '/var/lib/postgresql/data': 'database' } } },
-    });
   });
 
   it('applies DATABASE_URL to settings that do not read it', () => {

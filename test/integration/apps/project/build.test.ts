@@ -199,13 +199,13 @@ describe('the files of a project', () => {
 
 describe('the program of an image', () => {
   const passwd = ['root:x:0:0::/root:/bin/sh', 'ada:x:1000:1000::/home/ada:/bin/sh', 'nobody:x:65534:65534::/:/bin/sh'];
-  async function built(config: ImageConfig, manifest = '', outdatedHosts: readonly string[] = []) {
+  async function built(config: ImageConfig, manifest = '') {
     await writeArchive(join(folder, 'image.tar'), { Cmd: ['/bin/sleep'], ...config }, [
       { name: 'bin/sleep', mode: 0o755, content: 'x' },
       { name: 'etc/passwd', content: passwd.join('\n') },
       { name: 'home/ada/.wallet', type: 'symlink', linkname: '/srv/wallet/main' },
     ]);
-    const result = await build(`image: ./image.tar\n${manifest}`, outdatedHosts);
+    const result = await build(`image: ./image.tar\n${manifest}`);
     return { ...result, web: result.configOf(result.content.processes.web) };
   }
 
@@ -253,23 +253,6 @@ describe('the program of an image', () => {
       'my-db': { ownAddresses: ['MY_DB_HOST', 'MY_DB_PORT', 'WEB_PORT'] },
     });
   });
-
-  it('has the image id of version 0.2.0 unless it needs something new, so that it keeps running', async () => {
-    await built({ User: 'ada', StopSignal: 'SIGTERM' });
-    const upgraded = { withoutImageMode: { hosts: ['web1'], isInUse: false } };
-    const { content } = await build('image: ./image.tar\nvolumes: {/data: data}', [], [], upgraded);
-    expect(content.processes.web?.image).toBe('1d7c8b38f8c5a2366e25');
-    expect(JSON.stringify(content)).not.toMatch(/stop[A-Z]|ownAddresses/);
-  });
-
-  it('uses nothing new while a host has version 0.2.0', async () => {
-    const { web, content, warnings } = await built({ StopSignal: 'SIGINT' }, 'environ: {WEB_HOST: a}', ['web3']);
-    expect([web.stopSignal, content.processes.web?.ownAddresses]).toEqual([15, undefined]);
-    expect(warnings.join()).toMatch(/its image asks for SIGINT. Upgrade Stellwerk on web3.*your value of WEB_HOST/);
-    await expect(built({}, 'stop-signal: SIGINT', ['web3'])).rejects.toThrow(
-      /stellwerk.yaml:2:.*stop-signal: a stop signal needs a newer version of Stellwerk on web3/,
-    );
-  });
 });
 
 describe('a front end with a build script', () => {
@@ -278,7 +261,7 @@ describe('a front end with a build script', () => {
     write({ 'index.html': '', 'src/main.ts': '', 'dist/index.html': '', 'package.json': packageJson });
     write({ 'stellwerk.yaml': manifest });
     // As if no Dockerfile could be generated for it.
-    const { content } = await build(manifest, [], [], { project: { ...projectAt(folder), kind: 'static' } });
+    const { content } = await build(manifest, [], { project: { ...projectAt(folder), kind: 'static' } });
     const serving = served === undefined ? null : { static: { '/': served } };
     return unbuiltSiteRefusal({ ...projectAt(folder), sentAs: () => ({ kind: 'folder' }) }, content, serving);
   }

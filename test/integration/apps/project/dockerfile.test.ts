@@ -85,7 +85,7 @@ describe('a machine without Docker and Podman', () => {
 
   it('names what is missing', async () => {
     write({ Dockerfile });
-    await expect(build('', [], [], { builder: 'docker' })).rejects.toThrow('--builder docker: it is not installed');
+    await expect(build('', [], { builder: 'docker' })).rejects.toThrow('--builder docker: it is not installed');
     await expect(build('image: docker-daemon:shop')).rejects.toThrow('neither Docker nor Podman');
   });
 });

@@ -83,8 +83,7 @@ describe('without the addons', () => {
     const source = { open: (name: string) => Readable.from([tars[Number(name)]]), sizeOf: () => 0 };
     const [opened, found] = [{ source, async bring() {} } as unknown as OpenImage, { layers } as unknown as Image];
     for (const name of ['flat', 'usual']) mkdirSync(join(top, name));
-    const indexOf = (items: Items) =>
-      (['all', 'nothing'] as const).map((kept) => String(pack(new Tree(items), '', kept).scan.index()));
+    const indexOf = (items: Items) => [true, false].map((kept) => String(pack(new Tree(items), '', kept).scan.index()));
     return {
       flat: async () =>
         indexOf(

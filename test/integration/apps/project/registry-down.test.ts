@@ -62,16 +62,16 @@ describe.skipIf(skipped(missing === null, 'deploying while a registry is down', 
       const serving = (await build(manifest)).content as Release;
       await push('1', 'new');
       const cache = new BuildCache({ XDG_CACHE_HOME: join(top, 'other') });
-      expect((await build(manifest, [], [], { serving, cache })).content).toEqual(serving);
-      const pulled = (await build(manifest, [], [], { serving, pull: true })).content;
+      expect((await build(manifest, [], { serving, cache })).content).toEqual(serving);
+      const pulled = (await build(manifest, [], { serving, pull: true })).content;
       expect([movedTags(serving, serving), movedTags(pulled, serving)]).toEqual([
         [],
         [{ process: 'web', text: expect.stringContaining(name('1')) }],
       ]);
       await stopRegistry();
-      expect(await build(manifest, [], [], { serving, cache })).toMatchObject({ content: serving, warnings: [] });
+      expect(await build(manifest, [], { serving, cache })).toMatchObject({ content: serving, warnings: [] });
       const empty = new BuildCache({ XDG_CACHE_HOME: join(top, 'third') });
-      await expect(build(manifest, [], [], { serving, cache: empty })).rejects.toThrow(/ECONNREFUSED.*add: --pull/s);
+      await expect(build(manifest, [], { serving, cache: empty })).rejects.toThrow(/ECONNREFUSED.*add: --pull/s);
     });
 
     it('stays as it is for the web process while another process follows the same tag', async () => {
@@ -80,9 +80,9 @@ describe.skipIf(skipped(missing === null, 'deploying while a registry is down', 
       await push('1', 'old');
       const first = (await build(manifest)).content as Release;
       await push('1', 'new');
-      const serving = (await build(manifest, [], [], { serving: first })).content as Release;
+      const serving = (await build(manifest, [], { serving: first })).content as Release;
       expect(serving.processes.web).toEqual(first.processes.web);
-      expect((await build(manifest, [], [], { serving })).content).toEqual(serving);
+      expect((await build(manifest, [], { serving })).content).toEqual(serving);
     });
 
     it('that has deleted the tag is not taken from the cache', async () => {

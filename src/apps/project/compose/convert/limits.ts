@@ -7,8 +7,8 @@ import type { Service } from './conversion.ts';
 /** Compose reserves nothing. With this little, a stack still spreads over the hosts, and fits on a small one. */
 const usualReservation = 128 * 1024 ** 2;
 const minMemory = 4 * 1024 ** 2;
-/** The limit of a sandbox that version 0.2.0 has set up. It refuses a container that asks for more. */
-const maxPids = 512;
+/** The limit in the sandbox of apps, which refuses a container that asks for more. */
+const maxPids = 4096;
 /** The kernel's default for `cpu_period`, in microseconds. */
 const usualPeriod = 100_000;
 

@@ -1,8 +1,8 @@
 // Decides which volume of the app stands for a named volume of Compose.
 //
-// In Compose, `name` identifies the data, and the key is only a reference within the file. Version 0.3.0 has named
-// volumes after their keys, and so do the commands and settings of its users. So a new volume still gets the name of
-// its key, and the release records the `name` that it stands for.
+// In Compose, `name` identifies the data, and the key is only a reference within the file. But users know a volume by
+// its key, and `name` usually begins with the name of the project. So a new volume gets the name of its key, and the
+// release records the `name` that it stands for.
 import type { ComposeModel } from '../load/model.ts';
 import { volumeNameOf } from './volumes.ts';
 

@@ -1,9 +1,7 @@
 // What `deploy` tells the user about variables that this machine lacks.
 import { listText } from '../../../changes/settings.ts';
-import { processNameOf } from '../convert/conversion.ts';
 import { importableFile } from './restore.ts';
 import { projectVariables, type Restored } from './restored.ts';
-import { unsealedUses } from './uses.ts';
 import type { KeptValues } from './values.ts';
 
 export function keptNotes(values: KeptValues): readonly string[] {
@@ -49,14 +47,6 @@ export function missingFileAdvice(app: string, { loaded }: Restored): readonly s
   });
 }
 
-export function unverifiedDoubts(values: KeptValues): readonly string[] {
-  if (values.unverified.size === 0) return [];
-  const files = values.filesOf([...values.names]).join(' and ') || '.env';
-  return [
-    `The serving release does not record the text around the variables in ${listText([...values.unverified])}, so a change of that text has no effect. Deploy this change from a checkout that has ${files}.`,
-  ];
-}
-
 /** The variables in use that have lost their source. Those that the shell has set may now come from a tracked file. */
 function replacedVariables({ loaded: { trace }, record, kept, secrets }: Restored): readonly string[] {
   const isKept = (name: string): boolean => projectVariables(kept).some((each) => each.name === name);
@@ -66,43 +56,33 @@ function replacedVariables({ loaded: { trace }, record, kept, secrets }: Restore
   return [...new Set(names)].filter((name) => trace.uses.has(name) && !isKept(name) && !secrets.includes(name));
 }
 
-/** Missing env files whose values the guess cannot have kept: they may have overridden another file, or a service is new. */
-function unexplainedFiles({ loaded: { trace, model }, serving }: Restored): readonly string[] {
-  const processes = Object.entries(serving?.processes ?? {}).filter(([, { sealed }]) => sealed !== undefined);
-  const hasSealed = (service: string): boolean => processes.some(([name]) => name === processNameOf(service));
-  const isShared = (service: string): boolean =>
-    trace.filesWith('service', 'read').some((file) => trace.file(file).services.has(service));
-  const overriding = trace
-    .filesWith('service', 'missing', 'replaced')
-    .filter((file) => [...trace.file(file).services].some((service) => hasSealed(service) && isShared(service)));
-  const present = Object.keys(model.services).map(processNameOf);
-  const isRenamed = trace.unset.size > 0 && processes.some(([name]) => !present.includes(name));
-  return [...overriding, ...(isRenamed ? trace.filesWith('project', 'missing', 'replaced') : [])];
+/** The variables and env files that this machine lacks, if the serving release has sealed values of unknown origin. */
+function unrecordedInputs({ loaded: { trace }, serving, secrets }: Restored): readonly string[] {
+  const hasSealed = Object.values(serving?.processes ?? {}).some(
+    ({ sealed, sealedWords, secretFiles }) => sealed ?? sealedWords ?? secretFiles,
+  );
+  if (!hasSealed || serving?.sourceEnv !== undefined) return [];
+  return [...[...trace.unset].filter((name) => !secrets.includes(name)), ...trace.filesWith('service', 'missing')];
 }
 
 /** Complete sentences about variables that may fall back to their defaults. */
 export function fallbackDoubts(app: string, restored: Restored): readonly string[] {
-  const { loaded, record, kept, isGuessed, production, secrets, withheld } = restored;
+  const { loaded, record, kept, production, secrets, withheld } = restored;
   const { trace } = loaded;
   const [before = [], now] = [record.from, trace.filesWith('project', 'read', 'replaced')];
   const isOther = kept.from?.length === 0 && before.some((file) => !now.includes(file));
-  const unknown = [...trace.unset].filter(
-    (name) => isGuessed && kept.from?.length && unsealedUses(loaded, name).length > 0,
-  );
   const lacking = projectVariables(production ?? {})
     .filter(({ name, value }) => value === undefined && trace.unset.has(name) && !secrets.includes(name))
     .map(({ name }) => name)
     .filter((name) => !withheld?.names.includes(name));
   const replaced = replacedVariables(restored);
-  const unexplained = isGuessed ? unexplainedFiles(restored) : [];
+  const unrecorded = unrecordedInputs(restored);
   return [
     replaced.length > 0 &&
       `The serving release got ${listText(replaced)} from an env file or the environment, and would now get other values or defaults. To keep them, set them in the environment.`,
-    unexplained.length > 0 &&
-      `The serving release does not record which of its values came from ${unexplained.join(' or ')}. Deploy once from a checkout that has this file, or with --yes if it never existed.`,
+    unrecorded.length > 0 &&
+      `The serving release does not record where its values came from, and this machine lacks ${listText(unrecorded)}. Deploy once from a checkout that has the env files, or with --yes if these were never set.`,
     isOther && `The app got its variables from ${before.join(' and ')}, and now from ${now.join(' and ')}.`,
-    unknown.length > 0 &&
-      `The serving release does not record whether ${before.join(' or ')} has set ${listText(unknown)}. Deploy once from a checkout that has this file.`,
     lacking.length > 0 &&
       `${app} has no values for ${listText(lacking)}, and cannot use those of production. Store its own:  stellwerk secrets import ${app} --from FILE`,
   ].filter((doubt) => doubt !== false);

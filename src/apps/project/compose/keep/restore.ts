@@ -1,10 +1,9 @@
 // Reads the Compose files again, with stand-ins for the variables that this machine lacks and the cluster has.
 import { basename } from '../../../../base/local-path.ts';
-import type { EnvFileRecord, Release, SourceEnv, VariableRecord } from '../../../model/release.ts';
+import type { EnvFileRecord, SourceEnv, VariableRecord } from '../../../model/release.ts';
 import type { LoadedCompose } from '../load/model.ts';
 import type { StandIns, Variables } from '../load/variable-trace.ts';
 import type { Stack } from '../stack.ts';
-import { guessedRecord } from './guess.ts';
 import { placeholderOf } from './placeholders.ts';
 import { projectVariables, type Restored, type Stored } from './restored.ts';
 import { unsealedUses } from './uses.ts';
@@ -32,10 +31,7 @@ export function importableFile({ trace }: LoadedCompose): string | undefined {
 
 export function restoreVariables(stack: Stack, stored: Stored): Restored {
   const { serving, secrets, reading } = stored;
-  const recordIn = (release?: Release | null): SourceEnv =>
-    release ? (release.sourceEnv ?? guessedRecord(stack, release)) : {};
-  const isGuessed = serving !== null && serving.sourceEnv === undefined;
-  const [record, production] = [recordIn(serving), recordIn(stored.production)];
+  const [record, production] = [serving?.sourceEnv ?? {}, stored.production?.sourceEnv ?? {}];
   const borrowed = projectVariables(production).filter(({ value }) => value);
   const kept = keptPart(serving === null ? { shell: borrowed } : record, stack.loaded);
   const files = new Map<string, { values: Variables; isWhole: boolean }>(
@@ -86,7 +82,6 @@ export function restoreVariables(stack: Stack, stored: Stored): Restored {
     ...(reading && withheld && { reading, withheld }),
     loaded,
     record,
-    isGuessed,
     kept,
     ofSecrets,
     ...(isImported && { fileOfSecrets: file }),

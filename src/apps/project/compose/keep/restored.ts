@@ -31,8 +31,6 @@ export interface Restored extends Omit<Stored, 'production'> {
   readonly loaded: LoadedCompose;
   /** That of the serving release. */
   readonly record: SourceEnv;
-  /** The release has none, so `record` follows from its sealed values. */
-  readonly isGuessed: boolean;
   /** The part of `record` that stands in for this machine. */
   readonly kept: SourceEnv;
   /** The variables for which the secret of the same name stands in. */
@@ -42,7 +40,7 @@ export interface Restored extends Omit<Stored, 'production'> {
 }
 
 export function nothingRestored(loaded: LoadedCompose): Restored {
-  return { serving: null, secrets: [], loaded, record: {}, isGuessed: false, kept: {}, ofSecrets: [] };
+  return { serving: null, secrets: [], loaded, record: {}, kept: {}, ofSecrets: [] };
 }
 
 /** The variables that the Compose files get if this machine has none of the project's env files. */

@@ -39,8 +39,6 @@ export class KeptValues {
   readonly names = new Set<string>();
   /** The missing files that keep their content. */
   readonly files = new Set<string>();
-  /** The kept values with text around a variable, of which the serving release does not record that text. */
-  readonly unverified = new Set<string>();
   /** The files of this machine that are sealed for production. */
   readonly privatePaths = new Set<string>();
   readonly restored: Restored;
@@ -84,7 +82,7 @@ export class KeptValues {
     const forms = !loaded.trace.files.has(file) || kept.from?.includes(file) ? [form, ...alike] : [form];
     const old = this.#isComplete(value, masked) ? this.#find(service, name, forms, ofVariable) : undefined;
     if (old === undefined && secrets.includes(name)) return { sealed: '' };
-    if (old !== undefined && !secrets.includes(name)) this.#keep(service, name, masked, names);
+    if (old !== undefined && !secrets.includes(name)) this.#keep(names);
     return { sealed: this.#text(service, path, names, old, name) };
   }
 
@@ -115,7 +113,7 @@ export class KeptValues {
     const old = !isOld
       ? undefined
       : (own ?? agreed(others) ?? (record.forms && this.#find(service, '', [formOf(masked)], ofVariable)));
-    if (old !== undefined) for (const each of names) this.names.add(each);
+    if (old !== undefined) this.#keep(names);
     return this.#text(service, path, names, old);
   }
 
@@ -134,7 +132,7 @@ export class KeptValues {
     const [form, names] = [this.#note(service, target, masked), placeholdersIn(text)];
     if (names.length === 0) return Buffer.from(text);
     const old = this.#isComplete(text, masked) ? this.#find(service, target, [form], ofFile) : undefined;
-    if (old !== undefined) this.#keep(service, target, masked, names);
+    if (old !== undefined) this.#keep(names);
     return Buffer.from(this.#text(service, path, names, old));
   }
 
@@ -176,9 +174,8 @@ export class KeptValues {
     });
   }
 
-  #keep(service: Service, key: string, masked: string, names: readonly string[]): void {
+  #keep(names: readonly string[]): void {
     for (const each of names) this.names.add(each);
-    if (this.restored.isGuessed && !/^\$\{[^}]+\}$/.test(masked)) this.unverified.add(`${key} of ${service.name}`);
   }
 
   #note({ process }: Service, key: string, text: string): string {
@@ -201,12 +198,12 @@ export class KeptValues {
 
   /** The value at the same place, or else the one that all places of that form have. */
   #find({ process }: Service, key: string, forms: readonly string[], read: Read): string | undefined {
-    const { serving, record, isGuessed } = this.restored;
+    const { serving, record } = this.restored;
     const valueAt = (name: string, at: string): string | undefined => {
       const program = serving?.processes[name];
       return program && read(program, at);
     };
-    if (isGuessed || forms.includes(record.forms?.[process]?.[key] ?? '')) {
+    if (forms.includes(record.forms?.[process]?.[key] ?? '')) {
       const own = valueAt(process, key);
       if (own !== undefined) return own;
     }

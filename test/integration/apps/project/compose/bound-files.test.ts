@@ -18,7 +18,7 @@ async function imageWithTracked() {
   useGit('');
   execFileSync('git', ['add', 'db'], { cwd: folder });
   const { project } = await convert(services({ web: 'image: ./app.tar, user: "70:70", volumes: ["./db:/db"]' }));
-  const { content, open } = await build('', [], [], { project });
+  const { content, open } = await build('', [], { project });
   return open(content.processes.web?.image);
 }
 

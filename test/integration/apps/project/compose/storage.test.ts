@@ -217,7 +217,7 @@ describe('the name of a volume', () => {
 
   it.each<[string, Record<string, string>, Partial<Deployed>, readonly string[]]>([
     ['leaves a new volume its key', { store: 'shop-rows' }, {}, ['store']],
-    ['keeps the volume of version 0.3.0', { store: 'shop-rows' }, { volumes: ['store', 'shop-rows'] }, ['store']],
+    ['keeps a volume without a recorded name', { store: 'shop-rows' }, { volumes: ['store', 'shop-rows'] }, ['store']],
     ['keeps the data when the key changes', { rows: 'shop-rows' }, store, ['store']],
     ['wins over an unused volume', { rows: 'shop-rows' }, { ...store, volumes: ['store', 'rows'] }, ['store']],
     ['follows swapped keys', { one: 'y', two: 'x' }, both, ['two', 'one']],
@@ -226,7 +226,12 @@ describe('the name of a volume', () => {
     ['may be the default of a former key', { rows: 'shop_store' }, { volumes: ['store'] }, ['store']],
     ['finds a renamed volume', { store: 'other' }, { volumes: ['other'] }, ['other']],
     ['joins two keys', { one: 'x', two: 'x' }, {}, ['one', 'one']],
-    ['does not join volumes of version 0.3.0', { one: 'x', two: 'x' }, { volumes: ['one', 'two'] }, ['one', 'two']],
+    [
+      'does not join volumes without recorded names',
+      { one: 'x', two: 'x' },
+      { volumes: ['one', 'two'] },
+      ['one', 'two'],
+    ],
     ['keeps a reused key apart', { store: 'shop_store', rows: 'shop-rows' }, store, ['shop-store', 'store']],
   ])('%s', async (_title, declared, deployed, expected) => {
     const mounts = Object.keys(declared).map((key) => `"${key}:/${key}"`);
