@@ -4,7 +4,7 @@ import { fingerprintOf } from '../../../ssh/public-key.ts';
 import type { Signed } from '../../../ssh/signature.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
 import { grantText, readGrant } from '../../../sync/trust/grant.ts';
-import { type Greeting, keyTypeProblem } from '../../../sync/trust/greeting.ts';
+import type { Greeting } from '../../../sync/trust/greeting.ts';
 
 export interface SignedGrants {
   readonly grants: readonly Signed[];
@@ -30,8 +30,6 @@ export async function signGrants(
   const grants = (keys.length === 0 ? [''] : keys).map((holder) => {
     const grant = readGrant(sign(grantText({ ...common, holder })));
     if (grant === null) throw new Error(`these paths cannot be granted: ${paths.join(', ')}`);
-    const problem = (holder === '' ? null : keyTypeProblem(holder, greeting)) ?? keyTypeProblem(grant.key, greeting);
-    if (problem !== null) throw new Error(problem);
     return grant;
   });
   const note = `${name} may upload below ${paths.join(', ')} wherever hosts trust the key ${fingerprintOf(grants[0]?.key ?? '')}.`;
