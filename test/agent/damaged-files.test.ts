@@ -20,7 +20,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 type Log = (line: string) => void;
 
-describe.each<[string, (log: Log) => unknown]>([
+const stores: readonly [string, (log: Log) => unknown][] = [
   ['alerts.json', (log) => openLedger(join(folder, 'alerts.json'), Date.now, log)],
   ['life', (log) => openMemory(folder, 1, log)],
   ['peers.json', (log) => openMemory(folder, 1, log)],
@@ -28,10 +28,12 @@ describe.each<[string, (log: Log) => unknown]>([
   ['doors.json', (log) => readSavedDoors(join(folder, 'doors.json'), log)],
   ['render/roles.json', (log) => loadRecords(folder, log)],
   ['schedule/schedule.json', (log) => loadSchedule(folder, log)],
-])('%s', (name, open) => {
-  test('is kept each time that it is damaged or of a later version', async () => {
+];
+
+describe.each(stores)('%s', (name, open) => {
+  test('is kept each time that it is damaged', async () => {
     const file = join(folder, name);
-    const texts = ['{"cut', '', '{"version":2,"format":2,"nodes":[],"deliveries":[]}'];
+    const texts = ['{"cut', '', '{"version":"x","format":"x"}'];
     const lines: string[] = [];
     mkdirSync(dirname(file), { recursive: true });
     for (const text of texts) {
@@ -42,6 +44,16 @@ describe.each<[string, (log: Log) => unknown]>([
     expect(keptFilesIn(dirname(file)).map(({ path }) => readFileSync(path, 'utf8'))).toEqual(texts);
   });
 });
+
+test.each(stores.filter(([name]) => ['alerts.json', 'tls-nodes.json', 'doors.json'].includes(name)))(
+  '%s of a newer format is refused, and stays',
+  async (name, open) => {
+    const [file, text] = [join(folder, name), '{"version":9,"format":9}'];
+    writeFileSync(file, text);
+    await expect((async () => open(expect.unreachable))()).rejects.toMatchObject({ code: 'newer-format' });
+    expect(readFileSync(file, 'utf8')).toBe(text);
+  },
+);
 
 test('setup.json keeps unknown keys, and an invalid value is not replaced', () => {
   const file = join(folder, 'setup.json');

@@ -151,7 +151,8 @@ it('puts the memory limit first, then the last errors, and gives each hint once'
 
 it('is the advice for an instance of an app that keeps failing', () => {
   const lastEnd = { atMs: 1, exitCode: null, signal: 9, failure: null, oomKilled: true, memoryPressure: null };
-  const run = { phase: 'waiting', startedAtMs: null, restarts: 3, nextStartAtMs: 9, lastEnd } as const;
+  const failing = { sinceMs: 1, ends: 3 };
+  const run = { phase: 'waiting', startedAtMs: null, restarts: 3, nextStartAtMs: 9, lastEnd, failing } as const;
   const state = { apps: { shop: { specs: { r2: { processes: { web: { memory } } } } } } } as unknown as AppsState;
   const adviceOf = (sandbox: string) =>
     instanceFindings([{ ...run, name: 'any', sandbox, process: 'web-r2-0' }], 9, state)[0]?.advice;

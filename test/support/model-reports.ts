@@ -47,6 +47,7 @@ function overviewOf(model: ModelCluster): Overview {
       ...{ liveness: isDead ? 'dead' : 'alive', reachable: !isDead, treeRunning: !isDead },
       ...{ scheduleHash: hash, renderedHash: hash, scheduleTimestamp: null, failedRoles: [], errors: [] },
       ...{ scanMs: null, cpuShare: null, memoryUsedBytes: null, memoryTotalBytes: null, containers: [] },
+      ...{ sandboxes: {}, held: null },
     };
   });
   return {
