@@ -9,7 +9,7 @@ const automatic: Readonly<Record<string, string>> = {
   files: 'those that git tracks, or all but dot files; none in a ready image',
   port: 'detected when the program listens',
   check: 'tcp if the program listens',
-  instances: '1, or 2 if version 0.5.0 has run two',
+  instances: '1, unless the process already runs twice',
 };
 const commentColumn = 44;
 

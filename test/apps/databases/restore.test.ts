@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { shortenedLogEvents } from '../../../src/agent/events/of-pool.ts';
-import { withKeptDatabases } from '../../../src/apps/databases/own-release.ts';
 import { destinationOf, rangeLines, timeRefusal } from '../../../src/apps/databases/restore.ts';
 import { logHints } from '../../../src/apps/storage/model/log-notes.ts';
 import { hostsReaching, type LogGrounds, logView, wholeSeconds } from '../../../src/apps/storage/model/log-view.ts';
@@ -12,7 +11,6 @@ import { slowWork } from '../../../src/apps/storage/slow-work.ts';
 import { parseInstant } from '../../../src/cli/apps/db/time.ts';
 import { readTokens } from '../../../src/http/access/token.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
-import { processOf, releaseOf } from '../../support/model-cluster.ts';
 
 const closed = (fromMs: number, toMs: number): TimeRange => ({ fromMs, toMs });
 const open = (fromMs: number, toMs: number): TimeRange => ({ fromMs, toMs, isOpen: true });

@@ -8,7 +8,7 @@ import { hostGateway } from '../manifest/container-keys.ts';
 import { processKeys } from '../manifest/keys.ts';
 import type { ProgramDraft } from './input.ts';
 
-/** Omits what the manifest does not set, so that the user's config applies, and an image keeps its id. */
+/** Omits what the manifest does not set, so that the user's config applies. */
 export function adjustments(input: ProgramDraft): Readonly<Record<string, unknown>> {
   const { declared, source, choose } = input;
   const { keys } = declared;

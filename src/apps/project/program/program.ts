@@ -197,7 +197,7 @@ function addContainer(input: ProgramDraft, { port, isIdle, usesSignal, mounts }:
     'memory-limit': memory.limit,
     'cpu-limit': cpuLimit,
     'cpu-shares': (cpu === null ? own.cpuShares : null) ?? cpuShares(cpu, cpuLimit),
-    'fileno-limit': openFilesOf(input, [...args, ...environ.values()]),
+    'fileno-limit': openFilesOf(input),
     'kill-timeout': stopping.withinMs / 1000,
     'stop-signal': stopping.signal === sigterm ? undefined : signalName(stopping.signal),
     'shared-volumes': sharedVolumes(declared.name, mounts),

@@ -100,7 +100,7 @@ export function go(project: Files, procfile: Procfile): Recipe | Gap | null {
       addUser(),
       'COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/',
       `ENV PORT=8080 ${mod.includes('gin-gonic/gin') ? 'GIN_MODE=release ' : ''}PATH=/app/bin:$PATH`,
-      // Also for a member of a workspace: version 0.4.0 has built that alone, and its volumes are below this folder.
+      // Also for a member of a workspace, so that the paths of its volumes do not depend on its place there.
       'WORKDIR /app',
       '# For templates and other files that the program reads. Remove this line if it embeds them.',
       `COPY --chown=app:app ${member} .`,
