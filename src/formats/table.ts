@@ -16,17 +16,22 @@ export const formats = {
   history: { number: 2, what: 'the history of metrics' },
   'host-backup': { number: 1, what: 'the backup of a host' },
   instance: { number: 1, what: 'the definition of a container' },
+  'knot-status': { number: 1, what: 'the status of a container' },
   'log-positions': { number: 1, what: 'the list of positions of a log drain' },
   machine: { number: 1, what: 'the record of the machine' },
   'received-log': { number: 1, what: 'the received log of a database' },
+  pool: { number: 1, what: 'the description of the pool' },
   records: { number: 1, what: 'the list of shared records' },
   recording: { number: 1, what: 'the recording of the scheduler' },
   release: { number: 2, what: 'the release' },
+  snapshot: { number: 1, what: 'the description of a snapshot' },
   'sync-ledger': { number: 1, what: 'the ledger of images' },
   'tls-nodes': { number: 1, what: 'the list of hosts with TLS' },
   'tree-journal': { number: 1, what: 'the journal of the tree' },
   'vagga-index': { number: 1, what: 'the index of a container' },
   'vagga-lock': { number: 1, what: 'the lock of a project' },
+  'volume-notes': { number: 1, what: 'the list of notes about a volume' },
+  'volume-record': { number: 1, what: 'the record of a volume' },
 } as const satisfies Record<string, { readonly number: number; readonly what: string }>;
 
 export type FormatName = keyof typeof formats;

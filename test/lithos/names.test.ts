@@ -1,7 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { DoorTable, Publication } from '../../src/lithos/doors/api.ts';
 import { freePlace, type Lease, noRun, shouldBeReady, shouldOpen } from '../../src/lithos/doors/lease.ts';
 import { hostsEntries, placeNames, reachOf, withHostsEntries } from '../../src/lithos/doors/names.ts';
@@ -9,7 +6,6 @@ import { lastingPorts, parsePort, sightingsAfter } from '../../src/lithos/doors/
 import { allowedAfter, judgePublications } from '../../src/lithos/doors/publishing.ts';
 import { parseDoorTable } from '../../src/lithos/doors/requests.ts';
 import { routesOf } from '../../src/lithos/doors/routes.ts';
-import { readSavedDoors } from '../../src/lithos/doors/saved.ts';
 
 const wish = { door: null, doors: [], networks: [], hostPorts: [], resolvConf: '' };
 const db: Lease = {
@@ -109,15 +105,6 @@ describe('the ports of a container', () => {
   it('stay reachable when a ready program opens its first TCP port', () => {
     const door = { port: 20_000, target: null, drainMs: 0 };
     expect(shouldOpen({ ...db, pid: 7, port: 80, wish: { ...wish, door } }, {})).toBe(true);
-  });
-
-  it('are empty in the file of version 0.2.0', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'doors-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    const leases = [{ ...db, ports: undefined, isReady: undefined }];
-    const file = join(folder, 'doors.json');
-    writeFileSync(file, JSON.stringify({ format: 1, table: null, leases, cursor: 1, uplinks: [], hasAgent: true }));
-    expect(readSavedDoors(file, expect.fail)).toMatchObject({ names: {}, leases: [{ ports: [], isReady: false }] });
   });
 });
 

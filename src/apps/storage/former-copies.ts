@@ -1,29 +1,27 @@
-// Migration from version 0.5.0, whose scheduler has not recorded which stages have copied data. Their volumes tell.
+// Tells the scheduler about stages whose copied data it has not recorded.
+import { hasUnrecordedCopy } from '../../formats/former-copies.ts';
 import { stageOf } from '../model/stages.ts';
-import { type AppsState, appsOf } from '../model/state.ts';
+import { appsOf } from '../model/state.ts';
 import type { StorageContext } from './context.ts';
 import type { KeeperList } from './pool/api.ts';
 
 const retryMs = 30_000;
 
-/** The stages without a record whose first data was imported. The pool keeps that snapshot for at least a week. */
-export function unrecordedCopies(state: AppsState | null, list: Pick<KeeperList, 'volumes'> | null): readonly string[] {
-  return appsOf(state).flatMap(({ name, copied, identities = {} }) => {
-    const isImported = ([volume, { generation }]: readonly [string, { readonly generation: number }]): boolean =>
-      generation === 1 && list?.volumes[`${name}/${volume}`]?.snapshots[0]?.reason === 'import';
-    return stageOf(name) !== null && copied === undefined && Object.entries(identities).some(isImported) ? name : [];
-  });
-}
-
-/** Call the result whenever the state or the list may have changed. */
-export function formerCopies({ state, announceCopy }: StorageContext): (list: KeeperList | null) => void {
+/** Call the result regularly, and whenever the state or the list may have changed. */
+export function formerCopies({
+  state,
+  announceCopy,
+}: Pick<StorageContext, 'state' | 'announceCopy'>): (list: Pick<KeeperList, 'volumes'> | null) => void {
   const askedMs = new Map<string, number>();
   return (list) => {
-    for (const app of unrecordedCopies(state(), list)) {
-      if (performance.now() < (askedMs.get(app) ?? -retryMs) + retryMs) continue;
-      askedMs.set(app, performance.now());
-      // The leader refuses it until it has been upgraded too.
-      announceCopy(app, stageOf(app)?.app).catch(() => {});
+    for (const app of appsOf(state())) {
+      const { name } = app;
+      const source = stageOf(name)?.app;
+      if (source === undefined || list === null || !hasUnrecordedCopy(app, list.volumes)) continue;
+      if (performance.now() < (askedMs.get(name) ?? -retryMs) + retryMs) continue;
+      askedMs.set(name, performance.now());
+      // The cluster refuses it while its hosts differ in version. It is repeated until the state has the record.
+      announceCopy(name, source).catch(() => {});
     }
   };
 }

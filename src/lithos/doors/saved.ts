@@ -1,10 +1,12 @@
-import { parseJson } from '../../base/json.ts';
+import { type Json, objectOf, parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { presentDoors } from '../../formats/doors.ts';
+import { numberedText, withoutNumber } from '../../formats/numbered.ts';
 import { readStoredFile } from '../../formats/stored-file.ts';
 import type { NameServer } from '../dns/servers.ts';
 import type { DoorTable } from './api.ts';
 import type { Uplink } from './forwarding.ts';
-import { type Lease, noRun } from './lease.ts';
+import type { Lease } from './lease.ts';
 import type { NameAddresses } from './names.ts';
 import type { AllowedPorts } from './publishing.ts';
 
@@ -22,7 +24,6 @@ export interface SavedDoors {
   readonly nameServers: readonly NameServer[];
 }
 
-const format = 1;
 const nothing: SavedDoors = {
   table: null,
   leases: [],
@@ -48,12 +49,10 @@ export function readSavedDoors(
 }
 
 function parseDoors(bytes: Buffer): SavedDoors {
-  const saved = parseJson(`${bytes}`) as unknown as SavedDoors & { readonly format: unknown };
-  if (saved.format !== format) throw new Error(`its format has the unknown version ${JSON.stringify(saved.format)}`);
-  // Version 0.2.0 writes neither names nor ports.
-  return { ...nothing, ...saved, leases: saved.leases.map((lease) => ({ ...noRun, ...lease })) };
+  const stored = withoutNumber('doors', parseJson(`${bytes}`)) as Json;
+  return presentDoors(objectOf(stored)) as unknown as SavedDoors;
 }
 
 export function saveDoors(path: string, saved: SavedDoors): void {
-  replaceFile(path, JSON.stringify({ format, ...saved }), { mode: 0o600, durable: false });
+  replaceFile(path, numberedText('doors', saved), { mode: 0o600, durable: false });
 }

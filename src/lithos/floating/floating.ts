@@ -1,4 +1,5 @@
 // Keeps keepalived equal to the table of floating addresses. Without addresses, there is no timer and no process.
+
 import { existsSync, rmSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +8,8 @@ import { findProgram } from '../../base/find-program.ts';
 import { isObject, parseJson } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import { writeDurably } from '../../base/replace-file.ts';
-import { readStoredFile } from '../../formats/stored-file.ts';
+import { readStoredFile, textToStore } from '../../formats/stored-file.ts';
+import { knownFormat } from '../../formats/table.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
 import { answeredByOthers } from '../machine/answers.ts';
@@ -96,7 +98,7 @@ export function floatingAddresses(
   async function store(wanted: FloatingTable | null): Promise<void> {
     if (wanted === stored || !existsSync(folder)) return;
     if (wanted === null) rmSync(file, { force: true });
-    else await writeDurably(file, JSON.stringify({ version: 1, machine, ...wanted }), 0o600);
+    else await writeDurably(file, textToStore('floating', { machine, ...wanted }), 0o600);
     stored = wanted;
   }
 
@@ -156,6 +158,7 @@ export function floatingAddresses(
 
 function storedTable(text: string, machine: string): FloatingTable | null {
   const value = parseJson(text);
-  if (!isObject(value) || value.version !== 1) throw new Error('its format is unknown');
+  if (!isObject(value)) throw new Error('it is not an object');
+  knownFormat('floating', value.version);
   return value.machine === machine ? parseFloatingTable(value) : null;
 }

@@ -84,13 +84,12 @@ export interface Cgroups {
   /** Returns one folder of the cgroup for display, or null if cgroups are unavailable. */
   folderOf(leaf: string): string | null;
   /**
-   * Moves a knot out of the tree's service so that systemd does not kill it with the service. Also moves its container,
-   * which an earlier version may have left there. The knots and the router get their precedence here, so that one that is
-   * adopted gets it too.
+   * Moves a knot out of the tree's service so that systemd does not kill it with the service. The knots and the router
+   * get their precedence here, so that one that is adopted gets it too.
    */
   shelter(knotPid: number, leaf: string): void;
-  /** Call after the last `shelter`. Removes leftovers of earlier versions; some would block a service restart. */
-  leaveService(): void;
+  /** Call after the last `shelter`. Removes the folder outside the scope unless a container is in it. */
+  removeFormerHome(): void;
   /** Returns false while the cgroup still has processes. */
   remove(leaf: string): boolean;
   /** Removes the parent folder of all cgroups. Returns true if it is gone. */
@@ -121,7 +120,7 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
     tracking === undefined
       ? null
       : delegatedScope({ cgroupName: name, services: [tracking, ...others], isTree: ofTree === null, warn: warnOnce });
-  /** The parent of new cgroups. Version 0.2.0 always used `name`, and its containers stay there until they end. */
+  /** The parent of new cgroups. It is `name` while there is no scope, and containers stay there until they end. */
   let home = scope === null || scope.ensure() === 'missing' ? name : scope.name;
   const homes = scope === null ? [name] : [scope.name, name];
   const parent = ({ own, service }: Hierarchy, which = home): string => join(own, service === undefined ? name : which);
@@ -243,39 +242,17 @@ export function openCgroups({ name, controllers, warn, ofTree = null }: CgroupsO
     },
     shelter(knotPid, leaf) {
       if (!homeOf.has(leaf)) homeOf.set(leaf, findHome(leaf));
-      const services = usable.flatMap(({ service, ...each }) => (service === undefined ? [] : [{ ...each, service }]));
-      const places = services.map((each) => ({
-        knots: folder(each, supervisorLeaf),
-        before: join(each.service, name, leaf),
-        now: folder(each, leaf),
-      }));
       try {
-        for (const { knots, before, now } of places) {
-          mkdirSync(knots, { recursive: true });
-          joinCgroup(knots, [`${knotPid}`]);
-          if (existsSync(before)) copyLimits(before, now);
-        }
+        for (const each of usable.filter(({ service }) => service !== undefined))
+          joinCgroup(folder(each, supervisorLeaf), [`${knotPid}`]);
         prefer(supervisorLeaf, homeOf.get(leaf), protectedBytes.knots);
         if (isRouterLeaf(leaf)) prefer(leaf, homeOf.get(leaf), protectedBytes.router);
-        // Not every hierarchy had a cgroup for containers. The next round moves children that are forked meanwhile.
-        const members = (): readonly string[] => [...new Set(places.flatMap(({ before }) => processesOf(before)))];
-        for (let left = members(), rounds = 0; left.length > 0 && rounds < maxRounds; left = members(), rounds++) {
-          for (const { now } of places) joinCgroup(now, left);
-        }
-        for (const { before } of places) removed(before);
       } catch (error) {
         const { code, path } = error as NodeJS.ErrnoException;
         warnOnce(`cgroup: ${path}: ${code}: containers end with this service; ${killModeHint}`);
       }
     },
-    leaveService() {
-      removeFormerHome();
-      for (const hierarchy of usable) {
-        if (hierarchy.service === undefined || !existsSync(join(hierarchy.service, name))) continue;
-        if (hierarchy.unified) undelegate({ ...hierarchy, own: hierarchy.service }, name);
-        removed(join(hierarchy.service, name));
-      }
-    },
+    removeFormerHome,
     remove(leaf) {
       if (!removeFrom(homes, leaf)) return false;
       const former = homeOf.get(leaf);
@@ -320,31 +297,6 @@ export function besideService(hierarchy: Hierarchy): Hierarchy {
   }
   return { ...hierarchy, own: slice, service: hierarchy.own };
 }
-
-/** The order matters: the memory limit including swap must not be below the limit without swap. */
-const limitNames = [
-  ...['memory.max', 'memory.swap.max', 'memory.high', 'memory.oom.group', 'cpu.max', 'cpu.weight', 'pids.max'],
-  ...['io.weight', 'io.max', 'memory.limit_in_bytes', 'memory.memsw.limit_in_bytes', 'memory.soft_limit_in_bytes'],
-  ...['cpu.shares', 'cpu.cfs_period_us', 'cpu.cfs_quota_us', 'blkio.weight', 'blkio.throttle.read_bps_device'],
-  ...['blkio.throttle.write_bps_device', 'blkio.throttle.read_iops_device', 'blkio.throttle.write_iops_device'],
-];
-
-/** Creates a cgroup with the limits of another one. */
-function copyLimits(from: string, to: string): void {
-  mkdirSync(to, { recursive: true });
-  for (const file of limitNames) {
-    if (!existsSync(join(from, file))) continue;
-    for (const line of readFileSync(join(from, file), 'utf8').split('\n').filter(Boolean)) {
-      try {
-        writeFileSync(join(to, file), line);
-      } catch {
-        // A resource without accounting, such as swap, has a file but rejects a limit.
-      }
-    }
-  }
-}
-
-const maxRounds = 100;
 
 /** Prefers v2 if it has the controllers that limits need, otherwise v1. Never uses both for one controller. */
 export function chooseHierarchies(all: readonly Hierarchy[], wanted: readonly string[]): readonly Hierarchy[] {

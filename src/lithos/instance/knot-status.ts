@@ -1,5 +1,6 @@
 import { getSystemErrorMap } from 'node:util';
 import { parseJson } from '../../base/json.ts';
+import { formats } from '../../formats/table.ts';
 import type { StartFailure } from '../tree/status.ts';
 
 /** What a knot writes into its state dir (native/knot/status.hpp). */
@@ -14,7 +15,7 @@ export interface KnotStatus {
   readonly endedAtMs: number;
   readonly exitCode: number | null;
   readonly signal: number | null;
-  /** The program did not end in time after its stop signal. Older knots omit the field. */
+  /** The program did not end in time after its stop signal. Absent: unknown. */
   readonly killed?: boolean;
   readonly failure: StartFailure | null;
   /** Starts of the program in the same container. */
@@ -38,7 +39,7 @@ export function parseKnotStatus(text: string): KnotStatus | null {
   if (typeof value !== 'object' || value === null) return null;
   const fields = value as Readonly<Record<string, unknown>>;
   const phase = phases.find((each) => each === fields.phase);
-  if (fields.version !== 1 || phase === undefined) return null;
+  if (fields.version !== formats['knot-status'].number || phase === undefined) return null;
   if (numbers.some((name) => !Number.isSafeInteger(fields[name]) || Number(fields[name]) < 0)) return null;
   const known = fields as unknown as Record<(typeof numbers)[number], number>;
   return {
@@ -53,7 +54,6 @@ export function parseKnotStatus(text: string): KnotStatus | null {
     signal: integerOrNull(fields.signal),
     ...(typeof fields.killed === 'boolean' ? { killed: fields.killed } : {}),
     failure: parseFailure(fields.failure),
-    // Older knots do not write these fields.
     restarts: integerOrNull(fields.restarts) ?? 0,
     oomKills: integerOrNull(fields.oomKills) ?? 0,
     memoryPressure: typeof fields.memoryPressure === 'string' ? fields.memoryPressure : null,

@@ -1,9 +1,11 @@
 // `.machine.json` of processes-dir names the machine to which this disk belongs. A copy of the disk has the keys and the
 // volumes of the original, so it must not act until `stellwerk setup` has given it an identity.
+
 import { join } from 'node:path';
 import { splitAddr } from '../../base/address.ts';
 import { isObject, parseJson } from '../../base/json.ts';
-import { readStoredFile } from '../../formats/stored-file.ts';
+import { readStoredFile, textToStore } from '../../formats/stored-file.ts';
+import { knownFormat } from '../../formats/table.ts';
 
 export const machineFileName = '.machine.json';
 
@@ -32,23 +34,23 @@ export function machineFile(processesDir: string): string {
 }
 
 export function machineText(record: MachineRecord): string {
-  return `${JSON.stringify({ version: 1, ...record })}\n`;
+  return textToStore('machine', record);
 }
 
-/** Null: no agent of version 0.5.0 has run apps here. */
+/** Null: no agent has written it yet. */
 export function readMachineRecord(processesDir: string, warn: (line: string) => void): MachineRecord | null {
   return readStoredFile(machineFile(processesDir), (bytes) => parseRecord(parseJson(`${bytes}`)), warn);
 }
 
 function parseRecord(value: unknown): MachineRecord {
   const { version, machineId, address, hardware, host, members } = isObject(value) ? value : {};
+  knownFormat('machine', version);
   const { id, hostname, addr } = isObject(host) ? host : {};
   const areTexts = (list: unknown): boolean => Array.isArray(list) && list.every((each) => typeof each === 'string');
   const isValid =
-    version === 1 &&
     [[machineId, address ?? '', id, hostname, addr], hardware, members].every(areTexts) &&
     (members as string[]).every((each) => splitAddr(each) !== null);
-  if (!isValid) throw new Error('its format is unknown');
+  if (!isValid) throw new Error('it is incomplete');
   return value as unknown as MachineRecord;
 }
 

@@ -148,7 +148,7 @@ export function supervisor(options: ChoresOptions & Pick<ConfirmationLimit, 'com
         },
       );
       knots.adopt(found.knots.map(({ name }) => name));
-      leaves.cgroups()?.leaveService();
+      leaves.cgroups()?.removeFormerHome();
       if (machine.doubt() !== null) dispatch({ kind: 'machine', isCopy: true, nowMs: nowMs() });
       machine.onKnown(() => dispatch({ kind: 'machine', isCopy: false, nowMs: nowMs() }));
       bootWait.start();

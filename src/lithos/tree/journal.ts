@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { formats } from '../../formats/table.ts';
 import { parseFailing } from '../supervise/failing.ts';
 import { type Counts, noCounts, type Remembered, type State } from '../supervise/state.ts';
 import { parseEnd } from './status.ts';
@@ -15,7 +16,7 @@ export interface Journal {
 
 export const emptyJournal: Journal = { treeStarts: 0, counts: new Map(), instances: new Map() };
 
-const version = 1;
+const version = formats['tree-journal'].number;
 
 export function encodeJournal(state: State, treeStarts: number): string {
   const instances = [...state.instances.values()].map(
@@ -30,7 +31,7 @@ export function encodeJournal(state: State, treeStarts: number): string {
   })}\n`;
 }
 
-/** Returns null for an unrecognised format. The tree then starts without history. */
+/** Returns null for a damaged journal. The tree then starts without history. */
 export function parseJournal(text: string): Journal | null {
   let value: unknown;
   try {

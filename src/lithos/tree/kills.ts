@@ -29,6 +29,6 @@ export function killsAfter(kills: readonly Kill[], ended: Ended, status: LastSta
 
 function wasKilled({ stopSentAtMs, killSent }: Ended, status: LastStatus): boolean {
   if (killSent || status === null) return killSent;
-  // Knots keep running over an upgrade, and older ones report only the signal.
+  // Knots outlive upgrades, so one may report only the signal.
   return status.killed ?? (stopSentAtMs !== null && status.signal === constants.signals.SIGKILL && !status.oomKills);
 }

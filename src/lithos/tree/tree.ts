@@ -6,6 +6,7 @@ import { nameProcess } from '../../base/process-name.ts';
 import { keepHeapSmall } from '../../base/small-heap.ts';
 import { layersSignOf } from '../../config/layers.ts';
 import { formatProblem } from '../../config/problem.ts';
+import { NewerFormat } from '../../formats/table.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import { incurable, startProblem } from '../../native/service-exit.ts';
 import { serviceManager } from '../../native/systemd.ts';
@@ -27,6 +28,7 @@ import { type Supervisor, supervisor } from '../supervise/supervisor.ts';
 import { changeFeed } from './change-feed.ts';
 import { sweepConnections } from './connections.ts';
 import { readJournal } from './journal.ts';
+import { requireKnownFormats } from './known-formats.ts';
 import { metricsFile } from './metrics.ts';
 import { programChanged, startAgain, watchCrashes } from './same-process.ts';
 import { serveSocket } from './socket.ts';
@@ -74,7 +76,7 @@ export async function runTree(options: TreeOptions): Promise<number> {
     return await run(master, options);
   } catch (error) {
     process.stderr.write(`Fatal error: ${startProblem(error)}\n`);
-    return error instanceof OtherTree ? incurable(fatal) : fatal;
+    return error instanceof OtherTree || error instanceof NewerFormat ? incurable(fatal) : fatal;
   }
 }
 
@@ -88,6 +90,7 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
     const failure = startAgain({ CANTAL_PATH: join(master.runtimeDir, 'metrics'), [lockVariable]: `${lock}` });
     throw new Error(failure);
   }
+  requireKnownFormats(master);
   const pidFile = join(master.runtimeDir, 'master.pid');
   writeFileSync(pidFile, `${process.pid}\n`);
   writeFileSync(layersSignOf(master), '');

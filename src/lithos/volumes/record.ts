@@ -1,9 +1,11 @@
 // The record `.NAME.volume` beside the folder `NAME` of a volume. It is outside the folder, so that the container
 // cannot change it and programs that need an empty folder find one.
+
 import { lstatSync, opendirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { numberedText, refuseNewerFile, withoutNumber } from '../../formats/numbered.ts';
 import type { Ownership } from './owners.ts';
 
 export interface VolumeIdentity {
@@ -74,10 +76,10 @@ function isAbsent(error: unknown): boolean {
   return ['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '');
 }
 
-/** Null: there is none. */
+/** Null: there is none. One of a newer format is unreadable, and cannot be replaced. */
 export function readVolumeRecord(folder: string): VolumeRecord | 'unreadable' | null {
   try {
-    const read = parseJson(readFileSync(recordPathOf(folder), 'utf8')) as unknown as VolumeRecord;
+    const read = withoutNumber('volume-record', parseJson(readFileSync(recordPathOf(folder), 'utf8'))) as VolumeRecord;
     const hasNumbers = Number.isSafeInteger(read.generation) && Number.isSafeInteger(read.usedAtMs);
     const hasFolder = read.folder === null || typeof read.folder === 'string';
     const owners = [...(read.owner === undefined ? [] : [read.owner]), ...(read.former ?? [])];
@@ -97,7 +99,8 @@ export function contentOf(record: VolumeRecord | 'unreadable' | null): Pick<Volu
 
 export function writeVolumeRecord(folder: string, record: VolumeRecord): void {
   const path = recordPathOf(folder);
-  replaceFile(path, `${JSON.stringify(record)}\n`, { mode: 0o644, durable: true });
+  refuseNewerFile('volume-record', path);
+  replaceFile(path, numberedText('volume-record', record), { mode: 0o644, durable: true });
 }
 
 /** Null: there is no such folder, or its disk does not answer. */

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { replaceFile } from '../../base/replace-file.ts';
+import { formats, knownFormat, NewerFormat } from '../../formats/table.ts';
 import type { Signed } from '../../ssh/signature.ts';
 import type { ImageRef } from '../protocols.ts';
 import { readTickets, type Ticket } from '../trust/ticket.ts';
@@ -55,13 +56,14 @@ export class Ledger {
     try {
       if (existsSync(file)) this.#load(JSON.parse(readFileSync(file, 'utf8')));
     } catch (error) {
+      if (error instanceof NewerFormat) throw Object.assign(error, { message: `${file}: ${error.message}` });
       throw new Error(`${file}: ${(error as Error).message}; remove the file to get the tickets from the other hosts`);
     }
     this.#written = this.#text();
   }
 
   #load({ version, paths, grants }: Stored): void {
-    if (version !== 1) throw new Error(`unknown version ${version}`);
+    knownFormat('sync-ledger', version);
     for (const [path, record] of paths) {
       const tickets = readTickets(record.tickets);
       // The next write would drop a ticket that is skipped here.
@@ -76,7 +78,7 @@ export class Ledger {
     const paths = [...this.paths].map(
       ([path, record]) => [path, { ...record, tickets: record.tickets.map(({ signed }) => signed) }] as const,
     );
-    return `${JSON.stringify({ version: 1, paths, grants: [...this.grants] } satisfies Stored)}\n`;
+    return `${JSON.stringify({ version: formats['sync-ledger'].number, paths, grants: [...this.grants] } satisfies Stored)}\n`;
   }
 
   /** Writes only after a change. */

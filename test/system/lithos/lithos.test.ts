@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -68,6 +68,23 @@ describe('a tree and its containers', () => {
       context.skip();
     }
     await story(nobody);
+  });
+
+  it('keep running while the tree refuses a file of a newer format', async () => {
+    await startWith({ sleeper: 1 });
+    await allRunning(1);
+    const before = [...(await host.running()).values()].map(identityOf);
+    await host.endTree('SIGUSR2');
+    const journal = join(host.dir, 'run', 'journal.json');
+    writeFileSync(journal, '{"version":2}');
+    expect(host.lithos('tree', '-C', host.master)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining(`${journal}: the journal of the tree has format 2`),
+    });
+    expect(readFileSync(journal, 'utf8')).toBe('{"version":2}');
+    rmSync(journal);
+    await host.start();
+    expect([...(await host.running()).values()].map(identityOf)).toEqual(before);
   });
 
   it('restart only if their definition changes', async () => {

@@ -2,7 +2,10 @@
 //
 // restic takes the end of its input for the end of the data, even if the writer has crashed. So a snapshot with data is
 // no backup by itself. A second snapshot, the receipt, names the complete ones with their digests.
+
 import { isObject, type JsonObject } from '../../../base/json.ts';
+import { newerFormat } from '../../../formats/numbered.ts';
+import { formats } from '../../../formats/table.ts';
 import type { SnapshotMeta } from '../pool/api.ts';
 import type { BackupView, LeftBackup, Origin } from './api.ts';
 import { type LogPart, logPartOf } from './log/parts.ts';
@@ -59,6 +62,11 @@ export interface Catalog {
   readonly logs: readonly LogPart[];
   /** Receipts that this version cannot read. They may name any data. */
   readonly unreadable: number;
+  /**
+   * Names the newer format of a receipt or of a part of a log. It is no reason to refuse the others, because a
+   * compromised cluster can write any receipt.
+   */
+  readonly newer?: string | undefined;
 }
 
 export const stateSubject = 'state';
@@ -77,7 +85,7 @@ export function encodedTag(name: string, value: object): string {
 export function receiptTags({ parts, ...head }: Receipt): readonly string[] {
   return [
     commonTag,
-    encodedTag('receipt', { format: 1, ...head, count: parts.length }),
+    encodedTag('receipt', { format: formats['backup-receipt'].number, ...head, count: parts.length }),
     ...parts.map((part, index) => encodedTag('part', { index, ...part })),
   ];
 }
@@ -94,11 +102,16 @@ export function readCatalog(text: string): Catalog {
     values('receipt').map((head) => readReceipt(id, head, values('part'))),
   );
   const backups = receipts.filter((each) => each !== null).sort((a, b) => b.atMs - a.atMs);
+  const [newer] = snapshots.flatMap(({ values }) => [
+    ...values('receipt').flatMap((head) => newerFormat('backup-receipt', decoded(head).format) ?? []),
+    ...values('log').flatMap((head) => newerFormat('backup-log', decoded(head).format) ?? []),
+  ]);
   return {
     backups,
     data: snapshots.flatMap(({ id, atMs, values }) => values('data').map((cluster) => ({ id, cluster, atMs }))),
     logs: snapshots.flatMap(({ id, values }) => values('log').flatMap((head) => logPartOf(id, decoded(head)) ?? [])),
     unreadable: receipts.length - backups.length,
+    newer: newer?.message,
   };
 }
 
@@ -117,7 +130,12 @@ function readReceipt(id: string, head: string, tags: readonly string[]): Backup 
     Number.isSafeInteger(receipt.serial ?? 0) &&
     (receipt.left === undefined || (Array.isArray(receipt.left) && receipt.left.every(isLeftBackup))) &&
     (receipt.origin === undefined || isOrigin(receipt.origin));
-  const isValid = format === 1 && hasHead && parts.length > 0 && parts.length === count && parts.every(isPart);
+  const isValid =
+    format === formats['backup-receipt'].number &&
+    hasHead &&
+    parts.length > 0 &&
+    parts.length === count &&
+    parts.every(isPart);
   return isValid ? ({ ...receipt, parts, id } as unknown as Backup) : null;
 }
 
@@ -172,8 +190,10 @@ export function newestOf(backups: readonly Backup[], cluster: string, subject: s
   return newest && series[views.indexOf(newest)];
 }
 
-export function backupNamed(backups: readonly Backup[], id: string): Backup {
+export function backupNamed(backups: readonly Backup[], id: string, newer?: Catalog['newer']): Backup {
   const [found, other] = id.length < shortIdLetters ? [] : backups.filter((each) => each.id.startsWith(id));
+  if (found === undefined && newer !== undefined)
+    throw new Error(`the repository has no readable backup ${id}: ${newer}`);
   if (found === undefined) throw new Error(`the repository has no backup ${id}; see: stellwerk backups list --all`);
   if (other !== undefined) throw new Error(`several backups begin with ${id}: ${found.id}, ${other.id}`);
   return found;

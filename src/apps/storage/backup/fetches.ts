@@ -34,7 +34,7 @@ export function fetcher(context: BackupContext): (request: FetchRequest) => Prom
       fetches.set(key, fetch);
       fetch.result = inRepository(context, patienceMs.transfer, async (restic) => {
         const catalog = await listBackups(restic);
-        const backup = backupNamed(catalog.backups, id);
+        const backup = backupNamed(catalog.backups, id, catalog.newer);
         const [app = '', from = ''] = [volume, backup.subject].map((each) => each.split('/')[0]);
         await context.announceCopy(app, from);
         if (log) return fetchWithLog({ restic, keeper, catalog, volume, backup, untilMs: log.untilMs, onProgress });

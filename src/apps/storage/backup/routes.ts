@@ -171,7 +171,7 @@ export function backupRoutes(context: BackupContext): readonly Route[] {
         if (id === cluster) throw new Error(`${id} is this cluster; name a single backup`);
         const catalog = await listBackups(restic);
         const ofCluster = catalog.backups.filter((each) => each.cluster === id);
-        const doomed = ofCluster.length > 0 ? ofCluster : [backupNamed(catalog.backups, String(id))];
+        const doomed = ofCluster.length > 0 ? ofCluster : [backupNamed(catalog.backups, String(id), catalog.newer)];
         const left = marked(catalog).find((each) => each.isLeft && each.id === shortId(doomed[0]?.id ?? ''));
         if (left?.cluster === cluster)
           throw new Error(

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { diskOf, type Space, spareBytes } from '../../../base/disk-budget.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
+import { numberedText, refuseNewerFile, withoutNumber } from '../../../formats/numbered.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import {
   bindPlain,
@@ -41,12 +42,14 @@ function isThere(path: string): boolean {
 
 export function readPoolSettings(root: string): PoolSettings | null {
   const file = join(poolFolderOf(root), 'settings.json');
-  return isThere(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PoolSettings) : null;
+  return isThere(file) ? (withoutNumber('pool', JSON.parse(readFileSync(file, 'utf8'))) as PoolSettings) : null;
 }
 
 export function writePoolSettings(root: string, settings: PoolSettings): void {
   mkdirSync(poolFolderOf(root), { recursive: true, mode: 0o700 });
-  replaceFile(join(poolFolderOf(root), 'settings.json'), `${JSON.stringify(settings)}\n`, { durable: true });
+  const file = join(poolFolderOf(root), 'settings.json');
+  refuseNewerFile('pool', file);
+  replaceFile(file, numberedText('pool', settings), { durable: true });
 }
 
 export function missingPrograms(): string | null {

@@ -13,6 +13,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
+import { numberedText, refuseNewerFile, withoutNumber } from '../../../formats/numbered.ts';
+import { type FormatName, NewerFormat } from '../../../formats/table.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { isSubvolume, snapshotsName } from '../../../lithos/volumes/pool.ts';
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
@@ -65,10 +67,12 @@ export function newSnapshotId(atMs: number): string {
   return `${new Date(atMs).toISOString().replace(/[-:]|\..*/g, '')}-${randomBytes(4).toString('hex')}`;
 }
 
-function readJson<T>(file: string): T | null {
+/** Null: it is missing or damaged. Throws for a newer format, so that no work on the volume ignores it. */
+function readJson<T>(format: FormatName, file: string): T | null {
   try {
-    return JSON.parse(readFileSync(file, 'utf8')) as T;
-  } catch {
+    return withoutNumber(format, JSON.parse(readFileSync(file, 'utf8'))) as T;
+  } catch (error) {
+    if (error instanceof NewerFormat) throw Object.assign(error, { message: `${file}: ${error.message}` });
     return null;
   }
 }
@@ -101,7 +105,7 @@ export class Store {
   find(volume: string, id: string): Snapshot | null {
     const folder = this.path(volume, id);
     if (!snapshotIdPattern.test(id) || !existsSync(join(folder, 'data'))) return null;
-    const snapshot = this.#read.get(folder) ?? readJson<Snapshot>(join(folder, 'snapshot.json'));
+    const snapshot = this.#read.get(folder) ?? readJson<Snapshot>('snapshot', join(folder, 'snapshot.json'));
     if (snapshot !== null) this.#read.set(folder, snapshot);
     return snapshot;
   }
@@ -115,7 +119,7 @@ export class Store {
   write(volume: string, snapshot: Snapshot): Snapshot {
     const folder = this.path(volume, snapshot.id);
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    replaceFile(join(folder, 'snapshot.json'), `${JSON.stringify(snapshot)}\n`, { durable: true });
+    replaceFile(join(folder, 'snapshot.json'), numberedText('snapshot', snapshot), { durable: true });
     this.#read.set(folder, snapshot);
     return snapshot;
   }
@@ -138,8 +142,9 @@ export class Store {
   /** Makes a snapshot of a work folder whose `data` is on the disk. A read-only subvolume cannot be moved by itself. */
   add(volume: string, work: string, snapshot: Snapshot): Snapshot {
     const folder = this.path(volume, snapshot.id);
-    replaceFile(join(work, 'snapshot.json'), `${JSON.stringify(snapshot)}\n`, { durable: true });
+    replaceFile(join(work, 'snapshot.json'), numberedText('snapshot', snapshot), { durable: true });
     mkdirSync(dirname(folder), { recursive: true, mode: 0o700 });
+    refuseNewerFile('snapshot', join(folder, 'snapshot.json'));
     if (existsSync(folder) && !existsSync(join(folder, 'data'))) rmSync(folder, { recursive: true });
     renameSync(work, folder);
     for (const each of [dirname(folder), dirname(dirname(folder)), this.folder]) syncFolder(each);
@@ -150,6 +155,7 @@ export class Store {
   /** Needs no free space for a subvolume. */
   async delete(volume: string, id: string): Promise<void> {
     const [folder, data] = [this.path(volume, id), this.path(volume, id, 'data')];
+    refuseNewerFile('snapshot', join(folder, 'snapshot.json'));
     if (isSubvolume(data)) await deleteTree(data);
     // A folder is deleted file by file, and must not count as a snapshot meanwhile.
     rmSync(join(folder, 'snapshot.json'), { force: true });
@@ -170,12 +176,12 @@ export class Store {
   }
 
   notes(volume: string): Notes {
-    return readJson<Notes>(this.path(volume, 'notes.json')) ?? {};
+    return readJson<Notes>('volume-notes', this.path(volume, 'notes.json')) ?? {};
   }
 
   note(volume: string, changes: Notes): void {
     mkdirSync(this.path(volume), { recursive: true, mode: 0o700 });
-    const text = `${JSON.stringify({ ...this.notes(volume), ...changes })}\n`;
+    const text = numberedText('volume-notes', { ...this.notes(volume), ...changes });
     replaceFile(this.path(volume, 'notes.json'), text, { durable: true });
   }
 

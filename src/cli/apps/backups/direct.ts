@@ -77,6 +77,7 @@ export function expire(repository: string, options: ExpireOptions): Promise<numb
       say(
         `No data is freed, because this version cannot read ${catalog.unreadable} of the receipts. A newer version has written them, or they are forged.`,
       );
+    if (catalog.newer !== undefined) say(`In this repository, ${catalog.newer}.`);
     return future.length + catalog.unreadable === 0 ? exits.fine : exits.partly;
   });
 }

@@ -1,5 +1,7 @@
 // The format of a database's log in a repository, which docs/internals/backup-format.md describes.
+
 import { fields, optional, text, whole } from '../../../../base/checks.ts';
+import { formats } from '../../../../formats/table.ts';
 import type { VolumeIdentity } from '../../../../lithos/volumes/record.ts';
 import type { LogIdentity } from '../../../databases/wal/segments.ts';
 import type { SnapshotMeta } from '../../pool/api.ts';
@@ -36,7 +38,7 @@ export interface LogPart extends LogPartHead {
 
 const [word, time] = [text(/^\S{1,300}$/), whole(0, 8.64e15)];
 const isHead = fields({
-  format: whole(1, 1),
+  format: whole(1, formats['backup-log'].number),
   cluster: word,
   subject: word,
   volume: fields({ id: word, generation: whole(0) }),
@@ -52,7 +54,7 @@ const isHead = fields({
 /** Null: this version cannot read it. Such a snapshot is neither used nor deleted. */
 export function logPartOf(id: string, value: unknown): LogPart | null {
   if (!isHead(value)) return null;
-  const { format: _, ...head } = value as LogPartHead & { readonly format: 1 };
+  const { format: _, ...head } = value as LogPartHead & { readonly format: number };
   return head.from < head.end ? { ...head, id } : null;
 }
 

@@ -1,4 +1,5 @@
 // Writes and reads the parts of a log.
+import { formats } from '../../../../formats/table.ts';
 import { decodePieces, encodePiece } from '../../../databases/wal/pieces.ts';
 import { firstRecordIn } from '../../../databases/wal/reader.ts';
 import { longHeaderBytes, pageBytes, positionText } from '../../../databases/wal/segments.ts';
@@ -65,7 +66,12 @@ export async function saveLogPart(restic: Restic, head: LogPartHead, input: Asyn
     }
     isComplete = true;
   }
-  const saved = await save(restic, logFile, [logTag, encodedTag('log', { format: 1, ...head })], measured());
+  const saved = await save(
+    restic,
+    logFile,
+    [logTag, encodedTag('log', { format: formats['backup-log'].number, ...head })],
+    measured(),
+  );
   if (!isComplete || saved.bytes !== bytes) throw new Error(`restic has stored only ${saved.bytes} bytes of the log`);
 }
 

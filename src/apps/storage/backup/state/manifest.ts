@@ -1,9 +1,11 @@
 import { isObject } from '../../../../base/json.ts';
+import { presentHostBackup } from '../../../../formats/host-backup.ts';
+import { knownFormat } from '../../../../formats/table.ts';
 import type { VolumeRecord } from '../../../../lithos/volumes/record.ts';
 
 /** The last entry of a backup. It lists everything before it. */
 export interface Manifest {
-  readonly format: 1;
+  readonly format: number;
   /** The version of the program that wrote the backup. */
   readonly version: string;
   readonly createdMs: number;
@@ -13,8 +15,7 @@ export interface Manifest {
   /** Files and folders that are restored as a whole, absolute paths. */
   readonly roots: readonly string[];
   readonly entries: readonly Entry[];
-  /** Absent in backups of 0.2.0. */
-  readonly volumes?: SavedVolumes;
+  readonly volumes: SavedVolumes;
 }
 
 /** The volumes of apps on the saved host, whether or not the backup has them. */
@@ -47,10 +48,10 @@ export const manifestName = 'manifest.json';
 
 /** Throws an Error that says what is wrong. */
 export function readManifest(text: string): Manifest {
-  const value: unknown = JSON.parse(text);
-  if (!isObject(value)) throw new Error('the manifest is not an object');
-  if (value.format !== 1)
-    throw new Error(`format ${JSON.stringify(value.format)} is unknown; a newer version wrote it`);
+  const stored: unknown = JSON.parse(text);
+  if (!isObject(stored)) throw new Error('the manifest is not an object');
+  knownFormat('host-backup', stored.format);
+  const value = presentHostBackup(stored);
   const { version, createdMs, hostname, machineId, roots, entries, volumes } = value as Partial<Manifest>;
   const isText = [version, hostname].every((each) => typeof each === 'string');
   if (!isText || typeof createdMs !== 'number' || !(machineId === null || typeof machineId === 'string')) {
@@ -58,10 +59,7 @@ export function readManifest(text: string): Manifest {
   }
   if (!Array.isArray(roots) || !roots.every(isPlainPath)) throw new Error('the manifest has no valid list of folders');
   if (!Array.isArray(entries)) throw new Error('the manifest has no list of files');
-  if (
-    volumes !== undefined &&
-    !(isPlainPath(volumes?.dir) && isPlainPath(volumes.realDir) && isObject(volumes.records))
-  )
+  if (!(isPlainPath(volumes?.dir) && isPlainPath(volumes.realDir) && isObject(volumes.records)))
     throw new Error('the manifest has no valid description of the volumes');
   const seen = new Set<string>();
   for (const entry of entries as readonly Entry[]) {

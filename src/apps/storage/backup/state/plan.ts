@@ -4,7 +4,7 @@ import { groupBy } from '../../../../base/group-by.ts';
 import { recordPathOf, volumeOfRecord } from '../../../../lithos/volumes/record.ts';
 import { appNamePattern } from '../../../model/names.ts';
 import { type Entry, isBelow, type Manifest, type SavedVolumes, type VolumeUse } from './manifest.ts';
-import { isVolumeName, usualVolumesDir } from './volumes.ts';
+import { isVolumeName } from './volumes.ts';
 
 /** A file or folder that is replaced as a whole. */
 export interface Place {
@@ -44,7 +44,7 @@ const appSandboxFile = '/etc/lithos/sandboxes/app@.yaml';
 export function planRestore(manifest: Manifest, only: readonly string[], host: Destination): Plan {
   const entries = new Map(manifest.entries.map((entry) => [entry.path, entry]));
   const children = groupBy(manifest.entries, ({ path }) => dirname(path));
-  const saved = savedVolumesOf(manifest, entries);
+  const saved = manifest.volumes;
   const chosen = chosenPaths(manifest, only, entries, saved);
   const isChosen = (path: string): boolean => chosen.some((each) => isBelow(path, each));
   // The backup's sandbox config and its link to another disk take effect if they are restored too.
@@ -100,14 +100,6 @@ function compare(
   if (own === null) return 'replace';
   if (saved === undefined || own === 'unrecorded' || saved.id !== own.id) return 'unknown';
   return (saved.generation - own.generation || saved.usedAtMs - own.usedAtMs) >= 0 ? 'replace' : 'outdated';
-}
-
-/** Backups of 0.2.0 do not describe their volumes. */
-function savedVolumesOf({ volumes }: Manifest, entries: ReadonlyMap<string, Entry>): SavedVolumes {
-  if (volumes !== undefined) return volumes;
-  const entry = entries.get(usualVolumesDir);
-  const realDir = entry?.kind === 'link' ? resolve(dirname(usualVolumesDir), entry.target) : usualVolumesDir;
-  return { dir: usualVolumesDir, realDir, records: {} };
 }
 
 /** Paths of entries, none of them within another. */

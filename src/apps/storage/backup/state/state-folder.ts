@@ -1,6 +1,8 @@
 import { chownSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject, parseJson } from '../../../../base/json.ts';
+import { refuseNewerFile } from '../../../../formats/numbered.ts';
+import { textToStore } from '../../../../formats/stored-file.ts';
 import { operationsKind, recordsFileName, unverifiedFileName } from '../../../model/records-files.ts';
 
 /** Which files of an agent's state folder are saved, and how a restored one continues on this host. */
@@ -58,7 +60,7 @@ export function continueState(folder: string, { former, isSameMachine }: FormerS
   ].flatMap(recordsIn);
   const records = found.filter(({ key }) => !String(key).startsWith(`${operationsKind}/`));
   records.sort((a, b) => a.at - b.at);
-  if (found.length > 0) put(recordsFileName, `${JSON.stringify({ version: 1, records })}\n`, 0o600);
+  if (found.length > 0) put(recordsFileName, textToStore('records', { records }), 0o600);
 }
 
 /** Names in the former folder that the backup does not contain and that continue to be used. */
@@ -76,6 +78,7 @@ function textOf(file: string): string | null {
 }
 
 function recordsIn(file: string): { readonly at: number; readonly key?: unknown }[] {
+  refuseNewerFile('records', file, 'version');
   const text = textOf(file);
   if (text === null) return [];
   try {

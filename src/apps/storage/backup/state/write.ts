@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { type Pack, pack } from 'tar-stream';
 import { syncFolder } from '../../../../base/replace-file.ts';
+import { formats } from '../../../../formats/table.ts';
 import { machineFileName } from '../../../../lithos/machine/record.ts';
 import { rootOf, snapshotsName, unmountedName } from '../../../../lithos/volumes/pool.ts';
 import { keyChangeFile } from '../../../setup/key-change.ts';
@@ -58,7 +59,13 @@ async function fill(archive: Pack, options: BackupOptions): Promise<Manifest> {
     const groups = namesOf(options.base, 'group');
     const volumes = describeVolumes(options.base);
     for (const root of options.roots) await add(archive, entries, root, { ...options, users, groups, volumes });
-    const manifest: Manifest = { format: 1, ...options.about, roots: options.roots, entries, volumes };
+    const manifest: Manifest = {
+      format: formats['host-backup'].number,
+      ...options.about,
+      roots: options.roots,
+      entries,
+      volumes,
+    };
     await put(archive, { name: manifestName, mode: 0o600 }, Buffer.from(`${JSON.stringify(manifest, null, 1)}\n`));
     archive.finalize();
     return manifest;
