@@ -187,7 +187,7 @@ export class HostStorage {
     const storage = own && storageOf(own.app, own.volume);
     if (storage && kept.limitBytes !== (storage.limitBytes ?? null))
       await keeper.limit(volume, storage.limitBytes ?? null);
-    if (storage?.log && own && awaitsLog(state, own, kept)) await keeper.keepLog(volume);
+    if (storage?.log && own && awaitsLog(own, kept)) await keeper.keepLog(volume);
     if (retire) await keeper.retire(volume, retire);
   }
 

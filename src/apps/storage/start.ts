@@ -36,7 +36,7 @@ export function startStorage(options: StorageOptions, host: StorageHost, { stops
     volumes: () => listVolumes(listing),
     notes: replication.notes,
     mayStart: replication.mayStart,
-    startLog: logStart(keeper, host.state),
+    startLog: logStart(keeper),
     facts() {
       recordCopies(replication.list());
       return {

@@ -72,7 +72,7 @@ export async function move(
   };
   const answer = await sendAction(cluster, app, action).catch(async (error: unknown) => {
     throw error instanceof ActionRefused
-      ? new ActionRefused({ code: error.code, error: [error.message, ...(await ways())].join('\n') })
+      ? Object.assign(error, { message: [error.message, ...(await ways())].join('\n') })
       : error;
   });
   const { revision, note, dataUpTo, moving, host: target = host ?? '' } = answer;

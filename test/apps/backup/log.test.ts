@@ -327,7 +327,10 @@ describe('the format of a log', () => {
       ...{ id, time: '' },
       tags: [logTag, encodedTag('log', { ...head, ...more })],
     }));
-    expect(readCatalog(JSON.stringify(listed))).toEqual(catalogOf([], [{ id, ...head }]));
+    expect(readCatalog(JSON.stringify(listed))).toEqual({
+      ...catalogOf([], [{ id, ...head }]),
+      newer: expect.stringContaining('format 2'),
+    });
   });
 
   it('gives exactly the wanted range, and notices each cut', async () => {

@@ -42,7 +42,7 @@ it('a stopped inbox answers the offers that wait, and leaves no timer that would
   expect(await Promise.all([waiting, late])).toEqual([refusal, refusal]);
 });
 
-it('a copy that the disk has damaged twice is not fetched again for the same move', async () => {
+it('a copy that the disk has damaged twice is refused, and fetched again for the next move', async () => {
   let [token, transfers] = ['first move', 0];
   const parts = [{ volume: 'shop/data', meta: { id: 's1', volume: data }, parents: [] }];
   const keeper = {
@@ -67,9 +67,8 @@ it('a copy that the disk has damaged twice is not fetched again for the same mov
     return [(await inbox.route.handle(request)).status, transfers];
   };
   expect(await offer('a')).toEqual([damagedStatus, 2]);
-  expect(await offer('b')).toEqual([damagedStatus, 2]);
   token = 'second move';
-  expect(await offer('c')).toEqual([damagedStatus, 4]);
+  expect(await offer('b')).toEqual([damagedStatus, 4]);
 });
 
 it.each([
