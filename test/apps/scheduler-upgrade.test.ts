@@ -1,0 +1,113 @@
+import { describe, expect, it } from 'vitest';
+import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
+import { stateKey } from '../../src/apps/model/state.ts';
+import { type JsonObject, objectOf } from '../../src/base/json.ts';
+import { isConverted } from '../../src/formats/apps-state.ts';
+import { ModelCluster, processOf, releaseOf } from '../support/model-cluster.ts';
+import { Shop, shopWith, web, withDb } from './scheduled.ts';
+
+const storedState = ({ parents }: ModelCluster): JsonObject => objectOf(objectOf(parents[0]?.state)[stateKey]);
+const nodesOf = ({ parents }: ModelCluster): string => JSON.stringify(parents[0]?.nodes);
+const levelsOf = (cluster: ModelCluster) => Object.values(objectOf(storedState(cluster).hosts)).map((host) => objectOf(host).level);
+
+async function pass(cluster: ModelCluster, rounds: number): Promise<void> {
+  for (let round = 0; round < rounds; round++) await cluster.round();
+}
+
+/** Three hosts, of which h3 has the preceding release. The test of the state's schema does not know its `level`. */
+async function duringUpgrade(release: Release): Promise<ModelCluster> {
+  const cluster = new ModelCluster(3);
+  cluster.outdated = { h3: '0.5.0' };
+  await cluster.round(cluster.upload({ ...release, format: 1 }));
+  await pass(cluster, 20);
+  return cluster;
+}
+
+const inImageMode = (more: Partial<ReleaseProcess> = {}) => web('a', { instances: 3, imageMode: true, ...more });
+
+describe('while a host has the preceding release', () => {
+  it('the state stays one with which that host could lead', async () => {
+    const cluster = await duringUpgrade(releaseOf('a'));
+    expect([isConverted(cluster.parents[0]), levelsOf(cluster)]).toEqual([false, [4, 4, 4]]);
+    expect(cluster.state.apps.shop?.specs.r1?.format).toBe(1);
+  });
+
+  it('no running instance gets keep-files, until the last host is upgraded', async () => {
+    const cluster = await duringUpgrade(inImageMode());
+    expect(nodesOf(cluster)).not.toContain('keep-files');
+    cluster.outdated = undefined;
+    await cluster.round();
+    expect([isConverted(cluster.parents[0]), levelsOf(cluster)]).toEqual([true, [undefined, undefined, undefined]]);
+    expect(nodesOf(cluster).match(/keep-files/g)).toHaveLength(3);
+  });
+
+  it('no process config has a key that its tree would refuse', async () => {
+    const cluster = await duringUpgrade(inImageMode({ keepsFiles: true }));
+    for (const host of cluster.hosts.values()) host.more = { drill: true };
+    const seen: string[] = [];
+    const next = [{ secrets: { WORD: 'new' } }, { processes: { web: processOf('a', { imageMode: true, keepsFiles: true, volumes: ['data'] }) } }];
+    for (const [index, more] of next.entries()) {
+      const release = { ...inImageMode({ keepsFiles: true }), ...more, image: `next${index}` };
+      expect(await cluster.round(cluster.upload(release))).toMatchObject([{ release: index + 2 }]);
+      for (let round = 0; round < 40; round++) seen.push(await cluster.round().then(() => nodesOf(cluster)));
+    }
+    expect(cluster.state.apps.shop?.release).toBe(3);
+    expect(seen.at(-1)).toContain('keep-files');
+    expect(seen.join()).not.toMatch(/"(?:from|fill-volumes|offline)"/);
+  });
+
+  it('it gets the instance of a lost host', async () => {
+    const cluster = await duringUpgrade(releaseOf('a'));
+    cluster.hosts.get('h1')!.drained = '';
+    cluster.hosts.get('h2')!.isDead = true;
+    await pass(cluster, 10);
+    expect(cluster.hosts.get('h3')?.running.size).toBe(3);
+  });
+});
+
+describe('a host that returns with the preceding release after the conversion', () => {
+  it('keeps what it runs and its volumes, and gets no other instance', async () => {
+    const { parents, releases, images, hosts, nowMs } = await shopWith(withDb('a'));
+    const cluster = Object.assign(new ModelCluster(0), { parents, releases, images, hosts, nowMs });
+    const home = cluster.state.apps.shop!.volumes.data!;
+    const running = () => [...cluster.hosts.get(home)!.running.keys()];
+    const before = running();
+    cluster.outdated = { [home]: '0.5.0' };
+    for (const [name, host] of hosts) host.drained = name === home ? undefined : '';
+    await pass(cluster, 5);
+    expect([isConverted(cluster.parents[0]), levelsOf(cluster), running()]).toEqual([true, [4, 4, 4], before]);
+    const { unplaced, obstacles } = cluster.state.apps.shop!.processes.web!;
+    expect([unplaced?.[home], obstacles?.[home]]).toEqual([expect.stringContaining('hosts upgrade'), ['outdated']]);
+    await cluster.round({ role: 'shop', action: 'restart', process: 'db' });
+    await pass(cluster, 5);
+    expect(running().filter((name) => name.includes('db-') && !before.includes(name))).toHaveLength(1);
+  });
+
+  it('has no instance with another config, although it was lost at the conversion', async () => {
+    const cluster = await duringUpgrade(inImageMode({ volumes: ['data'], labels: {} }));
+    const home = cluster.state.apps.shop!.volumes.data!;
+    cluster.leader = home === 'h1' ? 'h2' : 'h1';
+    cluster.hosts.get(home)!.isDead = true;
+    cluster.outdated = undefined;
+    await pass(cluster, 2);
+    cluster.hosts.get(home)!.isDead = false;
+    cluster.outdated = { [home]: '0.5.0' };
+    await pass(cluster, 2);
+    expect([isConverted(cluster.parents[0]), nodesOf(cluster).includes('keep-files')]).toEqual([true, false]);
+  });
+});
+
+describe('a newer format', () => {
+  it('of the state fails the round by name', async () => {
+    const shop = await shopWith(releaseOf('a'));
+    const input = shop.input([]);
+    shop.input = () => ({ ...input, parents: [{ state: { [stateKey]: { ...storedState(shop), format: 3 } } }] });
+    await expect(shop.round()).rejects.toThrow('the state of the apps has format 3');
+  });
+
+  it('of an uploaded release refuses only its deployment', async () => {
+    const shop = new Shop(1);
+    const answers = await shop.round(shop.upload({ ...releaseOf('a'), format: 3 as never }));
+    expect(answers).toMatchObject([{ code: 'newer-format' }]);
+  });
+});
