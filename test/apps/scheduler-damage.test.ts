@@ -24,9 +24,8 @@ function damage({ pool }: Machine): void {
   pool!.reports.set('data', { replicas: undefined, damaged_replicas: replicasOf(all), damaged_snapshots });
 }
 
-function letVerify({ pool }: Machine): void {
-  const facts = pool!.facts.bind(pool);
-  vi.spyOn(pool!, 'facts').mockImplementation(() => ({ ...facts(), verifies: true }));
+function readSlowly({ pool }: Machine): void {
+  pool!.isSlowReader = true;
 }
 
 async function lose(cluster: PoolCluster, host: Machine): Promise<void> {
@@ -73,7 +72,7 @@ describe('a damaged copy', () => {
 describe('the reading of a snapshot', () => {
   it.each(['its end', 'the time limit'])('delays the move of a lost volume until %s', async (end) => {
     const { cluster, home, first } = await clusterWith({});
-    letVerify(first);
+    readSlowly(first);
     await lose(cluster, home);
     expect(await move(cluster)).toMatchObject({ retry: true });
     if (end === 'its end') first.pool!.reports.set('data', { inspected: identity(cluster).inspection?.token });
@@ -83,7 +82,7 @@ describe('the reading of a snapshot', () => {
 
   it('comes before a restore, which refuses a damaged one', async () => {
     const { cluster, home } = await clusterWith({});
-    letVerify(home);
+    readSlowly(home);
     const snapshot = home.pool!.take('data', 'release').id;
     const restore = () => cluster.round({ action: 'promote', host: home.name, snapshots: { data: snapshot } });
     expect(await restore()).toMatchObject({ retry: true });
@@ -98,7 +97,7 @@ describe('the reading of a snapshot', () => {
     await cluster.deploy(['data'], { prepare: programOf('second') }, 'second');
     await cluster.pass(12);
     expect(cluster.app!.updates[0]!.outcome).toBe('done');
-    letVerify(home);
+    readSlowly(home);
     const snapshot = cluster.app!.releases.at(-1)!.left!.snapshots.data!;
     const rollBack = () => cluster.round({ action: 'rollback', withData: true });
     const before = cluster.app!.instances;

@@ -110,8 +110,6 @@ describe('a domain', () => {
     expect(await sites.claim('next', ['a.test']), 'a later release needs the option too').toContain(
       'belongs to the app shop',
     );
-    sites.host('h1').more = {};
-    expect(await sites.claim('next', ['a.test'], {}, 'shop')).toContain('newer version of Stellwerk on h1');
   });
 
   it.each([
@@ -229,10 +227,9 @@ describe('the domain of the web UI', () => {
     expect(await sites.claim('blog', ['ui.w.test/blog'])).toBeUndefined();
   });
 
-  it('is needed by an app with a login, as are a domain and hosts that know the key', async () => {
+  it('is needed by an app with a login, as is a domain', async () => {
     const sites = new Sites();
     const router = { login: 'team' } as const;
-    expect(await sites.claim('shop', ['a.test'], { router })).toContain('newer version of Stellwerk on h1');
     expect(await sites.claim('shop', ['a.test'], { router })).toContain('stellwerk ui publish DOMAIN');
     await sites.send(publish('ui.test'));
     expect(await sites.claim('shop', [], { router, routes: [{ path: '/', process: 'web' }] })).toContain(

@@ -56,7 +56,11 @@ describe('a move of a volume that a job has', () => {
     await cluster.pass(5);
     expect([cluster.moving?.phase, cluster.holders(), cluster.results('dump').length]).toEqual(['copy', [from], dumps]);
     for (const button of [{ action: 'run' }, { action: 'run-job', job: 'dump' }])
-      expect(await cluster.round(button)).toEqual({ error: expect.stringContaining('is being moved'), retry: true });
+      expect(await cluster.round(button)).toEqual({
+        code: 'busy',
+        error: expect.stringContaining('is being moved'),
+        retry: true,
+      });
 
     await cluster.round({ action: 'cancel-job', job: 'tidy', run });
     await cluster.until(() => cluster.moving?.phase === 'stop');

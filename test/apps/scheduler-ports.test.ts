@@ -100,7 +100,6 @@ describe('a published port', () => {
       { publishing: { allowed: { 'app@': [{ first: 1, last: 9999 }] }, used: ['2222/tcp'] } },
       'a program of h2 uses it',
     ],
-    [{}, '2222/tcp needs a newer version of Stellwerk on h2'],
   ])('is refused if a host reports %j', async (facts, text) => {
     const shop = cluster();
     shop.host('h2').more = facts;

@@ -28,7 +28,11 @@ describe('the action promote', () => {
   it('changes nothing if the host lacks the snapshot', async () => {
     const { cluster, home } = await clusterWith();
     const answer = await cluster.round({ action: 'promote', host: home.name, snapshots: { data: 'none' } });
-    expect(answer).toEqual({ error: `${home.name} has no snapshot none of the volume "data".`, retry: true });
+    expect(answer).toEqual({
+      code: 'not-found',
+      error: `${home.name} has no snapshot none of the volume "data".`,
+      retry: true,
+    });
     expect(cluster.app?.identities?.data).toMatchObject({ generation: 1 });
   });
 

@@ -73,7 +73,7 @@ describe('processes that share a volume', () => {
     const dump = { ...programOf('b'), at: '@daily', volumes: ['one', 'two'] };
     const next = release('b', { web: { volumes: ['one'] }, db: { volumes: ['two'] } }, { jobs: { dump } });
     expect(await shop.round(shop.upload(next))).toEqual([
-      { error: expect.stringContaining('"two" and "one" on one host') },
+      { code: 'conflict', error: expect.stringContaining('"two" and "one" on one host') },
     ]);
   });
 });
@@ -199,13 +199,14 @@ describe('a process with after', () => {
     const shop = newShop();
     const all = { ...processes('pg'), proxy: { image: 'nginx', after: ['web'] } };
     await shop.deploy(release('a', all, { prepare: programOf('a') }));
-    expect(steps(shop)).toEqual(['db-r1', 'db-r1,prepare-r1', 'db-r1,web-r1', 'db-r1,proxy-r1,web-r1']);
+    // At first, the database waits for the record of its volume.
+    expect(steps(shop)).toEqual(['', 'db-r1', 'db-r1,prepare-r1', 'db-r1,web-r1', 'db-r1,proxy-r1,web-r1']);
   });
 
   it.each([[['nobody']], [['web']]])('is refused with the names %j', async (after) => {
     const shop = newShop(1);
     expect(await shop.round(shop.upload(release('a', { web: { after } })))).toEqual([
-      { error: 'The release is invalid at "processes.web.after".' },
+      { code: 'invalid', error: 'The release is invalid at "processes.web.after".' },
     ]);
   });
 });

@@ -227,7 +227,10 @@ describe('a host whose agent is silent', () => {
     expect(await move()).toMatchObject({ retry: true });
     for (const presence of ['serving', 'running'] as const) {
       await see({ presence });
-      const refusal = { error: expect.stringContaining(`${home} has the volume "data" and still answers`) };
+      const refusal = {
+        code: 'unavailable',
+        error: expect.stringContaining(`${home} has the volume "data" and still answers`),
+      };
       expect(await move()).toEqual(refusal);
       expect(await shop.press('promote', { host: other, snapshots: { data: 's1' } })).toEqual(refusal);
     }

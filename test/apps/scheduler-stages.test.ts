@@ -119,11 +119,9 @@ describe('the addresses of a stage', () => {
     expect(cluster.app().updates[0]?.steps.at(-1)?.text).toBe('http://shop--pr-1.apps.test');
   });
 
-  it('need a domain, and hosts that know stages', async () => {
+  it('need a domain', async () => {
     const cluster = await Stages.create(null);
     expect(await cluster.send(stage)).toContain('A stage needs a domain of its own');
-    cluster.host('h2').more = {};
-    expect(await cluster.send(stage, {}, at('test.example.com'))).toContain('a newer version of Stellwerk on h2');
   });
 });
 

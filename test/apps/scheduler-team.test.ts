@@ -212,13 +212,6 @@ it('a lock holds deployments, but no rollback and no stage', async () => {
   expect(events.map(({ kind, by }) => `${kind} ${by}`)).toEqual(['unlock ben', 'lock anna']);
 });
 
-it('locks and decisions about connections wait for the upgrade of all hosts', async () => {
-  const team = await Team.create(2);
-  await team.send('shop');
-  expect((await team.act({ role: 'shop', action: 'lock', reason: 'a' })).error).toContain('on all hosts');
-  expect((await team.decide('shop', 'blog', 'shop/web', false)).error).toContain('on all hosts');
-});
-
 it('refuses an unrelated history, also after a shallow clone, for a stage, and for the volumes of a removed app', async () => {
   const team = await Team.create();
   const send = async (more: object, app = 'shop') =>

@@ -83,7 +83,9 @@ describe('an update', () => {
     const shop = await shopWith(web('a', { instances: 1 }), 1);
     await shop.deploy({ ...web('a', { instances: 1, ownAddresses: ['WEB_HOST'] }), image: 'b' });
     expect(shop.running()).toEqual(['web-r2']);
-    expect(JSON.stringify(shop.parents[0]?.nodes)).toMatch(/"environ":\{"WEB_PORT":"\d+"\}/);
+    expect(JSON.stringify(shop.parents[0]?.nodes)).toMatch(
+      /"environ":\{(?:"STELLWERK_\w+":"[^"]*",)*"WEB_PORT":"\d+"\}/,
+    );
   });
 
   it('runs prepare after the database and before the program, and leaves an unchanged database alone', async () => {
@@ -133,7 +135,7 @@ describe('an update', () => {
     const shop = new Shop(1);
     const report = { ...programOf('a'), at: '@daily', volumes: 5 as never };
     expect(await shop.round(shop.upload(releaseOf('a', { jobs: { report } })))).toEqual([
-      { error: 'The release is invalid at "jobs.report.volumes".' },
+      { code: 'invalid', error: 'The release is invalid at "jobs.report.volumes".' },
     ]);
   });
 
@@ -157,7 +159,9 @@ describe('an update', () => {
 
   it('pauses a single instance only with stop-first', async () => {
     const shop = await shopWith(web('a', {}), 1, roomForOne);
-    expect(await shop.round(shop.upload(web('b', {})))).toEqual([{ error: expect.stringContaining('stop-first') }]);
+    expect(await shop.round(shop.upload(web('b', {})))).toEqual([
+      { code: 'no-place', error: expect.stringContaining('stop-first') },
+    ]);
     await shop.deploy(web('c', { update: { ...processOf('c').update, order: 'stop-first' } }));
     expect(shop.running()).toEqual(['web-r2']);
   });
@@ -191,6 +195,7 @@ describe('an update', () => {
       expect((await shop.settle())?.steps.map(({ name }) => name)).toEqual(['start', 'serve']);
     }
     expect(await shop.press('rollback', { to: 2 })).toEqual({
+      code: 'not-found',
       error: 'shop has no release r2. It has: r7, r6, r5, r4, r3.',
     });
   });

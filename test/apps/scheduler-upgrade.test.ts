@@ -8,7 +8,8 @@ import { Shop, shopWith, web, withDb } from './scheduled.ts';
 
 const storedState = ({ parents }: ModelCluster): JsonObject => objectOf(objectOf(parents[0]?.state)[stateKey]);
 const nodesOf = ({ parents }: ModelCluster): string => JSON.stringify(parents[0]?.nodes);
-const levelsOf = (cluster: ModelCluster) => Object.values(objectOf(storedState(cluster).hosts)).map((host) => objectOf(host).level);
+const levelsOf = (cluster: ModelCluster) =>
+  Object.values(objectOf(storedState(cluster).hosts)).map((host) => objectOf(host).level);
 
 async function pass(cluster: ModelCluster, rounds: number): Promise<void> {
   for (let round = 0; round < rounds; round++) await cluster.round();
@@ -45,7 +46,10 @@ describe('while a host has the preceding release', () => {
     const cluster = await duringUpgrade(inImageMode({ keepsFiles: true }));
     for (const host of cluster.hosts.values()) host.more = { drill: true };
     const seen: string[] = [];
-    const next = [{ secrets: { WORD: 'new' } }, { processes: { web: processOf('a', { imageMode: true, keepsFiles: true, volumes: ['data'] }) } }];
+    const next = [
+      { secrets: { WORD: 'new' } },
+      { processes: { web: processOf('a', { imageMode: true, keepsFiles: true, volumes: ['data'] }) } },
+    ];
     for (const [index, more] of next.entries()) {
       const release = { ...inImageMode({ keepsFiles: true }), ...more, image: `next${index}` };
       expect(await cluster.round(cluster.upload(release))).toMatchObject([{ release: index + 2 }]);
@@ -78,9 +82,11 @@ describe('a host that returns with the preceding release after the conversion', 
     expect([isConverted(cluster.parents[0]), levelsOf(cluster), running()]).toEqual([true, [4, 4, 4], before]);
     const { unplaced, obstacles } = cluster.state.apps.shop!.processes.web!;
     expect([unplaced?.[home], obstacles?.[home]]).toEqual([expect.stringContaining('hosts upgrade'), ['outdated']]);
+    const restartMs = cluster.nowMs;
     await cluster.round({ role: 'shop', action: 'restart', process: 'db' });
     await pass(cluster, 5);
-    expect(running().filter((name) => name.includes('db-') && !before.includes(name))).toHaveLength(1);
+    const successors = Object.values(cluster.state.apps.shop!.instances).filter(({ since }) => since > restartMs);
+    expect(successors).toMatchObject([{ process: 'db', host: home, ready: true }]);
   });
 
   it('has no instance with another config, although it was lost at the conversion', async () => {

@@ -103,7 +103,10 @@ describe('an instance with data', () => {
   ])('is not ended by %j without consent', async (button) => {
     const { cluster, press } = await deployed('data');
     cluster.upload(release('b', 1, { image: 'other' }));
-    expect(await press(button)).toEqual({ error: expect.stringContaining('"discardFiles": true') });
+    expect(await press(button)).toEqual({
+      code: 'needs-consent',
+      error: expect.stringContaining('"discardFiles": true'),
+    });
     expect(await press({ ...button, discardFiles: true })).not.toHaveProperty('error');
   });
 });

@@ -6,6 +6,7 @@ import { includedScheduler } from '../../../src/apps/policy/library.ts';
 import { idleVolumes, lostVolumes } from '../../../src/apps/storage/model/volume-view.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import { type Random, seeded } from '../../../src/base/random.ts';
+import { presentSchedulerInput } from '../../../src/formats/apps-state.ts';
 import { mayShare } from '../../../src/lithos/supervise/holders.ts';
 import { runWithApps } from '../../support/run-with-apps.ts';
 import { validateAnswer, validateAppsState } from '../state-schema.ts';
@@ -158,11 +159,22 @@ export class DataCluster implements Surroundings {
     return { action: 'deploy', release: id };
   }
 
-  /** Runs the scheduler, lets the hosts follow it, and lets their programs write. */
+  /** Like a command, it repeats an action for which the hosts have begun to read a snapshot, unless they are slow. */
   async round(button?: object): Promise<Answer> {
+    const inspections = () =>
+      Object.values(this.app?.identities ?? {}).flatMap(({ inspection }) => inspection?.token ?? []);
+    const before = inspections();
+    const answer = await this.#round(button);
+    const awaitsReading = answer.retry && inspections().some((token) => !before.includes(token));
+    return awaitsReading && !this.machines.some(({ pool }) => pool?.isSlowReader) ? this.#round(button) : answer;
+  }
+
+  /** Runs the scheduler, lets the hosts follow it, and lets their programs write. */
+  async #round(button?: object): Promise<Answer> {
     this.nowMs += this.roundMs;
     this.bootMs += this.roundMs;
-    const run = await runWithApps({ sources: this.#sources, input: this.#input(button), seed: this.#count });
+    const input = presentSchedulerInput(this.#input(button));
+    const run = await runWithApps({ sources: this.#sources, input, seed: this.#count });
     if (!run.ok) throw new Error(`${run.message}\n${run.traceback}`);
     this.schedule = JSON.parse(run.text ?? '{}');
     validateAppsState(appsStateOf(this.schedule));

@@ -1,5 +1,7 @@
 // The snapshots of a simulated host, with the keeper's own rules for thinning.
+
 import type { KeeperFacts, StoredFacts } from '../../../src/apps/host/facts.ts';
+import { appsStateOf } from '../../../src/apps/model/state.ts';
 import { lastRemovalOf } from '../../../src/apps/storage/order-plan.ts';
 import {
   KeeperError,
@@ -43,6 +45,8 @@ export class Pool {
   /** What the agent adds to the facts of each volume. */
   readonly reports = new Map<string, Partial<StoredFacts>>();
   orders: KeeperFacts['orders'];
+  /** Otherwise it completes each inspection as soon as its host has the schedule. */
+  isSlowReader = false;
 
   constructor(machine: Machine, world: Surroundings) {
     this.#machine = machine;
@@ -179,12 +183,14 @@ export class Pool {
   }
 
   facts(): KeeperFacts {
+    const identities = this.isSlowReader ? {} : appsStateOf(this.#machine.schedule)?.apps.shop?.identities;
     const entries = [...this.#snapshots].map(([volume, all]) => [
       `shop/${volume}`,
       {
         snapshots: all.flatMap(({ id, removedAtMs }) => (removedAtMs ? [] : id)).join(' '),
         removed: lastRemovalOf(all),
         replicas: replicasOf(all),
+        inspected: identities?.[volume]?.inspection?.token,
         ...this.reports.get(volume),
       },
     ]);

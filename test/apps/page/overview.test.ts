@@ -126,7 +126,14 @@ it('knows a rollback before its event, and does not take the deployment of an ol
 
 it('shows why an instance does not start', () => {
   const process = app.processes[0]!;
-  const instances = [{ ...process.instances[0]!, state: 'starting' as const, detail: 'has ended with code 1' }];
+  const instances = [
+    {
+      ...process.instances[0]!,
+      state: 'starting' as const,
+      detail: 'has ended with code 1',
+      cause: { code: 'crashed' as const },
+    },
+  ];
   expect(processLines({ ...process, instances }).join()).toContain('has ended with code 1');
   const crashLoopIn = crashWatch();
   expect([0, 5_000, 60_000].map((nowMs) => crashLoopIn(instances, nowMs)?.outcome)).toEqual([

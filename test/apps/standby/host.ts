@@ -109,6 +109,7 @@ export class SimulatedHost {
     const stored = {
       snapshots: snapshots.map(({ id }) => id).join(' '),
       sent,
+      inspected: this.state?.apps.shop?.identities.data?.inspection?.token,
       ...(replicas.length > 0 && { replicas }),
     };
     const copy =

@@ -73,6 +73,14 @@ export class Pair {
     return answer;
   }
 
+  /** Like a command, it repeats the action for as long as the answer asks for that. */
+  async insist(at: Site, button: object): Promise<ActionAnswer | undefined> {
+    let answer = await this.tick(at, button);
+    for (let turn = 0; turn < 20 && answer && 'retry' in answer && answer.retry; turn++)
+      answer = await this.tick(at, button);
+    return answer;
+  }
+
   async until(what: string, isDone: () => unknown, seconds = 120): Promise<void> {
     for (let passed = 0; !isDone(); passed++) {
       if (passed === seconds)

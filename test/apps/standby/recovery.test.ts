@@ -21,10 +21,7 @@ const stanceIn = (site: Site) =>
 
 async function restore(pair: Pair, snapshot: string) {
   const action = { action: 'promote', host: 'h1', snapshots: { data: snapshot } };
-  let answer = await pair.tick(pair.fra, action);
-  for (let turn = 0; turn < 20 && (answer as { retry?: true }).retry; turn++)
-    answer = await pair.tick(pair.fra, action);
-  expect(answer).not.toHaveProperty('error');
+  expect(await pair.insist(pair.fra, action)).not.toHaveProperty('error');
 }
 
 /** After its backup, fra restores the volume once, deploys r2, and is destroyed. */

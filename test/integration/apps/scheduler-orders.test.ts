@@ -311,14 +311,6 @@ describe('orders for the keepers', () => {
     expect(cluster.app?.orders).toBeUndefined();
   });
 
-  it('are not given while a host has version 0.3.0', async () => {
-    const { cluster, other } = await clusterWith();
-    other.level = 2;
-    for (const action of ['discard-snapshot', 'remove-volume', 'unremove-volume'])
-      expect(Object.keys(await cluster.round({ action, volume: 'a', snapshot: 'any' }))).toEqual(['revision']);
-    expect(cluster.app?.orders).toBeUndefined();
-  });
-
   it.each(seedBatches(3, 20))(
     'reach all hosts under random actions, silent hosts and changes of the leader, from seed $first',
     { timeout: 600_000 },

@@ -6,7 +6,6 @@ import type { Autoscale } from '../../../src/apps/model/autoscale.ts';
 import type { Release, ReleaseProcess } from '../../../src/apps/model/release.ts';
 import { readManifest } from '../../../src/apps/project/manifest/read.ts';
 import { sketchRelease } from '../../../src/apps/simulate/sketch.ts';
-import { ownLevel } from '../../../src/base/host-capabilities.ts';
 import { appLines, hasProblem } from '../../../src/cli/apps/status-text.ts';
 import { LoadedShop } from '../../apps/data-model/loaded-shop.ts';
 import { valueIn } from '../../apps/policy-value.ts';
@@ -267,7 +266,6 @@ describe('rebalancing', () => {
     await shop.play(200);
     expect([shop.hostsOf('web'), shop.texts.length, shop.state.balance]).toEqual([before, 2, undefined]);
     // It has returned with its instances, so what it loses a little later is no reason either.
-    for (const host of shop.hosts.values()) host.more = { ...host.more, level: ownLevel };
     shop.host('h3').isDead = true;
     await shop.play(4);
     shop.host('h3').isDead = false;
@@ -291,9 +289,8 @@ describe('rebalancing', () => {
     ],
   ])('leaves instances with %s', async (_, release) => {
     const shop = new LoadedShop(2);
-    for (const host of shop.hosts.values()) host.more = { level: 2 };
     await shop.deploy(release);
-    join(shop).get('h3')!.more = { level: 2 };
+    join(shop);
     await shop.play(120);
     expect([shop.view.release, shop.host('h3').running.size, shop.state.balance]).toEqual([1, 0, undefined]);
   });
