@@ -116,10 +116,10 @@ describe('the reading of a snapshot', () => {
 it('a volume in a pool that is not mounted gets no advice to start empty', async () => {
   const { cluster, home } = await clusterWith({});
   const obstacle = 'the pool of the volumes is not mounted on /volumes; run "stellwerk pool mount"';
-  const data = { ...identity(cluster), lost: 'missing', obstacle, copies: {} } as const;
+  const data = { ...identity(cluster), lost: 'missing', obstacle, unmounted: true, copies: {} } as const;
   const [lost] = lostVolumes({ ...cluster.app!, identities: { data } });
   expect(lost?.text).toContain('stellwerk pool mount');
   expect(lost?.text).not.toContain('--empty');
-  vi.spyOn(home.pool!, 'facts').mockReturnValue({ obstacle, volumes: {} });
+  vi.spyOn(home.pool!, 'facts').mockReturnValue({ obstacle, unmounted: true, volumes: {} });
   expect((await move(cluster, { host: home.name, data: 'empty' })).error).toContain('is not mounted');
 });

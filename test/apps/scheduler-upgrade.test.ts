@@ -1,9 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { FactExchange } from '../../src/apps/host/exchange.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import { stateKey } from '../../src/apps/model/state.ts';
 import { type JsonObject, objectOf } from '../../src/base/json.ts';
 import { isConverted } from '../../src/formats/apps-state.ts';
-import { ModelCluster, processOf, releaseOf } from '../support/model-cluster.ts';
+import type { RecordedRound } from '../../src/verwalter/recording/recorded-round.ts';
+import { replayer } from '../../src/verwalter/replay/replay-rounds.ts';
+import { inFirstFormat, ModelCluster, processOf, releaseOf } from '../support/model-cluster.ts';
+import { runWithApps } from '../support/run-with-apps.ts';
 import { Shop, shopWith, web, withDb } from './scheduled.ts';
 
 const storedState = ({ parents }: ModelCluster): JsonObject => objectOf(objectOf(parents[0]?.state)[stateKey]);
@@ -101,6 +105,41 @@ describe('a host that returns with the preceding release after the conversion', 
     await pass(cluster, 2);
     expect([isConverted(cluster.parents[0]), nodesOf(cluster).includes('keep-files')]).toEqual([true, false]);
   });
+});
+
+it('the facts that a host sends have the level that a leader of the preceding release reads', async () => {
+  const bodies: unknown[] = [];
+  const peers = {
+    self: { id: 'two' },
+    members: () => [{ id: 'one', addr: 'h1:8379' }],
+    leadership: () => ({ role: 'follower', epoch: 1, leaderId: 'one' }),
+  };
+  const http = { postJson: async (_addr: string, _path: string, body: unknown) => bodies.push(body) };
+  const exchange = new FactExchange({ peers, http, onChange() {} } as never);
+  exchange.publish({ id: 'two', apps: { address: '10.0.0.2' } } as never);
+  exchange.stop();
+  expect(bodies).toMatchObject([{ facts: { apps: { address: '10.0.0.2', level: 4 } } }]);
+});
+
+it('a round of the preceding release replays without a difference, unless the decision differs', async () => {
+  const cluster = await duringUpgrade(inImageMode());
+  const buttons = [
+    { role: 'shop', action: 'plan', release: inImageMode() },
+    { role: 'shop', action: 'scale', process: 'none' },
+  ];
+  const [plan, refusal] = await cluster.round(...buttons);
+  const schedule = inFirstFormat(cluster.parents[0]!, ['identities']);
+  cluster.outdated = undefined;
+  const input = cluster.input([{ ...buttons[0], release: { ...inImageMode(), format: 1 } }, buttons[1]!]);
+  const round = {
+    ...{ ok: true, hash: 'another', warnings: [], log: '', scheduler: cluster.sources },
+    input: { ...input, parents: [schedule] },
+    output: schedule,
+    answers: { 1: plan, 2: { error: (refusal as { error: string }).error } },
+  } as unknown as RecordedRound;
+  const replay = replayer({ sources: null, chain: false, diff: true }, runWithApps);
+  expect(await replay(round)).toMatchObject({ differs: null, moves: [] });
+  expect(await replay({ ...round, output: { ...schedule, nodes: {} } })).toMatchObject({ differs: 'schedule' });
 });
 
 describe('a newer format', () => {

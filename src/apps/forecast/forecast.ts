@@ -87,9 +87,9 @@ async function moveVolumes(rehearsal: Rehearsal, { host, event }: Scenario): Pro
       if (!present.includes(name) || rehearsal.isCutShort) continue;
       const wish = event === 'drain' ? { lossless: true, waitMs: 0 } : {};
       const answer = await rehearsal.round({ role: app.name, action: 'move', process: name, careful: true, ...wish });
-      const isDone = (): boolean => Object.values(now().identities ?? {}).every((each) => !each.moving && !each.claim);
+      const isDone = (): boolean => Object.values(now().identities).every((each) => !each.moving && !each.claim);
       if (answer.error === undefined) await rehearsal.settle(isDone);
-      const { stayed } = now().identities?.[name] ?? {};
+      const { stayed } = now().identities[name] ?? {};
       const hasFailed = answer.moving !== undefined && stayed !== undefined;
       for (const each of present.filter((each) => each === name || now().volumes[each] !== host))
         moves.set(`${app.name}/${each}`, hasFailed ? { error: `The move would fail: ${stayed.text}.` } : answer);

@@ -25,7 +25,7 @@ export function moveState(
   view: AppView,
   { revision, volumes, host }: StartedMove,
 ): { readonly moving: Moving | null; readonly outcome: MoveOutcome | null } {
-  const own = view.revision < revision ? [] : (view.storage ?? []).filter(({ name }) => volumes.includes(name));
+  const own = view.revision < revision ? [] : view.storage.filter(({ name }) => volumes.includes(name));
   const moving = own.find((each) => each.moving !== null)?.moving ?? null;
   if (own.length === 0 || moving !== null) return { moving, outcome: null };
   const left = own.find((each) => each.host !== host);

@@ -136,9 +136,7 @@ function unpairedOf({ state, told }: Viewpoint, name: string): Unpaired {
   const [app, theirs] = [ownEntry(state.apps, name), ownEntry(told?.apps, name)];
   if (app === undefined || app.removed) return 'absent';
   const isContinued = ({ id, gap }: PairedVolume): boolean =>
-    Object.values(app.identities ?? {}).some(
-      (own) => own.id === id && !own.lost && !own.away && own.gap?.at === gap?.at,
-    );
+    Object.values(app.identities).some((own) => own.id === id && !own.lost && !own.away && own.gap?.at === gap?.at);
   return theirs !== undefined && Object.values(theirs.volumes).every(isContinued) ? 'continued' : 'other';
 }
 

@@ -171,7 +171,7 @@ describe('an active site that is reset to an earlier disk', () => {
     // A restore gives up writes too.
     pair.hasTakenOver = true;
     const { id } = pair.fra.machines.get('h1')!.takeSnapshot(pair.fra.nowMs);
-    await pair.tick(pair.fra, { action: 'promote', host: 'h1', snapshots: { data: id } });
+    await pair.insist(pair.fra, { action: 'promote', host: 'h1', snapshots: { data: id } });
     await pair.until('generation 2', () => pair.active() && pair.ams.app?.standby?.volumes.data?.generation === 2);
     await deploy(pair);
   }

@@ -18,7 +18,7 @@ function progress.resume(round, own) own.resumed = math.max(round.now, (own.resu
 
 --- In the standby. `isAhead` of src/apps/model/standby.ts must agree with it.
 ---@param own StandbyState
----@param told PairProgress? Version 0.4.0 reports none.
+---@param told PairProgress? A site that has an earlier release may report none.
 function progress.follow(own, told)
   local seen = own.seen
   if not told then return end

@@ -374,7 +374,7 @@
 
 --- How a host is to write the record of a volume.
 --- - `create`: for a new folder.
---- - `adopt`: for the folder of version 0.2.0. Only this claim lets a running process continue.
+--- - `adopt`: for a folder that is in use, and has no record yet. Only this claim lets a running process continue.
 --- - `keep`: for the folder that is there.
 --- - `empty`: for an empty folder. The present files are kept as an old copy.
 --- - `promote`: for a folder with the content of a snapshot.
@@ -430,8 +430,6 @@
 ---@field password? string
 --- With `password`: the options of its image and the user's own `args`, which the server may need to open its files.
 ---@field args? string[]
---- Its image has no digest, and it runs with whatever options that image has. Version 0.4.0 has left them out.
----@field followsImage? true
 --- With `password`: the variables that name the user and the database. The image reads them only at its first start.
 ---@field environ? table<string, string>
 
@@ -1177,7 +1175,7 @@
 ---@field pulled? string
 --- The lithos container config in the image.
 ---@field config string
---- `amd64` or `arm64`, as its executable needs. Absent: unknown, or a release of version 0.2.0.
+--- `amd64` or `arm64`, as its executable needs. Absent: unknown.
 ---@field architecture? string
 --- Its container config selects the image mode.
 ---@field imageMode? true
@@ -1190,7 +1188,7 @@
 ---@field reaches string[]
 --- Labels that the host must have.
 ---@field labels table<string, string>
---- The time from its stop signal to SIGKILL. Absent: at most 10 s, or a release of version 0.2.0.
+--- The time from its stop signal to SIGKILL. Absent: at most 10 s, or unknown.
 ---@field stopWithinMs? number
 --- The variables such as PROCESS_HOST that the scheduler omits, usually because its container config sets them.
 ---@field ownAddresses? string[]
@@ -1198,9 +1196,9 @@
 ---@field environTemplates? table<string, string>
 --- For variables of `environTemplates`: the secrets that the tree fills in for `${NAME}` and `${NAME:url}`.
 ---@field references? table<string, string[]>
---- Names of its volumes. Version 0.2.0 accepts them only for a process.
+--- Names of its volumes.
 ---@field volumes? string[]
---- Its user id in the container. Absent: it has no volumes, or a release of version 0.2.0.
+--- Its user id in the container. Absent: it has no volumes, or unknown.
 ---@field user? number
 --- The secrets of the release that it gets, if they are set. `*` adds those that no program names. Absent: all.
 ---@field secrets? string[]
@@ -1290,7 +1288,7 @@
 ---@field sourceFiles? string[]
 --- The `name` that a volume has in Compose, by its name here. Only `deploy` reads it.
 ---@field sourceVolumes? table<string, string>
---- Where the variables of the Compose files came from. Only `deploy` reads it. Absent: none, or version 0.4.0.
+--- Where the variables of the Compose files came from. Only `deploy` reads it. Absent: none, or unknown.
 ---@field sourceEnv? SourceEnv
 --- The image /apps/APP/ID with the files of the project.
 ---@field image string
@@ -1315,8 +1313,6 @@
 ---@field confirmedFolders? string[]
 --- The hashes of the doubts about its build that the user has accepted. The next release does not ask about them.
 ---@field acceptedDoubts? string[]
---- Version 0.5.0 has stored this after a mere warning. It has no effect.
----@field publicFolders? string[]
 ---@field limits Release.limits
 ---@field tls 'auto'|'off'|'own'
 ---@field router? RouterOptions
@@ -1326,7 +1322,7 @@
 ---@field promotion? Promotion
 --- The entry of the stage has `login: off`, so copied data alone does not restrict it.
 ---@field isPublic? true
---- What its images were made from. Only commands read it. Absent: unknown, as in a release of version 0.3.0.
+--- What its images were made from. Only commands read it. Absent: unknown.
 ---@field origins? ImageOrigin[]
 
 ---@class Release.limits
@@ -1334,7 +1330,7 @@
 ---@field timeMs number
 
 ---@class ReleaseJob: Program
---- It begins with `CRON_TZ=NAME ` if the job has a time zone. A leader of version 0.2.0 then does not start it.
+--- It begins with `CRON_TZ=NAME ` if the job has a time zone.
 ---@field at string
 --- Of one attempt. Absent: no limit.
 ---@field timeoutMs? number
@@ -1360,7 +1356,7 @@
 ---@field checkStatus? string[]
 --- For the answer to a path. Absent: 5 s.
 ---@field checkTimeoutMs? number
---- The check of a path has the headers of a routed request. Absent: only `Host`, as in version 0.2.0.
+--- The check of a path has the headers of a routed request. Absent: only `Host`.
 ---@field checkRouted? true
 --- The value of PORT, if `port` is `find`. It wins over the other ports on which the program listens.
 ---@field preferredPort? number
@@ -1370,7 +1366,7 @@
 ---@field metrics? ReleaseProcess.metrics
 --- Ports of the routing hosts that lead to it.
 ---@field publish? PublishedPort[]
---- Names of its volumes. Version 0.2.0 accepts them only for a process.
+--- Names of its volumes.
 ---@field volumes string[]
 --- Processes of the release that must be ready before an instance starts.
 ---@field after? string[]
@@ -1550,7 +1546,7 @@
 ---@field resumes? number
 
 ---@class SourceEnv
---- Of a stage: none of its sealed values comes from a file of production. Up to version 0.5.0, they could.
+--- Of a stage: none of its sealed values comes from a file of production. Absent: they may.
 ---@field isOwn? true
 ---@field files? EnvFileRecord[]
 --- Those of `files` that had the values for the Compose files. A later one wins.
@@ -1894,7 +1890,6 @@
 ---@class VolumeState: VolumeIdentity
 --- When the id was chosen.
 ---@field since number
---- Differs from `volumes` of the app after a leader of version 0.2.0 has moved the volume.
 ---@field host string
 --- The machine id of that host. It tells a renamed host from a new one with the same name.
 ---@field host_id? string
@@ -1918,7 +1913,7 @@
 ---@field branches? Branch[]
 --- The host is lost.
 ---@field away? true
---- While it is lost or away. A leader of version 0.3.0 does not update it.
+--- While it is lost or away.
 ---@field fallback? Fallback
 --- Why it cannot have snapshots.
 ---@field obstacle? string
@@ -1940,7 +1935,7 @@
 ---@field forks? table<string, Fork>
 --- For a standby: when the volume has last continued without its folder. The copy there may have the only later writes.
 ---@field gap? Fork
---- The generation that began with `gap`, if that is not the present one. Version 0.4.0 omits it.
+--- The generation that began with `gap`, if that is not the present one.
 ---@field gap_generation? number
 --- By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark.
 ---@field unstopped? table<string, Mark>
