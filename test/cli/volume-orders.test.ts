@@ -28,8 +28,4 @@ describe('a command that follows an order', () => {
   ])('is done in part if %s at the deadline', async (_, view) => {
     await expect(follow(view)).rejects.toThrow(PartlyDone);
   });
-
-  it('asks the hosts itself if its agent has version 0.3.0', async () => {
-    expect(await follow({})).toBeNull();
-  });
 });

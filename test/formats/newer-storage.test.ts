@@ -1,8 +1,9 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { backupNamed, encodedTag, readCatalog } from '../../src/apps/storage/backup/catalog.ts';
+import { Receiver, type ReceiverOptions } from '../../src/apps/storage/durability/receiver.ts';
 import { readPoolSettings, writePoolSettings } from '../../src/apps/storage/pool/pool.ts';
 import { Store } from '../../src/apps/storage/pool/store.ts';
 import { requireKnownFormats } from '../../src/lithos/tree/known-formats.ts';
@@ -82,4 +83,16 @@ it.each([
   const { backups, logs, newer } = readCatalog(JSON.stringify(listed));
   expect([backups, logs]).toEqual([[], []]);
   expect(() => backupNamed(backups, 'aaaaaaaa', newer)).toThrow(`${name} has format 2`);
+});
+
+it('a received log of a newer format is reported, and outlasts one that is only unneeded', async () => {
+  const unneeded = { id: 'a', generation: 1, epoch: 1, isUnreadable: true };
+  const remove = vi.fn();
+  const receiver = new Receiver({
+    store: { list: () => [unneeded, { ...unneeded, id: 'b', newer: 'it has format 2' }], remove },
+    state: () => ({ apps: {}, hosts: {} }),
+    isConfirmed: () => true,
+  } as unknown as ReceiverOptions);
+  await receiver.follow({ volumes: {} } as never);
+  expect([remove.mock.calls, receiver.problems]).toEqual([[[unneeded]], ['it has format 2']]);
 });

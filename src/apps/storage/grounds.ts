@@ -9,7 +9,7 @@ export function groundsOfStorage(state: AppsState | null, kept: readonly string[
   if (state === null) return '';
   const owners = new Set(kept.map(appOf));
   const apps = Object.values(state.apps).filter(
-    ({ name, volumes, identities = {}, orders = [], standby }) =>
+    ({ name, volumes, identities, orders = [], standby }) =>
       owners.has(name) ||
       standby !== undefined ||
       Object.keys({ ...volumes, ...identities }).length + orders.length > 0,

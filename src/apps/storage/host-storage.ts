@@ -217,6 +217,7 @@ export class HostStorage {
       obstacle: pool.obstacle ?? undefined,
       unmounted: pool.unmounted !== undefined || undefined,
       volumes: Object.fromEntries(entries),
+      // Only a leader of the preceding release reads it.
       verifies: true,
       orders,
     };

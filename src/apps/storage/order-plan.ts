@@ -21,7 +21,7 @@ export type OrderStep = { readonly volume: string } & (
 );
 
 /** An order that contradicts the present volumes could destroy data. */
-function isObsolete({ identities = {}, wipe }: AppState, { kind, id, volume, awaits }: VolumeOrder): boolean {
+function isObsolete({ identities, wipe }: AppState, { kind, id, volume, awaits }: VolumeOrder): boolean {
   if (kind === 'discard') return false;
   if (kind === 'remove') return Object.values(identities).some((each) => each.id === id);
   const present = identities[volume];
@@ -58,7 +58,7 @@ export function stepsOf({ app, order }: OwnOrder, { volumes }: Pick<KeeperList, 
     // The volume may have got another name since.
     for (const [volume, { snapshots }] of Object.entries(volumes)) {
       if (!volume.startsWith(titleOf('')) || !snapshots.some((each) => each.id === snapshot)) continue;
-      const identity = app.identities?.[volume.slice(app.name.length + 1)];
+      const identity = app.identities[volume.slice(app.name.length + 1)];
       if (identity?.snapshot === snapshot) return 'that snapshot is being restored';
       if (identity?.lost || identity?.away) return `${volume} is lost, so its snapshots may be all that is left`;
       steps.push({ call: 'discard', volume, snapshot });
@@ -98,7 +98,7 @@ function strayName({ app, order }: Omit<OwnOrder, 'entry'>, volumes: KeeperList[
     return records.flatMap((record) => (record?.id === id ? { name, generation: record.generation } : []));
   });
   if (found.some(({ name }) => Object.hasOwn(order.names, name))) return undefined;
-  const free = found.filter(({ name }) => app.identities?.[name]?.id !== id);
+  const free = found.filter(({ name }) => app.identities[name]?.id !== id);
   const name = free.sort((a, b) => b.generation - a.generation)[0]?.name;
   const kept = name === undefined ? undefined : volumes[`${app.name}/${name}`];
   return kept === undefined || mayBeOfAnother(id, kept) ? undefined : name;

@@ -75,7 +75,7 @@ export function operationObstacle(
   if (state === null) return 'this host has no schedule';
   const known = state.apps[app];
   if (name === 'discard')
-    return known?.identities?.[volume]?.snapshot === snapshot ? 'that snapshot is being restored' : null;
+    return known?.identities[volume]?.snapshot === snapshot ? 'that snapshot is being restored' : null;
   if (known !== undefined && Object.hasOwn(known.volumes, volume)) return `the scheduler still uses ${app}/${volume}`;
   if (name === 'rename' && known?.renamed?.[volume] !== to) return `the scheduler has not renamed ${app}/${volume}`;
   const holder = known && Object.values(known.instances).find((each) => volumesOf(known, each).includes(volume));

@@ -131,11 +131,18 @@ function signerOfFile(file: string): Signer {
   return (text) => signWithOpenSsh(text, key, file);
 }
 
+/** Whether the text is an RSA or ECDSA key. In the format of OpenSSH, it must have no passphrase. */
+function isOtherType(text: string): boolean {
+  const block = Buffer.from(text.split('-----')[2] ?? '', 'base64').toString('latin1');
+  // The cipher, the derivation of its key, four numbers, and the type of the public key.
+  const isOpenSsh = /^openssh-key-v1.{5}none.{4}none.{16}(?:ssh-rsa|ecdsa-)/s.test(block);
+  return isOpenSsh || /BEGIN (?:RSA |EC )?PRIVATE KEY/.test(text);
+}
+
 function signerOfVariable(variable: string, value: string): Signer {
   const parsed = parsePrivateKeys(value);
   if ('keys' in parsed) return (text) => signText(text, parsed.keys[0]!);
-  const isOtherType = /"(?:ssh-rsa|ecdsa-)/.test(parsed.problem) || /BEGIN (?:RSA |EC )?PRIVATE KEY/.test(value);
-  if (!isOtherType) throw new PushFailure('usage', `${variable}: ${parsed.problem}`);
+  if (!isOtherType(value)) throw new PushFailure('usage', `${variable}: ${parsed.problem}`);
   return (text) =>
     inTemporaryFolder((folder) => {
       const file = join(folder, 'key');

@@ -57,7 +57,7 @@ describe.concurrent('the test of VRRP', () => {
       expect(await blockedAmong(ask, routers)).toEqual([{ from: 'web1', to: 'web2' }]);
   });
 
-  it('blames neither an open path nor one to an older host', async () => {
+  it('blames neither an open path nor one to a host that does not answer', async () => {
     expect(await blockedAmong(network('3', '3'), [host(1), host(2), host(3)])).toEqual([]);
   });
 });

@@ -55,6 +55,5 @@ export function simulatedChannel(
       });
     });
 
-  // A receiver of version 0.3.0 also repeats its requests for chunks.
   return { postOnce: post(false), postJson: post(true), postForBytes: post(true), stop() {} };
 }

@@ -311,19 +311,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await finds('papers', 'ready');
     expect(note('papers')).toBe(before);
 
-    // The command of version 0.3.0 asks the keepers itself, while they follow the order.
     await send({ action: 'rename-volume', volume: 'papers', to: 'files' });
-    for (const host of both) {
-      const body = JSON.stringify({ host, to: 'files' });
-      await cluster.until(`the rename on ${host}`, async () => {
-        const reply = await fetch(`http://${other.addr}/v1/volumes/shop/papers/rename`, {
-          method: 'POST',
-          headers,
-          body,
-        });
-        return reply.ok;
-      });
-    }
     await finds('files', 'ready');
     expect(note('files')).toBe(before);
   });

@@ -8,7 +8,6 @@ import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
 import { mountPool, poolFileOf, unmountPool } from '../../../src/apps/storage/pool/pool.ts';
 import { dropCache } from '../../../src/apps/storage/pool/read-files.ts';
 import { scrubEveryMs } from '../../../src/apps/storage/pool/scrub-plan.ts';
-import { isUnmounted } from '../../../src/base/older-hosts.ts';
 import { LocalHost } from '../../apps/keeper/local-host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { flipBit, numberedLines } from '../../support/flip-bit.ts';
@@ -140,7 +139,7 @@ describe.skipIf(skipped(obstacle === null, 'damaged pools', obstacle ?? ''))(
       writeSync(file, Buffer.alloc(4096), 0, 4096, 65536);
       closeSync(file);
       await expect(mountPool(other.root)).rejects.toThrow('bad superblock');
-      expect(isUnmounted({ obstacle: (await other.keeper.list()).pool.obstacle ?? '' })).toBe(true);
+      expect((await other.keeper.list()).pool.unmounted).toBeDefined();
       const [{ kind, advice } = { kind: '', advice: '' }] = await findings(other);
       expect(kind).toBe('pool-unmounted');
       spawnSync('btrfs', /btrfs (rescue .*\.img)/.exec(advice)?.[1]?.split(' ') ?? []);

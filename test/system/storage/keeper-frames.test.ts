@@ -124,19 +124,11 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect([await b.snapshots(volume), await b.keeper.received(volume, { snapshot: meta.id })]).toEqual([[], 0]);
   });
 
-  it('is one ordinary stream to version 0.4.0, whose own streams are one frame', async () => {
-    const volume = 'shop/whole';
-    const { meta, frames } = await prepared(volume);
-    await b.keeper.receive(volume, { meta }, Readable.from([zstd(zstd(Buffer.concat(frames), '-d'))]));
-    expect(contents(b, volume, meta)).toBe(contents(a, volume, meta));
-  });
-
-  it('begins again after version 0.4.0 has run, which finds only files to expire', async () => {
-    const volume = 'shop/older';
+  it('begins again if its checkpoint is gone', async () => {
+    const volume = 'shop/cleared';
     const { meta, frames } = await prepared(volume);
     await interrupt(volume, meta, frames);
     expect(readdirSync(incoming(volume), { withFileTypes: true }).map((each) => each.isFile())).toEqual([true]);
-    // It does this at its start.
     for (const name of work()) await deleteTree(b.path('.snapshots/.work', name));
     await complete(volume, meta, 0);
   });

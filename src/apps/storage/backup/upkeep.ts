@@ -152,8 +152,7 @@ export async function pruneBackups(
   const { policy, ancestries = new Map() } = await shared();
   const undecided = undecidedSubjects(catalog.backups, cluster, ancestries);
   const apps = state()?.apps;
-  const ids =
-    apps && Object.values(apps).flatMap(({ identities = {} }) => Object.values(identities).map(({ id }) => id));
+  const ids = apps && Object.values(apps).flatMap(({ identities }) => Object.values(identities).map(({ id }) => id));
   const nowMs = Date.now();
   const byPolicy = expiredBackups(catalog.backups, cluster, policy, ids ? new Set(ids) : null, undecided);
   const expired = withoutLogBases(catalog, byPolicy, nowMs);

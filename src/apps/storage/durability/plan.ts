@@ -64,6 +64,8 @@ export interface ReceivedLog extends LogKey {
   /** A promotion has begun with it, so it must acknowledge nothing more. */
   readonly isSealed: boolean;
   readonly isUnreadable?: boolean;
+  /** The refusal of its format. Such a log is unreadable, and is never removed. */
+  readonly newer?: string;
 }
 
 export interface Base extends SnapshotLog {

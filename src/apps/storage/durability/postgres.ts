@@ -1,4 +1,5 @@
 // The ports of `durability` for a real host: PostgreSQL, the threads of the receivers, and their files.
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { Readable } from 'node:stream';
 import { Worker } from 'node:worker_threads';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
+import { NewerFormat } from '../../../formats/table.ts';
 import { openSecret } from '../../../lithos/secrets/secret.ts';
 import { threadProgram } from '../../../native/thread-program.ts';
 import { readPrivateKeys } from '../../../ssh/private-key.ts';
@@ -92,7 +94,7 @@ function logStore(context: Context): LogStore {
         try {
           const state = folderOf(key).state();
           return state === null ? [] : { ...key, ...state };
-        } catch {
+        } catch (error) {
           // It continues no copy, so it stays only while its volume is lost or its epoch lasts.
           return {
             ...key,
@@ -101,6 +103,7 @@ function logStore(context: Context): LogStore {
             acknowledged: 0,
             isSealed: false,
             isUnreadable: true,
+            ...(error instanceof NewerFormat && { newer: `${folderOf(key).path}: ${error.message}` }),
           };
         }
       }),

@@ -59,6 +59,7 @@ export class Receiver {
   /** A keeper that restarts still has the copies. */
   #kept: KeeperList['volumes'] | undefined;
   #hasLogs = true;
+  #newer: readonly string[] = [];
   facts: ReadonlyMap<string, ReceiverFacts> = new Map();
 
   constructor(options: ReceiverOptions) {
@@ -66,9 +67,10 @@ export class Receiver {
   }
 
   get problems(): readonly string[] {
-    return [...this.#receptions.values()].flatMap(({ volume, reception: { problem } }) =>
+    const failing = [...this.#receptions.values()].flatMap(({ volume, reception: { problem } }) =>
       problem === undefined ? [] : `the log of the volume ${volume} does not arrive: ${problem}`,
     );
+    return [...failing, ...this.#newer];
   }
 
   /** Calls must not overlap with each other or with `complete`. */
@@ -79,6 +81,7 @@ export class Receiver {
     this.#kept = list?.volumes ?? this.#kept;
     if (all.length + this.facts.size === 0 && !this.#hasLogs) return;
     const logs = store.list();
+    this.#newer = logs.flatMap(({ newer }) => newer ?? []);
     const [facts, running] = [new Map<string, ReceiverFacts>(), new Set<string>()];
     for (const each of all) {
       const { id, generation, log, replay } = each.identity;
@@ -128,12 +131,12 @@ export class Receiver {
     const { store, state, isConfirmed } = this.#options;
     if (!isConfirmed() || state() === null) return;
     const needed = appsOf(state()).flatMap((app) =>
-      Object.entries(app.identities ?? {}).flatMap(([name, identity]) =>
+      Object.entries(app.identities).flatMap(([name, identity]) =>
         neededLogs(identity, logs, volumes[`${app.name}/${name}`]?.snapshots ?? []),
       ),
     );
     for (const each of logs) {
-      if (needed.includes(each) || this.#receptions.has(keyText(each))) continue;
+      if (each.newer !== undefined || needed.includes(each) || this.#receptions.has(keyText(each))) continue;
       await store.remove(each);
       this.#failures.delete(keyText(each));
     }

@@ -53,7 +53,7 @@ export function damageText({ volume, of, files, snapshots }: Damage): string {
 }
 
 /** For the status of an app. The problems of the hosts name the files. */
-export function damageWarnings({ identities = {} }: AppState): readonly string[] {
+export function damageWarnings({ identities }: AppState): readonly string[] {
   return Object.entries(identities).flatMap(([name, { host, damaged, damaged_copies = {} }]) =>
     [
       ...(damaged ? [`The volume "${name}" on ${host}`] : []),

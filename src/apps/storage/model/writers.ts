@@ -4,7 +4,7 @@ import type { VolumeState } from './state.ts';
 
 /** Returns `APP/VOLUME` for each volume that passes the test. */
 function volumesWhere(apps: readonly AppState[], test: (identity: VolumeState) => boolean): readonly string[] {
-  return apps.flatMap(({ name, identities = {} }) =>
+  return apps.flatMap(({ name, identities }) =>
     Object.entries(identities).flatMap(([volume, identity]) => (test(identity) ? `${name}/${volume}` : [])),
   );
 }

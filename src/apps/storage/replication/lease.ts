@@ -102,7 +102,7 @@ export function proposed(
 /** The volumes whose failover rests on a log that this host has released. `released` takes the id of a volume. */
 export function baseless(state: AppsState | null, released: (id: string) => number): readonly string[] {
   return Object.values(state?.apps ?? {}).flatMap((app) =>
-    Object.entries(app.identities ?? {}).flatMap(([name, { id, basis }]) =>
+    Object.entries(app.identities).flatMap(([name, { id, basis }]) =>
       basis !== undefined && released(id) >= basis.epoch ? `${app.name}/${name}` : [],
     ),
   );

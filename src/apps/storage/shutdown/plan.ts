@@ -9,7 +9,7 @@ export const limitsMs = { answer: 20_000, handover: 60_000, copy: 60_000, failin
 
 /** Whether a volume with `failover: auto` is about to leave the host, or any move has stopped its programs. */
 export function awaitsHandover(state: AppsState | null, hostId: string, waitedMs: number): boolean {
-  const isLeaving = appsOf(state).some(({ identities = {} }) =>
+  const isLeaving = appsOf(state).some(({ identities }) =>
     Object.values(identities).some(
       ({ moving, lease }) => moving && state?.hosts[moving.from]?.id === hostId && (lease || moving.phase !== 'copy'),
     ),
