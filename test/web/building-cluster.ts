@@ -67,7 +67,7 @@ export async function buildingCluster({ hasBuilder = true } = {}) {
       clock: { wallMs: () => clock.wallMs() + ++ticks, after: systemClock.after },
       store: openBuildStore(`${dir}/${host}`, () => {}),
       ...{ people: { now: () => [], onChange }, addr: '127.0.0.1:1', signer: () => () => ({}) },
-      ...{ addresses: () => [], names: () => hosts, olderHosts: () => [] },
+      ...{ addresses: () => [], names: () => hosts },
       candidates: () => hosts.map((each) => ({ host: each, architecture: 'amd64', isDrained: false })),
     } as never);
   }

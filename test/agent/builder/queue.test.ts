@@ -32,7 +32,6 @@ function twoHosts() {
   const world = {
     people: [{ name: 'ben', ...ben.grant, digest: 'first' }],
     down: new Set(),
-    older: [] as string[],
     hasTls: true,
     lacks: new Map(),
   };
@@ -112,7 +111,7 @@ function twoHosts() {
           addr: '127.0.0.1:8379',
           signer: () => (text: string) => ({ text }),
         },
-        ...{ addresses: () => ['192.0.2.1'], names: () => ['web1', 'web2'], olderHosts: () => world.older },
+        ...{ addresses: () => ['192.0.2.1'], names: () => ['web1', 'web2'] },
         candidates: () => ['web1', 'web2'].map((each) => ({ host: each, architecture: 'amd64', isDrained: false })),
       } as never),
     );
@@ -146,12 +145,6 @@ describe('the builder', () => {
     const builds = [await start(), await start()];
     await enable({ isEnabled: false });
     for (const build of builds) expect(await state(build)).toMatchObject({ exit: 1, cause: 'cancelled' });
-  });
-
-  it('is not enabled while a host has an older version', async () => {
-    const { enable, world } = twoHosts();
-    world.older = ['web3'];
-    expect(await enable()).toMatchObject({ status: 409, value: { error: expect.stringContaining('Upgrade web3') } });
   });
 
   it('passes a source on between agents without TLS', async () => {

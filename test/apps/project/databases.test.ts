@@ -159,7 +159,7 @@ describe('a variable with the name of a secret', () => {
 it.each([
   ['', 'key', ['db'], ['web']],
   ['', 'secret', [], ['web']],
-  ['processes: {db: {image: postgres:17}}', 'key', [], ['web', 'db']],
+  ['processes: {web: {}, db: {image: postgres:17}}', 'key', [], ['web', 'db']],
   ['databases: {main: postgres:18}', 'key', ['main'], ['web']],
   ['databases: {cache: valkey:8}', 'key', ['db', 'cache'], ['web']],
 ] as const)(

@@ -102,7 +102,7 @@ describe('the secrets of a rollback', () => {
   it('never return through the scheduler alone', async () => {
     const { clock } = await rotated();
     const answer = await clock.press({ role: 'shop', action: 'rollback', to: 1 });
-    expect(answer).toEqual({ error: 'r1 does not have the present secrets.' });
+    expect(answer).toEqual({ error: 'r1 does not have the present secrets.', code: 'needs-consent' });
   });
 });
 

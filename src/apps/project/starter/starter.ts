@@ -141,6 +141,8 @@ function manifestValues(
   const processes = {
     ...((others.length === 0 || procfile.processes.has('web')) && { web }),
     ...Object.fromEntries(others.map(([name, run]) => [name, { run, ...shared }])),
+    // It makes `after` valid. The user's process replaces it.
+    ...(database === 'process' && { db: { image: 'postgres' } }),
   };
   return {
     ...(secrets.length > 0 && { secrets }),

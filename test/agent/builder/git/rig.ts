@@ -107,7 +107,6 @@ export async function gitRig() {
       addr: '',
       addresses: () => [],
       names: () => ['h1'],
-      olderHosts: () => [],
     },
     service: {
       lack: () => null,
