@@ -76,6 +76,8 @@ export async function runTree(options: TreeOptions): Promise<number> {
     return await run(master, options);
   } catch (error) {
     process.stderr.write(`Fatal error: ${startProblem(error)}\n`);
+    // A tree that has started again in place has no standard error.
+    if (error instanceof NewerFormat) openLog(master, options).error(error.message);
     return error instanceof OtherTree || error instanceof NewerFormat ? incurable(fatal) : fatal;
   }
 }
@@ -85,12 +87,12 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   if (wrong.length > 0) throw new Error(wrong.map(formatProblem).join('\n'));
   for (const [, folder] of foldersOf(master)) mkdirSync(folder, { recursive: true });
   const lock = takeLock(master.runtimeDir);
+  requireKnownFormats(master);
   // Cantal finds the metrics through the initial environment of this process, which only a re-exec can change.
   if (process.env.CANTAL_PATH === undefined) {
     const failure = startAgain({ CANTAL_PATH: join(master.runtimeDir, 'metrics'), [lockVariable]: `${lock}` });
     throw new Error(failure);
   }
-  requireKnownFormats(master);
   const pidFile = join(master.runtimeDir, 'master.pid');
   writeFileSync(pidFile, `${process.pid}\n`);
   writeFileSync(layersSignOf(master), '');

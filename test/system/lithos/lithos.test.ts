@@ -81,6 +81,7 @@ describe('a tree and its containers', () => {
       code: 1,
       err: expect.stringContaining(`${journal}: the journal of the tree has format 2`),
     });
+    expect(host.log()).toContain('the journal of the tree has format 2');
     expect(readFileSync(journal, 'utf8')).toBe('{"version":2}');
     rmSync(journal);
     await host.start();
