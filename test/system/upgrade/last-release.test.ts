@@ -174,7 +174,7 @@ describe.skipIf(isSkipped)(`hosts of version ${lastRelease}`, () => {
     });
     expect(await expectRefused(current, early[0], [late])).toContain(`stellwerk hosts remove ${late.name}`);
     expect(isStoredConverted(early[1])).toBe(false);
-    await shop.run(current, early[0].number, ['hosts remove', late.name, '--yes']);
+    await shop.run(current, early[0].number, ['hosts remove', late.name]);
     await cluster.until('the conversion', () => early.every((host) => isStoredConverted(host)));
     const [kept = ''] = readdirSync(early[0].path('storage/schedule')).filter((name) => name.startsWith('before-'));
     expect(isStoredConverted(early[0], kept)).toBe(false);
