@@ -10,7 +10,6 @@ import { appView } from '../../../src/apps/model/view.ts';
 import type { OperationAnswer, OperationName, OperationRequest } from '../../../src/apps/storage/model/operations.ts';
 import { volumesPath, volumesView } from '../../../src/apps/storage/model/view.ts';
 import type { KeptLog } from '../../../src/apps/storage/pool/log/api.ts';
-import { ownLevel } from '../../../src/base/host-capabilities.ts';
 import type { ClusterApi } from '../../../src/client/cluster.ts';
 import { exits, PartlyDone } from '../../../src/client/exits.ts';
 import { OrderCluster } from '../../apps/data-model/order-cluster.ts';
@@ -160,7 +159,7 @@ export class Model extends OrderCluster {
 
   #answer(path: string): unknown {
     if (path === '/v1/apps/shop') return this.view;
-    if (path === '/v1/apps') return { apps: [this.view], level: ownLevel };
+    if (path === '/v1/apps') return { apps: [this.view] };
     if (path === '/v1/overview') return { nodes: [], problems: [] };
     if (/\/releases\/\d+$/.test(path)) return specOf(this.app!, Number(path.split('/').at(-1)));
     if (path.startsWith('/v1/restart/')) return { container: this.#runs(path) ? { phase: 'running' } : null };
