@@ -79,7 +79,7 @@ export type CauseCode =
   | 'explained'
   | 'other';
 
-/** Why an instance is not ready or has ended, or why a run or an update has failed. */
+/** Why an instance is not ready or has ended, or why a run, an update, a move or a switch has failed. */
 export interface Cause {
   readonly code: CauseCode;
   /** The path of `check-timeout`, or the domain of `domain-refused`. */

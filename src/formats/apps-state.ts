@@ -89,6 +89,8 @@ function presentApp(stored: JsonObject, hosts: JsonObject): JsonObject {
     ['identities.*', withUnmounted],
     // It named a host before 0.3.0, which kept the instance awake.
     ['instances.*', ({ older_host: _, ...instance }) => instance],
+    ['identities.*.stayed', withCause],
+    ['standby.stayed', withCause],
     ['instances.*.result', withCause],
     ['updates.*', (update) => withBlank(update, stored)],
     ['updates.*.failure', withCause],
@@ -187,6 +189,8 @@ function withUnmounted(identity: JsonObject): JsonObject {
 const causes: readonly (readonly [CauseCode, RegExp])[] = [
   ['cancelled', /^(?:was cancelled|the app was removed$|it depends on a key that was stolen$)/],
   ['cancelled', /^the (?:site \S+ has taken the app over|site was reset to|cluster was recovered from)/],
+  ['cancelled', /^the move was cancelled$| has cancelled the switch\.$/],
+  ['host-lost', /^\S+ (?:is lost|does not answer|runs without its agent)$/],
   ['missed', /^was missed, /],
   ['no-place', /No host can take an instance \(/],
   ['no-snapshot', /^no snapshot of "/],
@@ -216,7 +220,7 @@ const causes: readonly (readonly [CauseCode, RegExp])[] = [
   ['more-errors', /% of the requests end in errors/],
 ];
 
-/** For the failure of an update, and for the end of a run. */
+/** For the failure of an update, a move or a switch, and for the end of a run. */
 function withCause(reason: JsonObject): JsonObject {
   const { cause, ok, outcome, text } = reason;
   if (cause !== undefined || ok === true || outcome === 'done' || typeof text !== 'string') return reason;

@@ -132,7 +132,10 @@ describe('a move with data', () => {
     await until(cluster, () => identity(cluster).moving?.phase === phase);
     third.link = 'off';
     await until(cluster, () => !identity(cluster).moving && home.holds('data'));
-    expect(view(cluster)).toMatchObject({ host: home.name, stayed: { text: `${third.name} is lost` } });
+    expect(view(cluster)).toMatchObject({
+      host: home.name,
+      stayed: { text: `${third.name} is lost`, cause: { code: 'host-lost' } },
+    });
     third.link = 'up';
     await cluster.pass(5);
     expect([cluster.lost(), cluster.holders()]).toEqual([[], [home]]);

@@ -13,6 +13,7 @@ import type {
   SwitchState,
 } from '../../src/apps/model/standby.ts';
 import type { Fork } from '../../src/apps/storage/model/state.ts';
+import { reason } from './cause-schema.ts';
 import { list, number, oneOf, optional, record, table, text } from './strict-schema.ts';
 
 const identity = { id: text, generation: number };
@@ -64,7 +65,7 @@ export const standby = record<StandbyState>({
       hindered: optional(number),
     }),
   ),
-  stayed: optional(record<NonNullable<StandbyState['stayed']>>({ text, at: number })),
+  stayed: optional(record<NonNullable<StandbyState['stayed']>>({ text, cause: reason, at: number })),
   obstacle: optional(text),
   offered: optional(number),
   lacks: optional(number),

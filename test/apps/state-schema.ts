@@ -38,7 +38,8 @@ import type {
 import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/storage/model/orders.ts';
 import type { BackupStop, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
 import type { Branch } from '../../src/apps/storage/pool/lineage.ts';
-import type { Cause, RefusalCode } from '../../src/base/codes.ts';
+import type { RefusalCode } from '../../src/base/codes.ts';
+import { reason } from './cause-schema.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
 import { endedPair, forkRecord, formerHosts, standby } from './standby-schema.ts';
 import {
@@ -71,44 +72,7 @@ const occasion = optional(
     version: optional(text),
   }),
 );
-const cause = optional(
-  record<Cause>({
-    code: oneOf(
-      'not-started',
-      'out-of-memory',
-      'exited',
-      'crashed',
-      'stopped',
-      'start-unknown',
-      'overdue',
-      'cancelled',
-      'missed',
-      'host-lost',
-      'no-place',
-      'no-volume',
-      'no-snapshot',
-      'waited',
-      'unconfirmed',
-      'more-errors',
-      'other',
-      'no-port',
-      'loopback-only',
-      'wrong-port',
-      'not-http',
-      'check-timeout',
-      'bad-request',
-      'wrong-status',
-      'server-error',
-      'domain-refused',
-      'image-check',
-      'command-timeout',
-      'explained',
-      'other-collation',
-      'missing-extension',
-    ),
-    subject: optional(text),
-  }),
-);
+const cause = optional(reason);
 
 const programFields: Fields<Program> = {
   image: text,
@@ -505,7 +469,7 @@ const volume = record<VolumeState>({
       done: optional(mark),
     }),
   ),
-  stayed: optional(record<At<VolumeState, 'stayed'>>({ to: text, text, at: number })),
+  stayed: optional(record<At<VolumeState, 'stayed'>>({ to: text, text, cause: reason, at: number })),
   recovered: optional(record<At<VolumeState, 'recovered'>>({ from: text, up_to: number, at: number, whole: flag })),
   lease: optional(text),
   log: optional(

@@ -12,7 +12,12 @@ import { NewerFormat } from '../../src/formats/table.ts';
 const spec = {
   format: 1,
   routes: [{ process: 'web' }, { process: 'fixed' }, { process: 'db' }],
-  processes: { web: { volumes: [] }, fixed: { instances: 1, volumes: [] }, db: { volumes: ['data'] }, worker: { volumes: [] } },
+  processes: {
+    web: { volumes: [] },
+    fixed: { instances: 1, volumes: [] },
+    db: { volumes: ['data'] },
+    worker: { volumes: [] },
+  },
 };
 
 function stateWith(app: JsonObject, hosts: JsonObject = { h1: { id: 'one' }, h2: { id: 'two' } }): JsonObject {
@@ -64,7 +69,10 @@ describe('a state of format 1', () => {
     ['web on h1 has ended 3 times at its memory limit', { code: 'out-of-memory' }],
     ['web on h1 has ended 3 times with code 1', { code: 'crashed' }],
     ['web on h1 has ended 3 times with code 0', { code: 'exited' }],
-    ['web on h1 is not ready after 60 s: it fails its check: GET /up does not answer within 5 s', { code: 'check-timeout', subject: '/up' }],
+    [
+      'web on h1 is not ready after 60 s: it fails its check: GET /up does not answer within 5 s',
+      { code: 'check-timeout', subject: '/up' },
+    ],
     ['web: No host can take an instance (512 MiB):\n  h1   lost', { code: 'no-place' }],
     ['the app was removed', { code: 'cancelled' }],
     ['something else', { code: 'other' }],
@@ -72,15 +80,32 @@ describe('a state of format 1', () => {
     expect(converted({ updates: [{ failure: { text } }] }).updates).toEqual([{ failure: { text, cause } }]);
   });
 
+  it('gets a cause for a move and a switch that have failed', () => {
+    const identities = { data: { stayed: { text: 'h2 is lost' } } };
+    expect(converted({ identities, standby: { stayed: { text: 'anna has cancelled the switch.' } } })).toMatchObject({
+      identities: { data: { stayed: { cause: { code: 'host-lost' } } } },
+      standby: { stayed: { cause: { code: 'cancelled' } } },
+    });
+  });
+
   it('keeps a stored cause, and gives none to a success', () => {
-    const detached = [{ outcome: 'done', text: 'ended with code 0' }, { outcome: 'failed', text: 'was stopped', cause: { code: 'overdue' } }];
+    const detached = [
+      { outcome: 'done', text: 'ended with code 0' },
+      { outcome: 'failed', text: 'was stopped', cause: { code: 'overdue' } },
+    ];
     expect(converted({ detached }).detached).toEqual(detached);
   });
 
   it('gets the codes of obstacles, and of a pool that is not mounted', () => {
-    const unplaced = { h1: 'lost', h2: 'drained: 2 GB free on /boot; 12 MiB free of 1.0 GiB', h3: 'label disk is unset, not ssd' };
+    const unplaced = {
+      h1: 'lost',
+      h2: 'drained: 2 GB free on /boot; 12 MiB free of 1.0 GiB',
+      h3: 'label disk is unset, not ssd',
+    };
     const data = { host: 'h1', obstacle: 'the pool of the volumes is not mounted: no such device' };
-    expect(converted({ processes: { web: { unplaced } }, volumes: { data: 'h1' }, identities: { data } })).toMatchObject({
+    expect(
+      converted({ processes: { web: { unplaced } }, volumes: { data: 'h1' }, identities: { data } }),
+    ).toMatchObject({
       processes: { web: { obstacles: { h1: ['lost'], h2: ['drained', 'memory'], h3: ['other'] } } },
       identities: { data: { unmounted: true } },
     });
@@ -123,7 +148,10 @@ describe('a state of format 1', () => {
 describe('the input of a scheduler', () => {
   it('stays the same object if nothing is to convert', () => {
     const parent = scheduleOf({ ...stateWith({}), format: 2 });
-    const input = { parents: [parent, {}], runtime: { releases: { shop: { a: { release: { ...spec, format: 2 } } } } } };
+    const input = {
+      parents: [parent, {}],
+      runtime: { releases: { shop: { a: { release: { ...spec, format: 2 } } } } },
+    };
     expect(presentSchedulerInput(input)).toBe(input);
     expect([isConverted(parent), isConverted({}), isConverted(undefined)]).toEqual([true, true, true]);
   });

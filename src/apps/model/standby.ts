@@ -1,4 +1,5 @@
 // An app that runs in one site and is kept ready in another. docs/architecture.md describes the protocol.
+import type { Cause } from '../../base/codes.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { Fork, VolumeState } from '../storage/model/state.ts';
 import type { Mark } from './mark.ts';
@@ -70,7 +71,7 @@ export interface StandbyState extends PairState {
   readonly routers?: SiteRouters;
   readonly switching?: SwitchState;
   /** Why the last switch has failed. */
-  readonly stayed?: { readonly text: string; readonly at: number };
+  readonly stayed?: { readonly text: string; readonly cause: Cause; readonly at: number };
   /** Since when this standby has been unable to take the app that it was handed. */
   readonly offered?: number;
   /** The number of the release that serves in the other site, while the standby lacks it. */

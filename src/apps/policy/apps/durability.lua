@@ -152,7 +152,8 @@ local function follow_basis(round, app, name, basis)
   identity.away = true
   local back = volumes.assign(round, app, name, former, 'keep')
   back.host_id, back.away = former.id or basis.from_id, not former.alive or nil
-  back.stayed, back.resumes = { to = home.name, text = reason, at = round.now }, basis.generation
+  back.stayed = { to = home.name, text = reason, cause = { code = home.alive and 'other' or 'host-lost' }, at = round.now }
+  back.resumes = basis.generation
   stored.note_former(back, identity.host_id, 'diverged')
   round:stamp(app)
   round:note(app, ('the volume "%s" does not fail over to %s: %s'):format(name, home.name, reason))

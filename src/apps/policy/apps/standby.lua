@@ -181,7 +181,7 @@ local function take_handed(round, app, told)
   local refusal = not is_return and pairing.partner(round, own.site).refusals[app.name]
   if picks and app.release and not refusal then
     takeover.activate(round, app, picks, { epoch = told.epoch, cause = is_return and 'return' or 'switch' })
-    app.standby.stayed = is_return and { text = told.obstacle or 'The other site has declined it.', at = round.now } or nil
+    app.standby.stayed = is_return and { text = told.obstacle or 'The other site has declined it.', cause = { code = 'other' }, at = round.now } or nil
     entries.revise(round, app)
     entries.keep_action(app, { action = is_return and 'site-return' or 'site-arrival', site = own.site })
     return

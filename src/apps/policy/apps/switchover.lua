@@ -101,9 +101,10 @@ end
 ---@param round Round
 ---@param app AppState
 ---@param text string
-local function give_up(round, app, text)
+---@param code CauseCode
+local function give_up(round, app, text, code)
   local standby = app.standby --[[@as StandbyState]]
-  standby.stayed = { text = text, at = round.now }
+  standby.stayed = { text = text, cause = { code = code }, at = round.now }
   -- A former leader may have a schedule that hands the app over. It must have lost before the app writes again.
   if standby.switching.phase == 'stop' then
     standby.switching.phase, standby.mark = 'back', round:mark()
@@ -188,7 +189,7 @@ function switchover.step(round, app)
   switching.hindered = obstacle and (switching.hindered or round.now)
   failure = failure or failure_of(round, app, switching, obstacle)
   if failure then
-    give_up(round, app, failure)
+    give_up(round, app, failure, 'other')
     return
   end
   if obstacle or not sent or releases.update(app) or not is_mirrored(app, pairing.report(round, app) --[[@as PairFacts]]) then return end
@@ -230,7 +231,7 @@ function switchover.apply(round, app, button)
   if button.site == here then
     if not switching or switching.phase == 'back' then return { repeated = true } end
     if not turns.may_decide(round, app) then return { code = 'busy', error = 'A new leader is resuming the switch.', retry = true } end
-    give_up(round, app, ('%s has cancelled the switch.'):format(by))
+    give_up(round, app, ('%s has cancelled the switch.'):format(by), 'cancelled')
     return {}
   end
   if switching then return { repeated = true } end

@@ -81,7 +81,8 @@ end
 ---@param app AppState
 ---@param names string[]
 ---@param text string
-function transfer.cancel(round, app, names, text)
+---@param code? CauseCode Default: `cancelled`.
+function transfer.cancel(round, app, names, text, code)
   for _, name in ipairs(names) do
     local identity = app.identities[name]
     local moving = identity.moving
@@ -94,7 +95,7 @@ function transfer.cancel(round, app, names, text)
       stored.note_former(identity, target_id, 'diverged')
     end
     if moving then
-      identity.moving, identity.stayed = nil, { to = moving.to, text = text, at = round.now }
+      identity.moving, identity.stayed = nil, { to = moving.to, text = text, cause = { code = code or 'cancelled' }, at = round.now }
       round:note(app, ('the volume "%s" stays on %s: %s'):format(name, moving.from, text))
     end
   end
@@ -246,7 +247,8 @@ function transfer.step(round, app)
   for _, names in pairs(moves) do
     local moving = app.identities[names[1]].moving --[[@as MoveState]]
     local failure = phases[moving.phase](round, app, names, moving)
-    if failure then transfer.cancel(round, app, names, failure) end
+    local has_hosts = round:host(moving.from).alive and round:host(moving.to).alive
+    if failure then transfer.cancel(round, app, names, failure, has_hosts and 'other' or 'host-lost') end
   end
 end
 
