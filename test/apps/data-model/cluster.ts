@@ -264,7 +264,7 @@ export class DataCluster implements Surroundings {
     }
   }
 
-  #input(button: object | undefined): unknown {
+  #input(button: object | undefined): JsonObject {
     const leader = this.connected[0]!;
     const peers = [
       ...this.former.map(({ id, name }) => [id, { hostname: name, liveness: 'dead' }]),

@@ -14,10 +14,12 @@ import {
 import { expired, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
 import { coveredSnapshots, coversFolder, removedSnapshots } from '../../../src/apps/storage/pool/scope.ts';
 import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
+import type { JsonObject } from '../../../src/base/json.ts';
 import type { VolumeCopy } from '../../../src/lithos/volumes/record.ts';
 import type { Disk, Folder } from './disk.ts';
 
 interface Machine {
+  readonly schedule: JsonObject;
   readonly disk: Disk;
   holds(volume: string): boolean;
   copyOf(volume: string): VolumeCopy | null;

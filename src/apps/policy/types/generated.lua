@@ -324,7 +324,7 @@
 ---@field id string
 ---@field from number
 
---- Why an instance is not ready or has ended, or why a run or an update has failed.
+--- Why an instance is not ready or has ended, or why a run, an update, a move or a switch has failed.
 ---@class Cause
 ---@field code CauseCode
 --- The path of `check-timeout`, or the domain of `domain-refused`.
@@ -1618,6 +1618,7 @@
 
 ---@class StandbyState.stayed
 ---@field text string
+---@field cause Cause
 ---@field at number
 
 --- A host asks to stop the users of volumes without snapshots, so that it can read them for a backup.
