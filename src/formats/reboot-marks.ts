@@ -5,7 +5,8 @@ import type { JsonObject } from '../base/json.ts';
 /** For a shared record of the kind `drained`. */
 export function presentDrain(stored: JsonObject): JsonObject {
   if (stored.reboot !== undefined) return stored;
-  const found = typeof stored.reason === 'string' ? /^hosts reboot(?:, leaving boot (.*))?$/s.exec(stored.reason) : null;
+  const found =
+    typeof stored.reason === 'string' ? /^hosts reboot(?:, leaving boot (.*))?$/s.exec(stored.reason) : null;
   return { ...stored, reboot: found && { boot: found[1] ?? null } };
 }
 

@@ -32,7 +32,13 @@ test('a drained host gets no work until it is taken back', async () => {
   const { records, post, peers } = cluster();
   expect(await post({ node: 'web2', reason: 'kernel' })).toMatchObject({ status: 200, json: { node: 'web2' } });
   expect(drainedNodes(records, peers)).toEqual({ web2: 'kernel' });
-  expect(records.all('drained').get('2')).toEqual({ hostname: 'web2', reason: 'kernel', reboot: null, at: 5, by: 'anna' });
+  expect(records.all('drained').get('2')).toEqual({
+    hostname: 'web2',
+    reason: 'kernel',
+    reboot: null,
+    at: 5,
+    by: 'anna',
+  });
 
   const main = `local nodes = require 'stellwerk/nodes'
     return { scheduler = function(input) return { schedule = { hosts = nodes.hosts(nodes.alive(input)) } } end }`;

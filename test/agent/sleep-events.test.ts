@@ -6,7 +6,16 @@ import type { SleepReport } from '../../src/lithos/sleep/api.ts';
 const minute = 60_000;
 
 function eventsOf(report: SleepReport, last?: EventRecord): readonly EventRecord[] {
-  const network = { address: '', listens: [], port: null, ports: [], isServing: false, door: 'shut', refused: {}, ...report } as const;
+  const network = {
+    address: '',
+    listens: [],
+    port: null,
+    ports: [],
+    isServing: false,
+    door: 'shut',
+    refused: {},
+    ...report,
+  } as const;
   const container = { name: 'app@shop/web-r1-0.0', sandbox: 'app@shop', process: 'web-r1-0', network };
   return sleepEvents('web1', [container], () => last);
 }

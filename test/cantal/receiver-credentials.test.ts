@@ -100,6 +100,12 @@ it.each([
 });
 
 it('masks the messages in the report of another host', () => {
-  const told = { kind: 'receiver-failing', severity: 'warning', message: 'http://a:SECRET@host/', advice: '', since: 1 };
+  const told = {
+    kind: 'receiver-failing',
+    severity: 'warning',
+    message: 'http://a:SECRET@host/',
+    advice: '',
+    since: 1,
+  };
   expect(readProblems([told])[0]?.message).toBe('http://***@host/');
 });

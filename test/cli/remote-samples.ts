@@ -6,16 +6,7 @@ import { allOf, programLine } from '../../src/cli/program/command-lines.ts';
 const localCommands = [
   ...['setup', 'doctor', 'agent', 'cantal-agent', 'receive', 'quickstart', 'completion'],
   ...['pool', 'hosts upgrade', 'hosts reboot', 'hosts backup', 'hosts restore', 'keys replace', 'clusters'],
-  ...[
-    'init',
-    'vagga',
-    'lithos',
-    'sync check',
-    'sync place',
-    'cantal once',
-    'cantal values',
-    'cantal graphite-bridge',
-  ],
+  ...['init', 'vagga', 'lithos', 'sync check', 'sync place', 'cantal once', 'cantal values', 'cantal graphite-bridge'],
   ...['backups recover', 'backups expire', 'backups export-image'],
   ...['check', 'defaults', 'schedule', 'render', 'replay', 'simulate'].map((name) => `verwalter ${name}`),
 ];

@@ -20,8 +20,16 @@ function folderWith(name: string, text: string) {
 const log = expect.unreachable;
 
 it.each<[string, string, (folder: string) => unknown]>([
-  ['current.history', 'STWHIST9', (folder) => restoreHistory({ folder, scanner: memoryScanner(), keepHistoryMs: 0, log })],
-  ['hour-20260301T1900Z.archive', 'STWARCH9', (folder) => startRecorder({ folder, maxBytes: 1, moment: () => expect.unreachable(), log })],
+  [
+    'current.history',
+    'STWHIST9',
+    (folder) => restoreHistory({ folder, scanner: memoryScanner(), keepHistoryMs: 0, log }),
+  ],
+  [
+    'hour-20260301T1900Z.archive',
+    'STWARCH9',
+    (folder) => startRecorder({ folder, maxBytes: 1, moment: () => expect.unreachable(), log }),
+  ],
   ['loki.json', '{"version": 9}', (folder) => refuseNewerPositions(folder, log)],
 ])('a newer %s ends the start with its name, and stays', (name, text, start) => {
   const { folder, contents } = folderWith(name, text);

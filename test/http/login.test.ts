@@ -262,7 +262,9 @@ describe('a browser that opens a page without a session', () => {
       for (const path of ['/', '/~own/x', '/~own/js/b.js', '/v1/read']) expect(await look(path)).toBe('401 the form');
       expect(await look('/assets/a.js')).toBe('200 its script');
       expect(await look('/~common/roles')).toBe('200 the form');
-      expect(await look('/v1/read', { accept: '*/*' })).toBe('401 {"error":"this needs the token","code":"unauthorized"}');
+      expect(await look('/v1/read', { accept: '*/*' })).toBe(
+        '401 {"error":"this needs the token","code":"unauthorized"}',
+      );
       const cookie = cookieOf(await logIn('bobs-secret', own.port));
       expect(await look('/', { cookie })).toBe('200 own page');
       expect(await look('/~own/js/b.js', { cookie })).toBe('200 own script');

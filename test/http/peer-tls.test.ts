@@ -218,7 +218,9 @@ describe('an agent without TLS', () => {
     expect(await echo()).toBe(word);
     const before = stream(port, connector);
     await untilPasses(() => expect(before.state.opened).toBe(1));
-    const unencrypted = [{ addr: `127.0.0.1:${port}`, hostname: 'n2', reason: 'TLS is switched off there (--peer-tls off)' }];
+    const unencrypted = [
+      { addr: `127.0.0.1:${port}`, hostname: 'n2', reason: 'TLS is switched off there (--peer-tls off)' },
+    ];
     expect(connector.view()).toEqual({ unencrypted, blocked: [] });
     // Its operator has chosen that.
     expect(said).toEqual([]);

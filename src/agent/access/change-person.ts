@@ -154,12 +154,7 @@ function personIn(body: Fields, former: Person | null, nowMs: number): Person {
 }
 
 /** An address or a group leads to one person. */
-function requireOwnLogins(
-  name: string,
-  person: Person,
-  former: Person | null,
-  { records }: Circumstances,
-): void {
+function requireOwnLogins(name: string, person: Person, former: Person | null, { records }: Circumstances): void {
   const loginsOf = (each: Person | null): readonly string[] => [
     ...(each?.emails ?? []).map((email) => `the address ${email}`),
     ...(each?.groups ?? []).map((group) => `the group ${group}`),

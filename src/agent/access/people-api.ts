@@ -88,9 +88,7 @@ export interface SignedRelease {
 
 /** The other people who have one of these keys. Stored records may have a key twice, but no change adds that. */
 export function othersWith(people: readonly PersonView[], name: string, keys: readonly string[]): readonly string[] {
-  return people.flatMap((each) =>
-    each.name !== name && each.keys.some((key) => keys.includes(key)) ? each.name : [],
-  );
+  return people.flatMap((each) => (each.name !== name && each.keys.some((key) => keys.includes(key)) ? each.name : []));
 }
 
 export function sharedKeyText(name: string, others: readonly string[]): string {

@@ -23,7 +23,8 @@ export function startOperations(
   const isLeader = (): boolean => !isStopped && peers.leadership().role === 'leader';
   const shared = { records, isLeader, kinds: operationKinds, clock: realTime };
   const runner = operationRunner({ ...shared, hostname, warn, apiFor: (operation) => ownApi(own, operation) });
-  const standAside = (): void => verwalter.standAside('this host cannot store an operation, so it lets another one lead');
+  const standAside = (): void =>
+    verwalter.standAside('this host cannot store an operation, so it lets another one lead');
   const routes = operationRoutes({ ...shared, runner, peers, http, hasKey, standAside });
   // A drain reads the list of the other operations.
   const own: OwnApiOptions = { ...api, routes: [...api.routes, ...routes.filter(({ method }) => method === 'GET')] };

@@ -67,7 +67,8 @@ export function drainRoutes({ records, peers, scheduled = () => [], nowMs }: Dra
       method: 'GET',
       path: '/v1/drained',
       access: 'read',
-      summary: 'The hosts that get no work: {HOSTNAME: reason}; with ?reboots, those of "hosts reboot": {HOSTNAME: {"boot"}}',
+      summary:
+        'The hosts that get no work: {HOSTNAME: reason}; with ?reboots, those of "hosts reboot": {HOSTNAME: {"boot"}}',
       handle: ({ query }) => json((query.has('reboots') ? rebootMarks : drainedNodes)(records, peers)),
     },
     {

@@ -5,9 +5,9 @@ import type { Audit } from '../access/audit.ts';
 import { clientHeader, notPublished, senderOf } from '../access/published.ts';
 import type { Grant } from '../access/rights.ts';
 import type { HttpApp, ServerSocket } from '../backends/backend.ts';
+import { withRefusalCode } from '../refusal.ts';
 import type { Stream, StreamClient, StreamSocket } from '../route.ts';
 import { type NewestOnly, newestOnly } from './newest-only.ts';
-import { withRefusalCode } from '../refusal.ts';
 
 /** A client with this much unread data is disconnected. */
 const backlogLimitBytes = 1024 * 1024;

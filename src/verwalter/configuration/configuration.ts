@@ -25,7 +25,11 @@ export interface ConfigurationOptions {
   readonly library: Library;
   readonly runner: Pick<SchedulerRunner, 'run'>;
   readonly strictScheduler: boolean;
-  readonly setError: (kind: 'scheduler_load' | 'runtime' | 'machine', text: string | null, limit?: ExceededLimit) => void;
+  readonly setError: (
+    kind: 'scheduler_load' | 'runtime' | 'machine',
+    text: string | null,
+    limit?: ExceededLimit,
+  ) => void;
   /** Returns why a new scheduler must not replace the live one, or null if it may. */
   readonly tryOut?: (next: SchedulerSources) => Promise<RoundFailure | null>;
   readonly onChange: (what: 'scheduler' | 'runtime') => void;

@@ -96,9 +96,7 @@ describe('keys replace', () => {
     const lost = { ...status, nodes: status.nodes.map((node) => ({ ...node, liveness: 'dead' as const })) };
     expect(memberProblems([member(1), member(2)], status)).toEqual([]);
     expect(memberProblems([member(1)], status)).toEqual([expect.stringMatching(/^web2 .*Name all hosts/)]);
-    expect(memberProblems([member(1)], lost)).toEqual([
-      expect.stringContaining('stellwerk hosts remove web2'),
-    ]);
+    expect(memberProblems([member(1)], lost)).toEqual([expect.stringContaining('stellwerk hosts remove web2')]);
     expect(memberProblems([member(1), fresh(2)], status)).toEqual(['root@web2 is in no cluster']);
   });
 

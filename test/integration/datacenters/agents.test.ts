@@ -194,14 +194,7 @@ test('stellwerk sites names, links, changes the key, survives a restart, forgets
   const [f1, a1] = [fra.all[0], ams.all[0]] as [TestAgent, TestAgent];
   const sites = (site: TestAgents, words: string, input = '') =>
     stellwerk(
-      [
-        'sites',
-        ...words.split(' '),
-        '--to',
-        site.all[0]?.origin ?? '',
-        '--token-file',
-        join(site.folder, 'token'),
-      ],
+      ['sites', ...words.split(' '), '--to', site.all[0]?.origin ?? '', '--token-file', join(site.folder, 'token')],
       input,
     );
   const keyIn = ({ output }: { output: string }) => /[0-9a-f]{64}/.exec(output)?.[0] ?? '';

@@ -150,7 +150,8 @@ export class SoakHost {
   /** Forms a cluster, or joins that of `member`. */
   async setUp(member: SoakHost | null): Promise<void> {
     if (member === null) await this.must(`stellwerk setup --domain ${domain} --acme off`);
-    else await this.must(`stellwerk setup --join ${member.ip}`, await member.must('stellwerk hosts invite 2> /dev/null'));
+    else
+      await this.must(`stellwerk setup --join ${member.ip}`, await member.must('stellwerk hosts invite 2> /dev/null'));
     // The hosts share the disk of this machine, which a growing pool would fill.
     const file = this.path(`${volumesFolder}.pool/settings.json`);
     writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), mostBytes: 2 * 2 ** 30 }));

@@ -98,7 +98,9 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
     'log-drains': 'add remove',
     connections: 'list revoke',
   };
-  const variants = Object.entries(furtherVerbs).flatMap(([noun, verbs]) => verbs.split(' ').map((verb) => `${noun} ${verb}`));
+  const variants = Object.entries(furtherVerbs).flatMap(([noun, verbs]) =>
+    verbs.split(' ').map((verb) => `${noun} ${verb}`),
+  );
 
   const chosen = lines.filter(({ name }) => isThorough || !variants.includes(name));
   it.each(chosen)('$name reads the project, and explains a refused connection and a failed login', async (each) => {
@@ -110,7 +112,16 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
   });
 
   // All commands choose their hosts in `chooseTargets`. These reach it in different ways.
-  const ways = ['deploy', 'status', 'exec', 'alerts list', 'hosts drain', 'sync push', 'verwalter explain', 'users list'];
+  const ways = [
+    'deploy',
+    'status',
+    'exec',
+    'alerts list',
+    'hosts drain',
+    'sync push',
+    'verwalter explain',
+    'users list',
+  ];
   it.each(lines.filter(({ name }) => isThorough || ways.includes(name)))(
     '$name prefers --to to the project',
     async ({ name, words, unreachable }) => {
@@ -123,7 +134,9 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
 
   it('print JSON through the ssh login that the project names', async () => {
     const shop = project('shop', `cluster: [${closedPort}, ${login}]\n`);
-    expect(await json(shop, 'alerts', 'silence', 'disk-full')).toMatchObject({ silence: { kind: 'disk-full', by: 'anna' } });
+    expect(await json(shop, 'alerts', 'silence', 'disk-full')).toMatchObject({
+      silence: { kind: 'disk-full', by: 'anna' },
+    });
     expect(await json(shop, 'alerts')).toMatchObject({ silences: [{ kind: 'disk-full' }] });
     expect(await json(shop, 'alerts', 'silence', 'disk-full', '--undo')).toMatchObject({ silence: null });
     expect(await json(shop, 'users', 'add', 'bert')).toMatchObject({ name: 'bert', token: expect.any(String) });
@@ -239,7 +252,15 @@ describe.skipIf(skipped(obstacle === null, 'remote commands through ssh', obstac
   ])('change the cluster of a host with an agent, even if the project %s', async (reason, manifest) => {
     const host = cluster.host(1);
     const inProject = ['env', `--chdir=${project('other', manifest())}`, `HOME=${cluster.home}`];
-    const { code, output } = await host.exec([...inProject, ...stellwerk, 'alerts', 'silence', 'disk-full', '--reason', reason]);
+    const { code, output } = await host.exec([
+      ...inProject,
+      ...stellwerk,
+      'alerts',
+      'silence',
+      'disk-full',
+      '--reason',
+      reason,
+    ]);
     expect([code, output]).toEqual([0, expect.stringMatching(/^Using the agent of this host/)]);
     expect((await host.get<AlertsAnswer>('/v1/alerts')).silences).toMatchObject([{ reason }]);
   });

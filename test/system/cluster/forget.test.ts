@@ -74,7 +74,9 @@ async function kill(number: number): Promise<void> {
 
 async function forget(at: number, ...words: readonly string[]) {
   const to = ['--to', `${hostOf(at)}:${port}`, '--token-file', join(dir, 'tokens')];
-  const child = spawn(process.execPath, [program, 'hosts', 'remove', ...to, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, [program, 'hosts', 'remove', ...to, ...words], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   const text = { out: '', err: '' };
   child.stdout.on('data', (chunk: Buffer) => {
     text.out += chunk;

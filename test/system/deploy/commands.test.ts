@@ -273,7 +273,9 @@ describe.skipIf(skipped(obstacle === null, 'the commands for apps', obstacle ?? 
       const home = (await webOf('diary')).volumes[0]?.host;
       const other = cluster.hosts.find(({ name }) => name !== home)!;
       expect(await run(1, `volumes move diary/web ${other.name}`)).toContain('--force');
-      expect(await run(0, `volumes move diary/web ${other.name} --force --yes`)).toContain(`1 of 1 ready   ${other.name}`);
+      expect(await run(0, `volumes move diary/web ${other.name} --force --yes`)).toContain(
+        `1 of 1 ready   ${other.name}`,
+      );
       expect(existsSync(other.path('data/volumes/diary/data'))).toBe(true);
       await run(0, 'apps remove diary --volumes --yes');
       expect(existsSync(other.path('data/volumes/diary/data'))).toBe(false);

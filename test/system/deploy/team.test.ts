@@ -69,7 +69,10 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       const given = [name, cluster.keygen(name), ...words];
       // Only these two are admitted from a laptop, because a login takes more time.
       const isRemote = name === 'ben' || name === 'vera';
-      tokens.set(name, (await (isRemote ? users('add', ...given) : succeed(cluster.run(['users', 'add', ...given])))).stdout.trim());
+      tokens.set(
+        name,
+        (await (isRemote ? users('add', ...given) : succeed(cluster.run(['users', 'add', ...given])))).stdout.trim(),
+      );
     }
     cluster.sample('shop', { manifest: shop });
     cluster.sample('blog', { manifest: quick });
@@ -361,7 +364,9 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       const { output } = await succeed(cluster.as('ada', 'users distrust', ['ben', '--yes']));
       expect(output).toMatch(/keep their volumes: docs\n.*return to r1: stellwerk rollback docs/s);
       expect(output).toContain('stellwerk secrets remove blog_x EVIL');
-      expect((await cluster.run(['users', 'add', 'ben', cluster.at('key-ben.pub')])).output).toContain('was stolen from ben');
+      expect((await cluster.run(['users', 'add', 'ben', cluster.at('key-ben.pub')])).output).toContain(
+        'was stolen from ben',
+      );
       await cluster.until('the end of the site', async () => (await page('docs', '/', 3)).includes('docs is paused'));
       await succeed(cluster.run(['rollback', 'docs']));
       expect([await page('docs', '/', 3), await page('blog')]).toEqual(['by ada', expect.stringContaining('v3')]);

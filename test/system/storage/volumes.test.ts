@@ -143,7 +143,9 @@ describe.skipIf(skipped(reason === null, 'volumes of deployed apps', reason ?? '
     await run(0, `volumes move ledger/db ${to.name}`);
     await run(0, 'scale ledger db=1');
     expect(log(to)).toEqual([...log(from), 'db starts']);
-    expect(await run(1, `volumes move ledger/db ${from.name} --force --yes`)).toContain('is outdated: it has generation 1');
+    expect(await run(1, `volumes move ledger/db ${from.name} --force --yes`)).toContain(
+      'is outdated: it has generation 1',
+    );
     await expect.poll(status, patiently).toMatch(new RegExp(`ledger/data +old copy +${from.name} +\\d`));
     await run(0, `volumes move ledger/db ${from.name} --empty --force --yes`);
     expect(log(from)).toEqual(['db starts']);

@@ -13,11 +13,7 @@ import type { Progress } from './action.ts';
 import { get, post, randomToken, watch } from './requests.ts';
 
 /** It offers to replace a running one of the same kind that has another input. */
-export async function runOperation(
-  progress: Progress,
-  kind: string,
-  input: object,
-): Promise<OperationView> {
+export async function runOperation(progress: Progress, kind: string, input: object): Promise<OperationView> {
   const request: StartRequest = { id: randomToken().slice(0, 12), kind, input };
   for (;;) {
     try {

@@ -63,13 +63,7 @@ function idOf({ sinceMs }: Entry): string {
   return sinceMs.toString(36);
 }
 
-export function sessionListRoutes({
-  store,
-  tokens,
-  validOf,
-  audit,
-  nowMs,
-}: SessionRoutesOptions): readonly Route[] {
+export function sessionListRoutes({ store, tokens, validOf, audit, nowMs }: SessionRoutesOptions): readonly Route[] {
   function list(request: HttpRequest): readonly SessionView[] {
     const { query, grant, principal, session } = request;
     const subject = subjectOf(request, query.get('name'), tokens());

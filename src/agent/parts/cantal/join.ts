@@ -7,8 +7,7 @@ import type { CantalPartOptions, ClusterPartOptions } from './options.ts';
 
 export async function joinCluster(
   { name: clusterName, datacenter, join: targets, network, storageDir, allowMinority, election }: ClusterPartOptions,
-  own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> &
-    Pick<CantalPartOptions, 'host' | 'advertise' | 'port'>,
+  own: Pick<Identity, 'id' | 'hostname' | 'name' | 'keys'> & Pick<CantalPartOptions, 'host' | 'advertise' | 'port'>,
   { stops, warn }: Pick<Stops, 'stops' | 'warn'>,
 ): Promise<Cluster> {
   const { id: machineId, host, port, hostname, name, keys } = own;

@@ -8,7 +8,7 @@ import { withRemoteOptions } from '../../remote/options.ts';
 import { sinceTime } from '../../remote/period-options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { timeForms } from '../../remote/time-range.ts';
-import { type PersonOptions, change, list } from './people.ts';
+import { change, list, type PersonOptions } from './people.ts';
 import { providerVerb } from './provider.ts';
 import { sessionVerbs } from './sessions.ts';
 import { changesLogins, changesRights } from './wishes.ts';

@@ -140,9 +140,7 @@ function runsOnText(doubled: readonly string[]): string {
 function doneText(node: string, answer: Answer, listsVolumes: boolean): readonly string[] {
   const { removed, returned, untold = [], before, known, needed, expectedPeers, work } = answer;
   const later =
-    untold.length === 0
-      ? []
-      : [`Not told yet: ${untold.join(', ')}. They learn it when they can be reached.`];
+    untold.length === 0 ? [] : [`Not told yet: ${untold.join(', ')}. They learn it when they can be reached.`];
   if (returned !== undefined) {
     return [
       `${returned.hostname} belongs to the cluster again and joins within seconds if its agent is running and has the present keys.`,

@@ -55,10 +55,9 @@ export async function callBackProblem(
   const link = peerLink({ mode, keys, cluster: { members: () => [] }, storageDir: null, log: () => {} });
   try {
     for (let tried = 1; ; tried++) {
-      const problem = await link.http.postJson(addr, callBackPath, { id }, timeoutMs, 16 * 1024).then(
-        (answer) => (isObject(answer) && typeof answer.error === 'string' ? answer.error : null),
-        errorText,
-      );
+      const problem = await link.http
+        .postJson(addr, callBackPath, { id }, timeoutMs, 16 * 1024)
+        .then((answer) => (isObject(answer) && typeof answer.error === 'string' ? answer.error : null), errorText);
       if (problem === null || tried === tries) return problem;
       // Gossip may not have told that host the new address yet.
       await sleep(1_000);

@@ -4,8 +4,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { errorText } from '../../../base/error-text.ts';
-import { type AgentProxy, agentProxy } from '../../../client/agent-proxy.ts';
 import { accepted } from '../../../client/agent.ts';
+import { type AgentProxy, agentProxy } from '../../../client/agent-proxy.ts';
 import { type Cluster, liveLink } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { plainText } from '../../../terminal/plain.ts';
