@@ -51,6 +51,7 @@
 // |           | the stored state has it without an identity         | claimed `adopt`              | volumes.lua   |
 // |           | the app is removed with its volumes                 | none                         | releases.lua  |
 
+import type { Cause } from '../../../base/codes.ts';
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
 import type { Mark } from '../../model/mark.ts';
 import type { Branch } from '../pool/lineage.ts';
@@ -150,7 +151,7 @@ export interface VolumeState extends VolumeIdentity {
   /** The move with its data that is under way. */
   readonly moving?: MoveState;
   /** Why the last move has failed. */
-  readonly stayed?: { readonly to: string; readonly text: string; readonly at: number };
+  readonly stayed?: { readonly to: string; readonly text: string; readonly cause: Cause; readonly at: number };
   /** This generation began with a copy, which had the writes on the host `from` until `up_to`. `whole`: its log has added all later commits. */
   readonly recovered?: { readonly from: string; readonly up_to: number; readonly at: number; readonly whole?: true };
   /** With `failover: auto`: the name of its lease. It changes when the former holder may not have stopped. */

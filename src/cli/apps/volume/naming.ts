@@ -117,15 +117,14 @@ export function hostsOfLastRemoval({ snapshots }: Pick<VolumeView, 'snapshots'>)
 export async function unremove(session: Session, word: string, { yes, deadline }: ReplaceOptions): Promise<number> {
   const { cluster, print } = session;
   const { view, volume } = await oneVolume(session, word);
-  const { app, name, state } = volume;
+  const { app, name } = volume;
   const open = removalOrder(view, name);
   const hosts = hostsOfLastRemoval(volume);
   if (volume.generation !== null && hosts.length > 0 && open?.kind !== 'unremove')
     throw new Error(
       `there is a new volume ${titleOf(volume)}; rename it first and deploy with its new name, or export a removed snapshot with --at`,
     );
-  const isRemoved = hosts.length > 0 || open !== undefined;
-  if (!isRemoved && state !== 'unlisted') throw new Error(`${titleOf(volume)} is not removed`);
+  if (hosts.length === 0 && open === undefined) throw new Error(`${titleOf(volume)} is not removed`);
   // After the rename of a newer volume, the serving release still has this name.
   const starts = usersOf(await appView(cluster, app), [name]);
   if (starts.length > 0 && volume.generation === null) {
@@ -133,7 +132,7 @@ export async function unremove(session: Session, word: string, { yes, deadline }
     if (!yes) await confirm(`Bring back ${titleOf(volume)}?`);
   }
   const action = { action: 'unremove-volume', volume: name } as const;
-  const answer = isRemoved ? await sendAction(cluster, app, action).catch(ignoreUnknown) : null;
+  const answer = await sendAction(cluster, app, action).catch(ignoreUnknown);
   const refusals = await followOrder(cluster, app, answer, deadline, warn);
   failIfAny(refusals ?? (await walk(cluster, hosts, [app, name, 'unremove'], {}, deadline)));
   const after = await volumesOn(cluster, app);
@@ -154,11 +153,6 @@ export async function unremove(session: Session, word: string, { yes, deadline }
     return exits.partly;
   }
   if (refusals !== null) await untilReady(session, app, name, deadline);
-  // The hosts read their folders again.
-  else if (await sendAction(cluster, app, { action: 'survey' }).catch(ignoreUnknown)) {
-    await sendAction(cluster, app, { action: 'reinstate-volume', volume: name, host });
-    await untilReady(session, app, name, deadline);
-  }
   print({ app, volume: name, host }, `${titleOf(volume)} is back on ${host}. A release that names it gets its data.`);
   return exits.fine;
 }
