@@ -114,7 +114,8 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
 
   const people = servePeople(node, { verwalter, apps, audit, outages }, ends);
   const apiFor = (starter: Starter): AgentApi => ownApi({ ...guarded, appNames, audit: note }, { id: 'git', starter });
-  const builder = startBuilder(node, { verwalter, apps, people: people.people, apiFor }, ends);
+  const acceptsChanges = (): boolean => upgrade.refusal() === null;
+  const builder = startBuilder(node, { verwalter, apps, people: people.people, apiFor, acceptsChanges }, ends);
 
   const served = servedTogether([
     scheduling,

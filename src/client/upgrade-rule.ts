@@ -1,5 +1,5 @@
 // The rule for hosts and commands that differ in version: apps keep running, and changes are refused.
-import { isObject, objectOf } from '../base/json.ts';
+import { isObject, type JsonObject, objectOf } from '../base/json.ts';
 import { compareVersions, minorOf } from '../base/versions.ts';
 
 /** The code of the refusal. */
@@ -27,19 +27,25 @@ const allowedActions: readonly unknown[] = [
   ...['survey', 'move', 'promote', 'stop-rest', 'takeover'],
 ];
 
+/** With a token, these belong to the shell for a database that is down, which may be what has stopped the upgrade. */
+function isAllowedAction({ action, token, release }: JsonObject): boolean {
+  const isOfShell = action === 'stop' || action === 'start' || (action === 'run-isolated' && typeof release === 'number');
+  return allowedActions.includes(action) || (isOfShell && typeof token === 'string');
+}
+
 /** Whether a POST is among the changes that the rule refuses. A new route is one until it is listed above. */
 export function isChange(path: string, body: unknown): boolean {
   const fields = isObject(body) ? body : {};
-  if (path === '/v1/action' || path === '/v1/wait_action')
-    return !allowedActions.includes(objectOf(fields.button).action);
+  if (path === '/v1/action' || path === '/v1/wait_action') return !isAllowedAction(objectOf(fields.button));
   if (path === '/v1/peer/action') return isChange(String(fields.path), fields.action);
+  if (path === '/v1/peer/operations') return fields.verb === 'start' && isChange('/v1/operations', fields.body);
   if (path === '/v1/operations') return fields.kind !== 'drain';
-  if (path === '/v1/people') return fields.remove !== true;
+  if (path === '/v1/people') return fields.remove !== true && fields.stolen !== true;
   return !allowedPaths.some((pattern) => pattern.test(path));
 }
 
 /** The hosts that have an older version than another one. */
-export function outdatedAmong(hosts: readonly HostVersion[]): readonly HostVersion[] {
+function outdatedAmong(hosts: readonly HostVersion[]): readonly HostVersion[] {
   const known = hosts.filter(({ version }) => minorOf(version) !== undefined);
   const newest = newestOf(known);
   return known.filter(({ version }) => compareVersions(version, newest) < 0);

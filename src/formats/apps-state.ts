@@ -6,6 +6,7 @@
 import { hashText } from '../base/canonical-json.ts';
 import type { CauseCode, ObstacleCode } from '../base/codes.ts';
 import { isObject, type Json, type JsonObject, objectOf } from '../base/json.ts';
+import { convertingVersion, precedingVersion } from './preceding.ts';
 import { presentRelease, withOccasion } from './release.ts';
 import { formats, knownFormat, NewerFormat } from './table.ts';
 
@@ -20,6 +21,17 @@ function storedIn(schedule: Json | undefined): Json | undefined {
 export function isConverted(schedule: JsonObject | undefined): boolean {
   const state = storedIn(schedule);
   return !isObject(state) || state.format !== undefined;
+}
+
+/** The oldest minor version that can use this stored schedule. */
+export function readableFrom(schedule: JsonObject | undefined): string {
+  return isObject(storedIn(schedule)) && isConverted(schedule) ? convertingVersion : precedingVersion;
+}
+
+/** Throws `NewerFormat`. An agent that adopted such a schedule would fail wherever it reads the state. */
+export function requireKnownState(schedule: JsonObject): void {
+  const state = storedIn(schedule);
+  if (isObject(state)) presentAppsState(state);
 }
 
 /** Remembers each result for as long as its argument exists. Rounds and views ask about the same objects many times. */

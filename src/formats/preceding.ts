@@ -8,3 +8,6 @@ export const convertingVersion = '0.6';
 
 /** In the facts of a host, and in its entry of the state. Without it, version 0.5.0 takes the host for one of 0.2.0. */
 export const precedingLevel = { level: 4 } as const;
+
+/** In the list of apps. Without it, the command of 0.5.0 tells its user to upgrade the hosts instead of itself. */
+export const precedingView = { ...precedingLevel, outdated: [], earlier: [] } as const;

@@ -28,6 +28,7 @@ import { trendPeriod, trendsView } from '../../apps/usage/trend.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
 import { isObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
+import { precedingView } from '../../formats/preceding.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { OtherKeys } from '../peers/other-keys.ts';
@@ -151,6 +152,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       const state = options.state();
       if (state === null)
         return json({
+          ...precedingView,
           domain: null,
           apps: [],
           names: [],
@@ -169,6 +171,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
         Object.entries(state.hosts).map(([name, host]) => [name, host.architecture ?? null]),
       );
       return json({
+        ...precedingView,
         domain: state.domain ?? null,
         apps,
         names: all.map(({ name }) => name),

@@ -28,12 +28,13 @@ export interface BuilderParts {
   readonly apps: Apps;
   readonly people: People;
   readonly apiFor: GitOptions['apiFor'];
+  readonly acceptsChanges: () => boolean;
 }
 
 /** Connects the builder with the other parts of the agent. */
 export function startBuilder(
   { options, cluster: peers, records, http, keys }: AgentNode,
-  { verwalter, people, apiFor }: BuilderParts,
+  { verwalter, people, apiFor, acceptsChanges }: BuilderParts,
   { stops, warn }: Stops,
 ): { readonly routes: readonly Route[]; readonly tokens: People } {
   const hosts = () => Object.entries(appsStateOf(verwalter.schedule()?.data)?.hosts ?? {});
@@ -91,7 +92,7 @@ export function startBuilder(
   );
   const git = startGit(
     {
-      ...{ builder, records, apiFor, warn, hostname: peers.self.hostname },
+      ...{ builder, records, apiFor, acceptsChanges, warn, hostname: peers.self.hostname },
       secretsKeyFile: keyFileOf(options.configDir, 'secrets'),
       state: () => appsStateOf(verwalter.schedule()?.data),
       isLeader: () => peers.leadership().role === 'leader',

@@ -2,21 +2,21 @@
 import { appsStateOf } from '../../apps/model/state.ts';
 import { errorText } from '../../base/error-text.ts';
 import { version } from '../../base/version.ts';
-import { compareVersions, isBefore } from '../../base/versions.ts';
-import { type HostVersion, outdatedAmong, upgradeRefusal } from '../../client/upgrade-rule.ts';
-import { isConverted } from '../../formats/apps-state.ts';
-import { convertingVersion, precedingVersion } from '../../formats/preceding.ts';
+import { isBefore } from '../../base/versions.ts';
+import { type HostVersion, upgradeRefusal } from '../../client/upgrade-rule.ts';
+import { isConverted, readableFrom } from '../../formats/apps-state.ts';
+import { convertingVersion } from '../../formats/preceding.ts';
 import type { Schedule } from '../../verwalter/schedule/schedule.ts';
 import { keepBeforeConversion } from '../../verwalter/schedule/storage.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from '../parts/node.ts';
-import { countedHosts } from './versions.ts';
+import { countedHosts, earlierReleases } from './versions.ts';
 
 export interface Upgrade {
   /** Why the cluster accepts no change. Null: it does. */
   refusal(): string | null;
-  /** For the scheduler: the versions of the hosts that are older than this one, by hostname. */
+  /** For the scheduler: the versions of the hosts whose minor version is older than that of this one, by hostname. */
   outdated(): Readonly<Record<string, string>>;
   /** The oldest minor version that can use the stored data. */
   readableFrom(): string;
@@ -26,8 +26,6 @@ export interface Upgrade {
 
 export function startUpgrade(node: AgentNode, schedule: () => Schedule | null, { stops, warn }: Stops): Upgrade {
   const { cluster, hostname, options } = node;
-  const readableFrom = (): string =>
-    appsStateOf(schedule()?.data) !== null && isConverted(schedule()?.data) ? convertingVersion : precedingVersion;
 
   function hosts(): readonly HostVersion[] {
     const data = schedule()?.data;
@@ -53,17 +51,12 @@ export function startUpgrade(node: AgentNode, schedule: () => Schedule | null, {
   }
 
   // An older scheduler would drop what it does not know.
-  cluster.barCandidates((other) => isBefore(other, readableFrom()));
+  cluster.barCandidates((other) => isBefore(other, readableFrom(schedule()?.data)));
 
   return {
     refusal: () => upgradeRefusal(hosts()),
-    outdated: () =>
-      Object.fromEntries(
-        outdatedAmong(hosts()).flatMap((host) =>
-          compareVersions(host.version, version) < 0 ? [[host.hostname, host.version]] : [],
-        ),
-      ),
-    readableFrom,
+    outdated: () => earlierReleases(hosts(), version),
+    readableFrom: () => readableFrom(schedule()?.data),
     follow(verwalter) {
       keepUnconverted();
       stops.push(verwalter.onChange(keepUnconverted));

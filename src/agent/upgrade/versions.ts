@@ -1,4 +1,5 @@
 // Decides which hosts count when the cluster compares their versions.
+import { isBefore, minorOf } from '../../base/versions.ts';
 import { type HostVersion, lostAfterMs } from '../../client/upgrade-rule.ts';
 import type { PeerView } from '../../cluster/views.ts';
 import { precedingVersion } from '../../formats/preceding.ts';
@@ -22,4 +23,10 @@ export function countedHosts({ self, peers, unconverted, uptimeMs }: VersionFact
     .filter((hostname) => !names.has(hostname))
     .map((hostname) => ({ hostname, version: `${precedingVersion}.0`, isSilent: true }));
   return [{ ...self, isSilent: false }, ...heard, ...unheard];
+}
+
+/** By hostname. Versions that differ only in their patch number have the same formats and messages. */
+export function earlierReleases(hosts: readonly HostVersion[], own: string): Readonly<Record<string, string>> {
+  const earlier = hosts.filter(({ version }) => isBefore(version, minorOf(own) ?? '0'));
+  return Object.fromEntries(earlier.map(({ hostname, version }) => [hostname, version]));
 }

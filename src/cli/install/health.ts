@@ -70,7 +70,8 @@ export function faultsOf(asked: string, status: ClusterStatus | string): readonl
       .map(({ kind, severity, message, host, sandbox, role, app }) => ({
         ...(kind === requestErrors && app && { erringApp: app }),
         ...(kind === 'no-leader' && election),
-        key: [kind, severity, host, sandbox, role].join(' '),
+        // Whether the problem of an image names its app is no sign of health.
+        key: [kind, severity, host, sandbox, kind.startsWith('image-') ? null : role].join(' '),
         text: `${host === null ? '' : `${host}: `}${message} (${kind})`,
         isWarning: severity === 'warning',
       })),

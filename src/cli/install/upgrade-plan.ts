@@ -20,16 +20,16 @@ export interface UpgradePlan<Host> {
   readonly steps: readonly Step<Host>[];
 }
 
-/** Throws NothingChanged. */
+/** `readableFrom` is the oldest minor version that can use the stored data. Throws NothingChanged. */
 export function planUpgrade<Host extends NamedHost>(
   all: readonly Seen<Host>[],
   packages: Packages,
   mayDowngrade: boolean,
+  readableFrom: string = precedingVersion,
 ): UpgradePlan<Host> {
   const version = newest(packages.files.map((file) => file.version));
   if (version === undefined)
     throw new NothingChanged(all.map(({ host }) => `${host.target}: ${missingPackageText(host, 'VERSION', packages)}`));
-  const readableFrom = newest(all.flatMap(({ status }) => status?.readableFrom ?? [])) ?? precedingVersion;
   const results = all.map((seen) => stepOf(seen, { version, readableFrom }, packages, mayDowngrade));
   refuseIfAny(
     results.flatMap((result, index) => (typeof result === 'string' ? `${all[index]?.host.target}: ${result}` : [])),

@@ -9,7 +9,12 @@ import { hostProblems, isMember, NothingChanged, refuseIfAny } from './refusals.
 import { print, type Say, sayer } from './report.ts';
 import { chooseSource } from './sources/choose.ts';
 import { type Contents, keptBuildNotes, readPackages } from './sources/source.ts';
-import { otherMembers } from './status.ts';
+import { type Json, objectOf } from '../../base/json.ts';
+import { readableFrom } from '../../formats/apps-state.ts';
+import { precedingVersion } from '../../formats/preceding.ts';
+import { newest } from './packages.ts';
+import type { Seen } from './setup-plan.ts';
+import { jsonIn, otherMembers } from './status.ts';
 import type { TurnOptions } from './turn-options.ts';
 import { beginTurns, stopped, type Turns } from './turns.ts';
 import { planUpgrade, type Step, stopLines } from './upgrade-plan.ts';
@@ -29,7 +34,8 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
       const status = views[index];
       return { host, status: typeof status === 'object' ? status : null };
     });
-    const { version, steps } = planUpgrade(seen, source.list(), options.downgrade);
+    const oldest = options.downgrade ? newest(await Promise.all(seen.map(readableFromOn))) : undefined;
+    const { version, steps } = planUpgrade(seen, source.list(), options.downgrade, oldest);
     for (const host of hosts.filter((each) => !steps.some((step) => step.host === each)))
       sayer(host, hosts)(`has ${version} already`);
     const cluster = seen.find(({ host, status }) => isMember(host) && status !== null)?.status;
@@ -59,6 +65,13 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
     if (optional.length > 0) print(...optional);
     return exits.fine;
   });
+}
+
+/** An agent that does not start is the usual reason to go back, so its stored schedule must tell instead. */
+async function readableFromOn({ host, status }: Seen<Host>): Promise<string> {
+  if (status !== null) return status.readableFrom ?? precedingVersion;
+  const { output } = await host.shell.run('cat /var/lib/verwalter/schedule/schedule.json');
+  return readableFrom(objectOf(jsonIn(output)?.data as Json));
 }
 
 async function upgradeAll(

@@ -1,6 +1,8 @@
 import { hashText } from '../../base/canonical-json.ts';
 import { errorText } from '../../base/error-text.ts';
 import { isDeeper, isObject, type JsonObject } from '../../base/json.ts';
+import { requireKnownState } from '../../formats/apps-state.ts';
+import { NewerFormat } from '../../formats/table.ts';
 import type { ScheduleStamp } from '../ports.ts';
 import { scheduleText } from './schedule-text.ts';
 
@@ -21,7 +23,7 @@ export function stampOf({ timestamp, hash, origin }: ScheduleStamp): ScheduleSta
 }
 
 /** Validates an untrusted body. `expected` is the requested hash. */
-export function readSchedule(body: unknown, expected?: string): Schedule | { readonly error: string } {
+export function readSchedule(body: unknown, expected?: string): Schedule | { readonly error: string; readonly cause?: unknown } {
   if (!isObject(body)) return { error: 'not an object' };
   const { timestamp, hash, origin, data } = body;
   if (typeof timestamp !== 'number' || !Number.isSafeInteger(timestamp))
@@ -33,8 +35,9 @@ export function readSchedule(body: unknown, expected?: string): Schedule | { rea
   if (expected !== undefined && hash !== expected) return { error: `hash: ${hash} where ${expected} was asked for` };
   try {
     if (hashText(scheduleText(data).canonical) !== hash) return { error: 'data: does not have the hash it claims' };
+    requireKnownState(data);
   } catch (error) {
-    return { error: `data: ${errorText(error)}` };
+    return { error: `data: ${errorText(error)}`, ...(error instanceof NewerFormat && { cause: error }) };
   }
   return { timestamp, hash, origin, data };
 }

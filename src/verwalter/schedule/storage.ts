@@ -63,7 +63,7 @@ export function hasDamagedSchedule(storageDir: string): boolean {
 
 function parseSchedule(bytes: Buffer): Schedule {
   const schedule = readSchedule(parseJson(`${bytes}`));
-  if ('error' in schedule) throw new Error(schedule.error);
+  if ('error' in schedule) throw schedule.cause ?? new Error(schedule.error);
   return schedule;
 }
 

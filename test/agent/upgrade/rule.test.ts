@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { refusingChanges } from '../../../src/agent/upgrade/gate.ts';
-import { countedHosts, type VersionFacts } from '../../../src/agent/upgrade/versions.ts';
+import { countedHosts, earlierReleases, type VersionFacts } from '../../../src/agent/upgrade/versions.ts';
 import { versionMismatch } from '../../../src/base/versions.ts';
 import { isChange, lostAfterMs, upgradeRefusal } from '../../../src/client/upgrade-rule.ts';
 import { type HttpRequest, json, type Route } from '../../../src/http/route.ts';
@@ -45,6 +45,9 @@ describe('a change', () => {
     ['/v1/people', { name: 'bea', role: 'admin' }],
     ['/v1/operations', { kind: 'db-upgrade' }],
     ['/v1/volumes/shop/data/remove', {}],
+    ['/v1/peer/operations', { verb: 'start', body: { kind: 'db-restore' } }],
+    ['/v1/wait_action', action('stop')],
+    ['/v1/wait_action', { button: { action: 'run-isolated', release: 'a-new-id', token: 't' } }],
     ['/v1/a-future-route', {}],
   ])('is %s with %j', (path, body) => expect(isChange(path, body)).toBe(true));
 
@@ -52,6 +55,9 @@ describe('a change', () => {
     ['/v1/query_cluster', {}],
     ['/v1/forget', { node: 'web3' }],
     ['/v1/people', { name: 'bea', remove: true }],
+    ['/v1/people', { name: 'bea', digest: 'new', stolen: true }],
+    ['/v1/peer/operations', { verb: 'follow' }],
+    ['/v1/wait_action', { button: { action: 'run-isolated', release: 3, token: 't' } }],
     ['/v1/operations', { kind: 'drain' }],
     ['/v1/wait_action', action('move')],
     ['/v1/peer/action', { path: '/v1/wait_action', action: action('keep-run') }],
@@ -74,6 +80,11 @@ describe('a change', () => {
     expect(await ask(ofVolume, { app: 'a', volume: 'b', operation: 'snapshot' })).toMatchObject({ status: 200 });
     expect(await ask({ path: '/v1/webhooks/:app', access: 'open' })).toMatchObject({ status: 200 });
   });
+});
+
+it('the scheduler does not take another patch number for the preceding release', () => {
+  const hosts = ['0.5.2', '0.6.0', '0.7.0'].map((version) => ({ hostname: `at ${version}`, version, isSilent: false }));
+  expect(earlierReleases(hosts, '0.6.1')).toEqual({ 'at 0.5.2': '0.5.2' });
 });
 
 it('a command says which side to upgrade if the minor versions differ', () => {

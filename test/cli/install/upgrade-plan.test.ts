@@ -35,9 +35,9 @@ describe('an upgrade', () => {
 
   it('goes back only until the stored data is converted', () => {
     const back = (readableFrom: string, version = '0.5.0') => {
-      const status = clusterAt(['10.0.0.1'], { version: '0.6.1', readableFrom });
+      const status = clusterAt(['10.0.0.1'], { version: '0.6.1' });
       const older = packagesOf(`stellwerk_${version}-1_amd64.deb`);
-      return planUpgrade([{ host: member(1, '0.6.1'), status }], older, true).steps;
+      return planUpgrade([{ host: member(1, '0.6.1'), status }], older, true, readableFrom).steps;
     };
     expect([back('0.5'), back('0.6', '0.6.0')]).toMatchObject([[{ from: '0.6.1' }], [{ from: '0.6.1' }]]);
     expect(() => back('0.6')).toThrow('needs version 0.6 or newer, so it cannot go back to 0.5.0');

@@ -95,7 +95,8 @@ export function hookDeliveries(ports: HookPorts, deployer: Deployer): Deliveries
     'git-delivery',
     async ({ app, delivery }) => {
       const hasEnded = of(app).some((each) => each.id === delivery.id && !isPending(each));
-      if (!hasEnded && !taken.has(delivery.id)) await take(app, delivery);
+      // A forge does not repeat a delivery, so it stays pending during an upgrade, and the leader hands it out again.
+      if (!hasEnded && !taken.has(delivery.id) && ports.acceptsChanges()) await take(app, delivery);
       return json({});
     },
   );

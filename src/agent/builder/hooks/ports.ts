@@ -2,4 +2,6 @@ import type { GitPorts } from '../git/ports.ts';
 
 export interface HookPorts extends GitPorts {
   readonly secretsKeyFile: string;
+  /** False during an upgrade. */
+  readonly acceptsChanges: () => boolean;
 }

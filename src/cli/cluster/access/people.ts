@@ -154,6 +154,8 @@ export async function change(
   const changesKeys = (keyFile ?? addKey ?? removeKey) !== undefined;
   const subject = {
     name,
+    // The cluster accepts this change also during an upgrade.
+    ...(stolen && { stolen: true as const }),
     ...(loss !== null && { allowLockout: true as const }),
     ...(sharers.length > 0 && { endSharedKeys: true as const }),
   };

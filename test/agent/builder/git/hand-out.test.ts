@@ -1,7 +1,7 @@
 // Two hosts that share their records. Each fetch waits until the test lets it fail, so no build is needed.
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { branchDeployer } from '../../../../src/agent/builder/git/deployer.ts';
-import { hookDeliveries } from '../../../../src/agent/builder/hooks/deliveries.ts';
+import { hookDeliveries, resumeAfterMs } from '../../../../src/agent/builder/hooks/deliveries.ts';
 import type { HookPorts } from '../../../../src/agent/builder/hooks/ports.ts';
 import { hooksKind, type StoredHook } from '../../../../src/agent/builder/hooks/stored.ts';
 import type { Builder, HostHandler } from '../../../../src/agent/builder/ports.ts';
@@ -25,7 +25,7 @@ async function twoHosts() {
   });
   onTestFinished(() => records.stop());
   await records.set({ [`${hooksKind}/shop`]: hook });
-  const cluster = { preferred: 'a', silent: '', excluded: '' };
+  const cluster = { preferred: 'a', silent: '', excluded: '', isUpgrading: false };
   const handlers = new Map<string, HostHandler<never>>();
   const fetches: { readonly host: string; end(): void }[] = [];
 
@@ -47,7 +47,7 @@ async function twoHosts() {
       queue: unused,
     };
     const ports: HookPorts = {
-      ...{ builder, hostname, records, secretsKeyFile: '' },
+      ...{ builder, hostname, records, secretsKeyFile: '', acceptsChanges: () => !cluster.isUpgrading },
       ...{ state: () => null, apiFor: unused, warn: console.warn },
     };
     return hookDeliveries(ports, branchDeployer(ports));
@@ -64,8 +64,24 @@ async function twoHosts() {
   expect(await deliver()).toBe('a');
   await fetch(0);
   cluster.preferred = 'b';
-  return { cluster, deliver, fetch, states: () => deliveries.of('shop').map(({ state }) => state) };
+  return { cluster, deliveries, deliver, fetch, states: () => deliveries.of('shop').map(({ state }) => state) };
 }
+
+it('a delivery waits during an upgrade, and is handed out afterwards', async () => {
+  const { cluster, deliveries, fetch, states } = await twoHosts();
+  (await fetch(0)).end();
+  await until(() => states()[0] === 'failed');
+  cluster.isUpgrading = true;
+  const { id } = deliveries.accept('shop', 'main');
+  const delivery = () => deliveries.of('shop').find((each) => each.id === id);
+  await until(delivery);
+  const later = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 2 * resumeAfterMs);
+  onTestFinished(() => later.mockRestore());
+  expect([await deliveries.resume(), delivery()?.state, delivery()?.host]).toEqual([true, 'waiting', undefined]);
+  cluster.isUpgrading = false;
+  await deliveries.resume();
+  expect((await fetch(1)).host).toBe('b');
+});
 
 describe('after another host has become that of the builds, a delivery', () => {
   it('waits behind the pending ones, and goes to the new host once they have ended', async () => {

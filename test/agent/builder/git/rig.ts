@@ -124,6 +124,7 @@ export async function gitRig() {
   let tellSchedule = (): void => {};
   const routes = startGit(
     {
+      acceptsChanges: () => true,
       ...{ builder, records, secretsKeyFile, hostname: 'h1', state: () => commands.model.state, apiFor: () => cluster },
       ...{ isLeader: () => true, warn: console.warn },
       onSchedule(listener) {

@@ -100,7 +100,7 @@ const supports: readonly Support[] = [
   ),
   converted(
     'pids_limit deploy.resources.limits.pids',
-    '`pids-limit`, up to 512. Otherwise the limit of the hosts applies',
+    '`pids-limit`, up to 4096. Otherwise the limit of the hosts applies',
   ),
   converted('container_name hostname domainname links networks.*.aliases', '`aliases` and `hostname`'),
   converted(
