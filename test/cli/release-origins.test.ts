@@ -73,7 +73,7 @@ describe('apps outdated', () => {
 });
 
 describe('releases diff', () => {
-  it('names commits and images, and no internals of an older agent', () => {
+  it('names commits and images before the changes that the agent has found', () => {
     const after = of(
       [
         { ...base, id: 'new' },
@@ -81,11 +81,7 @@ describe('releases diff', () => {
       ],
       { commit: 'c0ffee1234' },
     );
-    const compared = [
-      'image of db: 0123abcd → 4567cdef, 11 files differ',
-      'image: /.stellwerk/web.1.yaml added',
-      'settings: origins, static',
-    ];
+    const compared = ['image of db: 11 files differ', 'settings: static'];
     expect(differenceLines(of([base, image]), after, compared)).toEqual([
       'commit: none → c0ffee1',
       'base image of web: the tag node:22 has moved',

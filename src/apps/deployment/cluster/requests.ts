@@ -46,9 +46,6 @@ export class ActionRefused extends Error {
   }
 }
 
-/** The scheduler has not answered an action. */
-export class Ignored extends Error {}
-
 /** Long enough for an election or the restart of an agent. */
 const usualPatienceMs = 45_000;
 const roundSeconds = 15;
@@ -132,7 +129,7 @@ async function answerTo(
     });
     const answer = (reply.status === 204 ? null : accepted(reply)) as ActionAnswer | null;
     if (typeof answer !== 'object' || answer === null)
-      throw new Ignored(
+      throw new Error(
         `the scheduler has ignored "${action.action}" for ${role}; does it use the module stellwerk/apps?`,
       );
     if (!('error' in answer)) return answer;
