@@ -56,7 +56,6 @@ const actions = members<AppAction['action']>({
   promote: 1,
   'rename-volume': 1,
   'remove-volume': 1,
-  'reinstate-volume': 1,
   'unremove-volume': 1,
   'discard-snapshot': 1,
 });

@@ -90,7 +90,11 @@ describe('the action remove-volume', () => {
     expect((await cluster.round({ action: 'rollback' })).error).toMatch(
       /^r1 uses the volume "data", which was removed/,
     );
-    await cluster.round({ action: 'reinstate-volume', volume: 'data', host: home.name });
+    await cluster.round({ action: 'unremove-volume', volume: 'data' });
+    // The folder has never left, so each keeper is done at once.
+    const reports = Object.fromEntries(cluster.app!.orders!.map(({ token }) => [token, {}]));
+    for (const { pool } of cluster.machines) pool!.orders = reports;
+    await cluster.settle();
     expect(await cluster.round({ action: 'rollback' })).toMatchObject({ release: 1 });
     await cluster.settle();
     expect(home.holds('data')).toBe(true);

@@ -194,7 +194,6 @@ export type NamingAction = { readonly volume: string } & (
   | { readonly action: 'rename-volume'; readonly to: string }
   | { readonly action: 'remove-volume' | 'unremove-volume' }
   | { readonly action: 'discard-snapshot'; readonly snapshot: string }
-  | { readonly action: 'reinstate-volume'; readonly host: string }
 );
 
 /** Buttons of the role `hosts`. */

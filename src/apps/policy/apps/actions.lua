@@ -270,10 +270,10 @@ of_app.deploy, of_app.expire = stages.with_wishes(pairing.with_wish(sites.with_l
 of_app.sites, of_app.standby, of_app['site-switch'], of_app.takeover = sites.set, pairing.apply, switchover.apply, takeover.apply
 of_app.recovered = standby.hold_recovered
 of_app.move, of_app.survey, of_app.promote = move.apply, move.survey, promote.apply
-of_app['rename-volume'], of_app['remove-volume'], of_app['reinstate-volume'] = naming.rename, naming.remove, naming.reinstate
+of_app['rename-volume'], of_app['remove-volume'] = naming.rename, naming.remove
 of_app['unremove-volume'], of_app['discard-snapshot'] = naming.unremove, naming.discard
 of_app['copy-data'], of_app['stage-password'] = copied.announce, copied.set_password
-for _, name in ipairs { 'promote', 'reinstate-volume', 'unremove-volume' } do of_app[name] = copied.guarding(of_app[name]) end
+for _, name in ipairs { 'promote', 'unremove-volume' } do of_app[name] = copied.guarding(of_app[name]) end
 
 function of_app.run(round, app, button, sender)
   local number = button.release or app.release
@@ -359,7 +359,7 @@ local function on_hosts(round, button)
 end
 
 --- The volumes of a removed app remain.
-local of_removed_app = { remove = true, move = true, survey = true, ['rename-volume'] = true, ['remove-volume'] = true, ['reinstate-volume'] = true,
+local of_removed_app = { remove = true, move = true, survey = true, ['rename-volume'] = true, ['remove-volume'] = true,
   ['unremove-volume'] = true, ['discard-snapshot'] = true }
 
 local of_timeline = { deploy = true, switch = true, rollback = true, scale = true, restart = true, pause = true, resume = true, remove = true,

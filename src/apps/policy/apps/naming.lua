@@ -14,7 +14,6 @@ local naming = {}
 ---@class NamingButton
 ---@field volume? any
 ---@field to? any
----@field host? any
 ---@field snapshot? any
 
 ---@param code RefusalCode
@@ -288,27 +287,6 @@ function naming.discard(round, app, button)
   if round:host(identity.host).silent then return refusal('unavailable', 'The agent of %s is down. Start it first.', identity.host) end
   if identity.lost or identity.away then return refusal('unavailable', 'The volume "%s" is lost, so its snapshots may be all that is left.', name) end
   return { order = orders.give(round, app, { kind = 'discard', volume = name, snapshot = snapshot }) }
-end
-
---- Makes a folder that is on a host a volume of the app again. Without orders, this completes the undoing of a removal.
----@param round Round
----@param app AppState
----@param button NamingButton
----@return Answer answer
-function naming.reinstate(round, app, button)
-  local name, host = button.volume, round.hosts[button.host or '']
-  if type(name) ~= 'string' or not host then return refusal('invalid', 'volume and host must name a volume and its host.') end
-  if app.removing then return refusal('busy', '%s is being removed. Try again when that is complete.', app.name) end
-  if app.volumes[name] == host.name then return {} end
-  if app.volumes[name] then return refusal('conflict', '%s has a new volume "%s" on %s.', app.name, name, app.volumes[name]) end
-  local copy = volumes.copy_on(host, app, name)
-  if not (copy and volumes.has_files(copy)) then
-    return { code = 'not-found', error = ('%s does not report the volume "%s".'):format(host.name, name), retry = true }
-  end
-  volumes.assign(round, app, name, host, 'keep', copy.id)
-  note(app, 'dropped', name, nil)
-  round:note(app, ('the volume "%s" is back on %s'):format(name, host.name))
-  return {}
 end
 
 return naming

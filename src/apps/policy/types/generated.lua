@@ -1979,6 +1979,7 @@
 ---@class VolumeState.stayed
 ---@field to string
 ---@field text string
+---@field cause Cause
 ---@field at number
 
 ---@class VolumeStorage
