@@ -21,13 +21,13 @@ describe('the record of a release', () => {
     originsToRecord([{ program: 'web', source: { madeFrom: [origin] } }], [content], { serving, pull });
 
   it('does not by itself make a new release', () => {
-    expect(record(of())).toBeUndefined();
     const sorted = Object.fromEntries(Object.entries(base).sort()) as unknown as ImageOrigin;
     expect(JSON.stringify(record(of([sorted])))).toBe(JSON.stringify([base]));
   });
 
-  it('is renewed by --pull, by another name, and with any other change', () => {
-    expect(record(of(), moved, true)).toEqual([moved]);
+  it('is renewed if there is none, by --pull, by another name, and with any other change', () => {
+    expect(record(of())).toEqual([moved]);
+    expect(record(of([base]), moved, true)).toEqual([moved]);
     expect(record(of([base]), { ...base, name: 'node:22.1' })).toEqual([{ ...base, name: 'node:22.1' }]);
     expect(record(of([base]), moved, false, of(undefined, { tls: 'auto' }))).toEqual([moved]);
   });
