@@ -11,3 +11,8 @@ export const precedingLevel = { level: 4 } as const;
 
 /** In the list of apps. Without it, the command of 0.5.0 tells its user to upgrade the hosts instead of itself. */
 export const precedingView = { ...precedingLevel, outdated: [], earlier: [] } as const;
+
+/** In the greeting of sync. Without it, the command of 0.5.0 tells a user with such a key to upgrade the hosts. */
+export function precedingGreeting(keyTypes: readonly string[]): object {
+  return { keyTypes };
+}

@@ -24,6 +24,7 @@ export const formats = {
   records: { number: 1, what: 'the list of shared records' },
   recording: { number: 1, what: 'the recording of the scheduler' },
   release: { number: 2, what: 'the release' },
+  setup: { number: 1, what: 'the list of choices of setup' },
   snapshot: { number: 1, what: 'the description of a snapshot' },
   'sync-ledger': { number: 1, what: 'the ledger of images' },
   'tls-nodes': { number: 1, what: 'the list of hosts with TLS' },
@@ -31,6 +32,7 @@ export const formats = {
   'vagga-index': { number: 1, what: 'the index of a container' },
   'vagga-lock': { number: 1, what: 'the lock of a project' },
   'volume-notes': { number: 1, what: 'the list of notes about a volume' },
+  'volume-plan': { number: 1, what: 'the plan for the change of a volume' },
   'volume-record': { number: 1, what: 'the record of a volume' },
 } as const satisfies Record<string, { readonly number: number; readonly what: string }>;
 

@@ -84,8 +84,7 @@ export function syncRoutes(sync: Sync, greet: (name: string | null) => Greeting)
       method: 'GET',
       path: '/v1/sync/ticket',
       access: 'open',
-      summary:
-        'the name of the cluster, which a ticket must contain, and the usable kinds of keys; also starts the placers',
+      summary: 'the name of the cluster, which a ticket must contain; also starts the placers',
       handle({ query, remoteAddress }) {
         if (performance.now() - wokenMs > wakeEveryMs) {
           wokenMs = performance.now();

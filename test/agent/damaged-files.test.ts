@@ -72,7 +72,7 @@ test('setup.json keeps unknown keys, and an invalid value is not replaced', () =
   };
   writeFileSync(file, '{"later": 1}');
   writeChoices(folder, choices);
-  expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ later: 1, ...choices });
+  expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ later: 1, ...choices, format: 1 });
   writeFileSync(file, '{"http": "8080"}');
   expect(() => readChoices(folder)).toThrow('setup.json: http has an invalid value');
 });

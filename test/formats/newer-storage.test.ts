@@ -2,11 +2,15 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { readChoices } from '../../src/apps/setup/choices.ts';
 import { backupNamed, encodedTag, readCatalog } from '../../src/apps/storage/backup/catalog.ts';
 import { Receiver, type ReceiverOptions } from '../../src/apps/storage/durability/receiver.ts';
+import { change, planOf } from '../../src/apps/storage/pool/live.ts';
 import { readPoolSettings, writePoolSettings } from '../../src/apps/storage/pool/pool.ts';
 import { Store } from '../../src/apps/storage/pool/store.ts';
 import { requireKnownFormats } from '../../src/lithos/tree/known-formats.ts';
+import { claimVolume } from '../../src/lithos/volumes/identity.ts';
+import { lockPathOf } from '../../src/lithos/volumes/pool.ts';
 import { writeVolumeRecord } from '../../src/lithos/volumes/record.ts';
 import { Ledger } from '../../src/sync/placer/ledger.ts';
 
@@ -33,6 +37,9 @@ function listSnapshots(): unknown {
 
 describe('a file of a newer format', () => {
   const record = { id: 'a', generation: 1, usedAtMs: 0, folder: null };
+  const claim = () =>
+    claimVolume(at('v/shop/db'), { ...record, content: 'empty' }, { nowMs: 0, holder: null } as never);
+  const replace = () => change({ live: () => at('v/shop/db') } as never, 'shop/db', () => expect.fail('no plan'));
 
   it.each<[string, string, string, () => unknown]>([
     ['run/journal.json', 'version', 'the journal of the tree', startTree],
@@ -57,6 +64,10 @@ describe('a file of a newer format', () => {
       'the list of notes about a volume',
       () => store().note('shop/db', {}),
     ],
+    ['v/shop/.db.volume', 'format', 'the record of a volume', claim],
+    ['v/shop/.db.volume', 'format', 'the record of a volume', replace],
+    [lockPathOf('v/shop/db'), 'format', 'the plan for the change of a volume', () => planOf(at('v/shop/db'))],
+    ['setup.json', 'format', 'the list of choices of setup', () => readChoices(top)],
     [snapshot, 'format', 'the description of a snapshot', listSnapshots],
     [snapshot, 'format', 'the description of a snapshot', () => store().sweep('shop/db')],
   ])('%s with its number in "%s" is refused as %s, and stays', async (path, field, name, use) => {

@@ -1,6 +1,8 @@
 import { resolve } from 'node:path';
+import { precedingGreeting } from '../../formats/preceding.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import { signText } from '../../ssh/signature.ts';
+import { signingKeyTypes } from '../../ssh/signing-key.ts';
 import { syncMetrics, syncRoutes, syncStream } from '../../sync/routes.ts';
 import { Sync } from '../../sync/shell.ts';
 import { acceptanceText } from '../../sync/trust/acceptance.ts';
@@ -53,6 +55,7 @@ export function serveSync(sync: Sync, { options, records }: AgentNode): Served {
     const [holder, ...others] = name === null ? [] : keysOf(records.all(grantsKind), name);
     return {
       cluster: options.clusterName,
+      ...precedingGreeting(signingKeyTypes),
       ...(holder && others.length === 0 && { signer: fingerprintOf(holder) }),
     };
   };

@@ -3,6 +3,8 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { readTextFile } from '../../base/text-file.ts';
+import { refuseNewerFile } from '../../formats/numbered.ts';
+import { formats } from '../../formats/table.ts';
 import { type CloudflareList, cloudflare, isCloudflareList } from './cloudflare.ts';
 import { ensureText } from './files.ts';
 
@@ -79,6 +81,7 @@ export function readChoices(configDir: string): Partial<Choices> | null {
 /** Throws for an invalid value, because setup would replace it with the default. */
 function readStored(file: string): JsonObject | null {
   if (!existsSync(file)) return null;
+  refuseNewerFile('setup', file);
   try {
     const stored: unknown = JSON.parse(readTextFile(file));
     if (!isObject(stored)) throw new Error('expected an object');
@@ -91,10 +94,13 @@ function readStored(file: string): JsonObject | null {
   }
 }
 
-/** Keeps the keys of later versions. Returns whether the choices changed. */
+/** Keeps unknown keys. Returns whether the choices changed. */
 export function writeChoices(configDir: string, choices: Choices): boolean {
   const file = fileOf(configDir);
-  return ensureText(file, `${JSON.stringify({ ...readStored(file), ...choices }, null, 2)}\n`);
+  return ensureText(
+    file,
+    `${JSON.stringify({ ...readStored(file), ...choices, format: formats.setup.number }, null, 2)}\n`,
+  );
 }
 
 function fileOf(configDir: string): string {

@@ -12,6 +12,7 @@ import {
   inspectFolder,
   readVolumeRecord,
   recordPathOf,
+  refuseNewerRecord,
   type VolumeCopy,
   type VolumeIdentity,
   volumeIdPattern,
@@ -67,6 +68,7 @@ export function claimVolume(path: string, claim: VolumeClaim, context: ClaimCont
   const { id, generation } = claim;
   const obstacle = unmountedProblem(rootOf(path)) ?? lockProblem(path);
   if (obstacle !== null) throw new BadRequest(obstacle, 409);
+  refuseNewerRecord(path);
   if (existsSync(backingOf(path))) bindPlain(path);
   const [record, folder] = [readVolumeRecord(path), inspectFolder(path)];
   const decision = decideClaim(claim, copyOf(record, folder), context.holder);

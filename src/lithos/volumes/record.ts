@@ -97,10 +97,14 @@ export function contentOf(record: VolumeRecord | 'unreadable' | null): Pick<Volu
   return { ...(owner && { owner }), ...(hadRoot && { hadRoot }), ...(former && { former }), ...(fresh && { fresh }) };
 }
 
+/** Call it before the record or its folder is replaced. */
+export function refuseNewerRecord(folder: string): void {
+  refuseNewerFile('volume-record', recordPathOf(folder));
+}
+
 export function writeVolumeRecord(folder: string, record: VolumeRecord): void {
-  const path = recordPathOf(folder);
-  refuseNewerFile('volume-record', path);
-  replaceFile(path, numberedText('volume-record', record), { mode: 0o644, durable: true });
+  refuseNewerRecord(folder);
+  replaceFile(recordPathOf(folder), numberedText('volume-record', record), { mode: 0o644, durable: true });
 }
 
 /** Null: there is no such folder, or its disk does not answer. */

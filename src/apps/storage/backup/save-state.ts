@@ -48,7 +48,7 @@ export async function saveState(writer: Writer, sources: StateSources): Promise<
     const file = join(dir, 'state.backup');
     const before = imagesOf(sources.state());
     const included = sources.folders().flatMap((folder) => (isPresent(folder) ? ['--include', folder] : []));
-    await text(outputOf(['backup', file, ...included]));
+    await text(outputOf(['hosts', 'backup', file, ...included]));
     // The file has a schedule from between these two.
     const images = new Map([...before, ...imagesOf(sources.state())]);
     const parts: [Part, ...Part[]] = [await savePart(restic, cluster, 'state.backup', createReadStream(file))];

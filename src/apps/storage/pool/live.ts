@@ -15,6 +15,7 @@ import {
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
+import { numberedText, withoutNumber } from '../../../formats/numbered.ts';
 import { mountsBelowFolder } from '../../../lithos/volumes/folders.ts';
 import {
   backingOf,
@@ -24,7 +25,12 @@ import {
   renameFolder,
   unbindPlain,
 } from '../../../lithos/volumes/pool.ts';
-import { recordPathOf, type VolumeRecord, writeVolumeRecord } from '../../../lithos/volumes/record.ts';
+import {
+  recordPathOf,
+  refuseNewerRecord,
+  type VolumeRecord,
+  writeVolumeRecord,
+} from '../../../lithos/volumes/record.ts';
 import { KeeperError } from './api.ts';
 import type { Context } from './context.ts';
 import { removeWithLog } from './log/outside.ts';
@@ -74,12 +80,13 @@ export function unlock(path: string): void {
 
 export function planOf(path: string): Plan | null {
   const text = existsSync(lockPathOf(path)) ? readFileSync(lockPathOf(path), 'utf8') : '';
-  return text === '' ? null : (JSON.parse(text) as Plan);
+  return text === '' ? null : (withoutNumber('volume-plan', JSON.parse(text)) as Plan);
 }
 
 /** Locks the volume, and carries out the plan that `prepare` returns. */
 export async function change(context: Context, volume: string, prepare: () => Promise<Plan>): Promise<void> {
   const path = context.live(volume);
+  refuseNewerRecord(path);
   await lock(context, volume);
   try {
     const [mount] =
@@ -92,7 +99,7 @@ export async function change(context: Context, volume: string, prepare: () => Pr
         'unsupported',
         `${mount ?? ownDisk} is a mount point, so the folder of ${volume} cannot be replaced`,
       );
-    replaceFile(lockPathOf(path), JSON.stringify(await prepare()), { durable: true });
+    replaceFile(lockPathOf(path), numberedText('volume-plan', await prepare()), { durable: true });
   } catch (error) {
     if (planOf(path) === null) unlock(path);
     throw error;

@@ -16,7 +16,7 @@ import { differenceOf, type MachineRecord, machineFile, readMachineRecord } from
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { asidePathOf } from '../../../lithos/volumes/identity.ts';
 import { renameFolder } from '../../../lithos/volumes/pool.ts';
-import { recordPathOf } from '../../../lithos/volumes/record.ts';
+import { recordPathOf, refuseNewerRecord } from '../../../lithos/volumes/record.ts';
 import { addRecord, removeInstances } from '../backup/detach.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { type CopyRole, copyLines, roleOfCopy } from './copy-plan.ts';
@@ -141,8 +141,9 @@ export function releaseCopy({ role, record }: Copy, { options }: AgentConfig, ke
 /** Under their own names, `volumes move` would prefer these folders to a current copy. */
 function setVolumesAside(): void {
   const dir = volumesDirOf('/');
-  for (const volume of volumesIn('/', dir)) {
-    const path = `${dir}/${volume}`;
+  const paths = volumesIn('/', dir).map((volume) => `${dir}/${volume}`);
+  for (const path of paths) refuseNewerRecord(path);
+  for (const path of paths) {
     renameFolder(path, asidePathOf(path, Date.now()));
     rmSync(recordPathOf(path), { force: true });
   }
