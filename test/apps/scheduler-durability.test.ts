@@ -44,7 +44,7 @@ class Durable extends PoolCluster {
   }
 
   get warnings() {
-    return logWarnings(this.state, this.app!);
+    return logWarnings(this.app!);
   }
 
   get roles() {

@@ -91,7 +91,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       warnings: [
         ...reachWarnings(state, app, reach),
         ...storageWarnings(state, app),
-        ...logWarnings(state, app),
+        ...logWarnings(app),
         ...transferWarnings(storage),
         ...damageWarnings(app),
         ...killWarnings(app.name, notes.values()),

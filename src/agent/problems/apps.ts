@@ -59,7 +59,7 @@ function ofCopies(state: AppsState): readonly Finding[] {
 
 function ofLogs(state: AppsState): readonly Finding[] {
   return appsOf(state).flatMap((app) =>
-    logWarnings(state, app).map(
+    logWarnings(app).map(
       ({ kind, subject, text, isTransient }): Finding => ({
         ...declared(kind, { app: app.name, isTransient }),
         host: null,

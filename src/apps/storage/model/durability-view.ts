@@ -65,7 +65,7 @@ function warningOf(subject: string, log: LogState): LogWarning | undefined {
 }
 
 /** A database that does not run has no commits. */
-export function logWarnings(_state: unknown, app: AppState): readonly LogWarning[] {
+export function logWarnings(app: AppState): readonly LogWarning[] {
   return Object.keys(app.volumes).flatMap((name) => {
     const { log, away, lost } = identityOf(app, name) ?? {};
     if (log === undefined || away || lost) return [];
