@@ -3,8 +3,8 @@
 // Only the scheduler sets that field, when no host has version 0.5.0 any more. Until then it stores the converted state
 // without it, and a leader of that version may continue with it. So each conversion must be harmless to that version, and
 // must give the same result when it is repeated. Any scheduler can write the state, so no value has a certain form.
-import { hashText } from '../base/canonical-json.ts';
 import type { CauseCode, ObstacleCode } from '../base/codes.ts';
+import { crc32c } from '../base/crc32c.ts';
 import { isObject, type Json, type JsonObject, objectOf } from '../base/json.ts';
 import { convertingVersion, precedingVersion } from './preceding.ts';
 import { presentRelease, withOccasion } from './release.ts';
@@ -135,8 +135,9 @@ function withIdentities(app: JsonObject, hosts: JsonObject): JsonObject {
     const before = objectOf(identities[name]);
     if (before.host === host) continue;
     const hostId = objectOf(hosts[String(host)]).id;
+    const digest = crc32c(0, new TextEncoder().encode(`${app.name}/${name}`)) >>> 0;
     identities[name] = {
-      id: before.id ?? `${changed.toString(16)}-${hashText(`${app.name}/${name}`).slice(0, 8)}`,
+      id: before.id ?? `${changed.toString(16)}-${digest.toString(16)}`,
       generation: Number(before.generation ?? 0) + 1,
       since: before.since ?? changed,
       host,

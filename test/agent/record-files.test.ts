@@ -108,10 +108,17 @@ test('no sequence of key files loses a record', async () => {
   await fc.assert(property, { numRuns: 20 });
 });
 
-test.each([
-  ['cut', (text: string) => text.slice(0, 40)],
-  ['of a later version', (text: string) => text.replace('"version":1', '"version":2')],
-])('a file that is %s is kept and reported, and is merged after a repair', async (_, damage) => {
+test('a file of a later version is refused by name, and stays as it is', async () => {
+  await restart(a).set({ 'people/anna': 1 });
+  const file = join(folder, 'records.json');
+  const later = readFileSync(file, 'utf8').replace('"version":1', '"version":2');
+  writeFileSync(file, later);
+  expect(() => restart(a)).toThrow(`${file}: the list of shared records has format 2`);
+  expect([readFileSync(file, 'utf8'), keptFilesIn(folder)]).toEqual([later, []]);
+});
+
+test('a file that is cut is kept and reported, and is merged after a repair', async () => {
+  const damage = (text: string) => text.slice(0, 40);
   await restart(a).set({ 'people/anna': 1 });
   const text = readFileSync(join(folder, 'records.json'), 'utf8');
   writeFileSync(join(folder, 'records.json'), damage(text));

@@ -17,7 +17,7 @@ it('an answer of the tree is used again only while the tree would announce a cha
   vi.useFakeTimers({ toFake: ['performance'] });
   const [feed, leaving, counts] = [changeFeed(), new AbortController(), { asked: 0, told: 0 }];
   const server = createServer(({ url }, reply) =>
-    url === '/v1/changes' ? feed.add(reply) : reply.end(`{"pid":${++counts.asked}}`),
+    url === '/v1/changes' ? feed.add(reply) : reply.end(`{"pid":${++counts.asked},"containers":[]}`),
   ).listen(join(dir, 'tree.sock'));
   onTestFinished(() => {
     vi.useRealTimers();

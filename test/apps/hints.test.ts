@@ -103,18 +103,36 @@ it.each([
 ])('has no hint for %j', (line) => expect(hints([line])).toEqual([]));
 
 it.each([
-  ['has ended 3 times at its memory limit', 'Raise memory'],
-  ['has ended 3 times with code 0', 'foreground'],
-  ['has ended 3 times before its start: execute: execve: /bin/app: exec format error', 'another processor'],
-  ['has ended 3 times before its start: execute: execve: /start: no such file or directory', 'loader of /start'],
-  ['it listens only on 127.0.0.1:3000, [::1]:3000, and must listen on 0.0.0.0:3000', 'can reach localhost'],
-  ['it listens only on 0.0.0.0:81, and must listen on 0.0.0.0:80', 'Set port'],
-  ['it does not listen on any port', 'http: none'],
-  ['it fails its check: GET / does not answer in HTTP/1', 'does not answer in HTTP'],
-  ['it fails its check: GET / fails with HPE_INVALID_CONSTANT', 'does not answer in HTTP'],
-  ['it fails its check: the HEALTHCHECK of the image ended with code 1: Connection refused', 'Set check'],
-  ['it fails its check: the command did not end within 5 s', 'check.timeout'],
-])('explains the end %j', (end, hint) => expect(hints([], { end })).toEqual([expect.stringContaining(hint)]));
+  ['out-of-memory', 'has ended 3 times at its memory limit', 'Raise memory'],
+  ['exited', 'has ended 3 times with code 0', 'foreground'],
+  [
+    'not-started',
+    'has ended 3 times before its start: execute: execve: /bin/app: exec format error',
+    'another processor',
+  ],
+  [
+    'not-started',
+    'has ended 3 times before its start: execute: execve: /start: no such file or directory',
+    'loader of /start',
+  ],
+  [
+    'loopback-only',
+    'it listens only on 127.0.0.1:3000, [::1]:3000, and must listen on 0.0.0.0:3000',
+    'can reach localhost',
+  ],
+  ['wrong-port', 'it listens only on 0.0.0.0:81, and must listen on 0.0.0.0:80', 'Set port'],
+  ['no-port', 'it does not listen on any port', 'http: none'],
+  ['not-http', 'it fails its check: GET / does not answer in HTTP/1', 'does not answer in HTTP'],
+  ['not-http', 'it fails its check: GET / fails with HPE_INVALID_CONSTANT', 'does not answer in HTTP'],
+  [
+    'image-check',
+    'it fails its check: the HEALTHCHECK of the image ended with code 1: Connection refused',
+    'Set check',
+  ],
+  ['command-timeout', 'it fails its check: the command did not end within 5 s', 'check.timeout'],
+] as const)('explains the end %s: %j', (code, end, hint) =>
+  expect(hints([], { end, cause: { code } })).toEqual([expect.stringContaining(hint)]),
+);
 
 it('does not advise the image mode to a program that has it', () => {
   const lines = ['a: Read-only file system', 'b: Permission denied', 'c: No space left on device'];
@@ -144,7 +162,7 @@ it.each([5432, 3306, 6379, 27017])('gives an app without a database a valid line
 
 it('puts the memory limit first, then the last errors, and gives each hint once', () => {
   const lines = ['sh: a: not found', 'b: Read-only file system', 'c: Permission denied', 'd: Permission denied'];
-  expect(hints(lines, { end: 'has ended at its memory limit' })).toEqual(
+  expect(hints(lines, { end: 'has ended at its memory limit', cause: { code: 'out-of-memory' } })).toEqual(
     ['Raise memory', 'Set user', 'which is read-only'].map((text) => expect.stringContaining(text)),
   );
 });

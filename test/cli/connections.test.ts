@@ -40,7 +40,7 @@ it('an unchanged deployment warns of the ended connections that its plan omits',
     { app: 'blog', target: 'api/db', state: 'ended' },
   ];
   const session = answering({ '/v1/connections': { connections } });
-  const plan = { warnings: ['gone was removed: stellwerk connections allow shop gone/web'] };
+  const plan = { ended: ['gone/web'] };
   const found = await endedConnections({ session, plan, isUnchanged: true } as never);
   expect(found.map(({ text }) => text)).toEqual([expect.stringMatching(/stellwerk connections allow shop api\/web$/)]);
 });

@@ -107,7 +107,9 @@ it.each([
 ])('with --acme off and the releases %j, it mentions the certificate: %s', async (states, isMentioned) => {
   const printed: string[] = [];
   const report = { print: (_event: object, texts: string[]) => printed.push(...texts), totalMs: 0 };
-  const certificates = [{ domain: 'shop.test', notAfter: null, problem: whyNotOrdered('shop.test', undefined) }];
+  const certificates = [
+    { domain: 'shop.test', notAfter: null, problem: whyNotOrdered('shop.test', undefined), code: 'acme-off' },
+  ];
   const served = { ...view, processes: [], paused: null, certificates, releases: states.map((state) => ({ state })) };
   await new UpdatePrinter({} as never, 'shop', report as never).result(served as never, { outcome: 'done' } as never);
   expect(printed[0]?.includes('no certificate')).toBe(isMentioned);

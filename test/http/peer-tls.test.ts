@@ -326,7 +326,7 @@ describe('--peer-tls required', () => {
     await listening(wall, port + 2);
     stops.push(() => wall.close());
     const { echo, connector } = asker(port, { mode: 'required' });
-    await expect(echo()).rejects.toThrow('its version has no TLS, and --peer-tls required');
+    await expect(echo()).rejects.toThrow('TLS is switched off there (--peer-tls off), and --peer-tls required');
     expect(connector.view().blocked).toHaveLength(1);
   });
 });

@@ -32,7 +32,8 @@ function world() {
   };
   function answer(path: string): unknown {
     const node = { hostname: 'web1', liveness: 'alive', treeRunning: true, containers: [], failedRoles: [] };
-    if (path.startsWith('/v1/overview')) return { nodes: [{ ...node, reachable: nowMs >= state.silentUntilMs }] };
+    if (path.startsWith('/v1/overview'))
+      return { nodes: [{ ...node, reachable: nowMs >= state.silentUntilMs }], problems: [] };
     if (path.startsWith('/v1/apps/')) return app(path.slice('/v1/apps/'.length));
     const upgrade = {
       id: 'a1',

@@ -29,7 +29,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] 
   'standby-ahead': [{ app: 'shop', site: 'ams' }],
   'standby-handover': [{ app: 'shop', site: 'ams' }],
   'node-gone': [{ host: 'web2' }],
-  'version-difference': [{ of: 'tree' }],
+  'version-difference': [{ of: 'tree' }, { of: 'hosts' }],
   'host-fault': [{ fix: 'boot another kernel', stopsApps: true }],
   'disk-full': [true, false].map((hasVolumes) => ({ isNearlyEmpty: true, hasVolumes })),
   'pool-full': [

@@ -186,7 +186,10 @@ describe('an app', () => {
 
   it('reports the kill of a job until the next release', () => {
     const jobs = {
-      report: { timer: { at: 'daily' }, last: { ok: false, end: nowMs, text: 'ended at its memory limit' } },
+      report: {
+        timer: { at: 'daily' },
+        last: { ok: false, end: nowMs, text: 'ended', cause: { code: 'out-of-memory' } },
+      },
     };
     expect(ofLeader({ jobs })).toMatchObject([
       { message: 'The job shop/report was killed at its memory limit of 32 MiB' },
@@ -196,7 +199,9 @@ describe('an app', () => {
 
   it('names the lost hosts that it misses', () => {
     const instances = { a: { process: 'web', release: 2, host: 'n3', lost: 1 } };
-    const processes = { web: { release: 2, wanted: 2, unplaced: { n1: 'full', n2: 'lost' } } };
+    const processes = {
+      web: { release: 2, wanted: 2, unplaced: { n1: 'full', n2: 'lost' }, obstacles: { n1: ['memory'], n2: ['lost'] } },
+    };
     expect(ofLeader({ instances, processes })).toMatchObject([{ kind: 'app-degraded', lostHosts: ['n3', 'n2'] }]);
   });
 });
