@@ -52,14 +52,14 @@ it('the tree of a host has its last answer while it is busy, and none after it h
   writeFileSync(master, `runtime-dir: ${folder}\n`);
   let isBusy = true;
   const tree = createServer((_, reply) => {
-    if (!isBusy) reply.end('{"version":"1"}');
+    if (!isBusy) reply.end('{"version":"1","containers":[]}');
   }).listen(join(folder, 'tree.sock'));
   await once(tree, 'listening');
   await expect(status()).rejects.toThrow('no answer for');
   isBusy = false;
-  expect(await status()).toEqual({ version: '1' });
+  expect(await status()).toEqual({ version: '1', containers: [] });
   isBusy = true;
-  expect(await status()).toEqual({ version: '1' });
+  expect(await status()).toEqual({ version: '1', containers: [] });
   tree.closeAllConnections();
   tree.close();
   await once(tree, 'close');

@@ -75,7 +75,7 @@ export async function recover(repository: string, options: RecoverOptions): Prom
   mkdirSync(join(workDir, 'tmp'), { recursive: true, mode: 0o755 });
   const user = agentOwner();
   try {
-    const { backups, logs } = await withRestic(access, { workDir, user, stalledMs: patienceMs.request }, listBackups);
+    const { backups, logs } = await withRestic(access, { workDir, user, stalledMs: patienceMs.request }, catalogOf);
     const state = chooseState(backups, wishes);
     const { at: untilMs, instantMs, atText, drill: isDrill } = wishes;
     const found = { access, backups, logs, state, untilMs, instantMs, atText, isDrill };
@@ -108,8 +108,15 @@ export function wishesOf(
   return { backup: begun.backup, cluster, ...before, drill: begun.isDrill === true };
 }
 
+/** A backup of a newer format is no reason to stop, because anybody who may write to the repository can forge its receipt. */
+const catalogOf: typeof listBackups = async (restic) => {
+  const catalog = await listBackups(restic);
+  if (catalog.newer !== undefined) process.stderr.write(`warning: in this repository, ${catalog.newer}\n`);
+  return catalog;
+};
+
 async function listStates(repository: string, options: RecoverOptions): Promise<number> {
-  const { backups } = await withoutCluster(repository, options, patienceMs.request, listBackups);
+  const { backups } = await withoutCluster(repository, options, patienceMs.request, catalogOf);
   process.stdout.write(plainText(stateLines(statesOf(backups, options.cluster).toReversed())));
   return exits.fine;
 }
