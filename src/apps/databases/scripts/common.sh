@@ -200,7 +200,8 @@ do_stage() {
 }
 
 do_staged() {
-  join_job staging "$1"
+  # Whoever hears of the failure must find the database writable.
+  join_job staging "$1" || { allow_writes "$1"; return "$code"; }
   sed -n 's/.*stellwerk note: //p' "$record.errors"
 }
 
