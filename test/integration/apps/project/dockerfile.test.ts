@@ -35,10 +35,9 @@ describe('the source of a project', () => {
     expect(projectIn(folder)?.kind).toBe(kind);
   });
 
-  it('stays the folder for a site that is published without its build', async () => {
+  it('is the build of a site, also if its folder is published at present', async () => {
     write(vite);
-    expect((await withProjectDefaults(projectAt(folder), publishing)).kind).toBe('static');
-    expect((await withProjectDefaults(projectAt(folder))).starter?.title).toMatch(/Vite/);
+    expect((await withProjectDefaults(projectAt(folder), publishing)).starter?.title).toMatch(/Vite/);
   });
 
   it.each(['processes: {}\njobs: {clean: {image: db, at: "@daily"}}', 'processes: {worker: {}, db: {image: db}}'])(
