@@ -189,7 +189,7 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
     );
     expect(back).toEqual({ code: 1, output: expect.stringContaining(`cannot go back to ${lastRelease}`) });
     const old = await hosts.run('bea', `cd blog; printf new > index.html; ${line('deploy')}`);
-    expect(old).toEqual({ code: 1, output: expect.stringMatching(/upgrade (?:this|the|your) command/i) });
+    expect(old).toEqual({ code: 1, output: expect.stringContaining('This command is older than the cluster') });
     await hosts.installCommand(debianPackage(), ownVersion, ['bea']);
     // The loss of a host below needs a database that waits for the operator.
     await shop.deploy('v2', 'web1');

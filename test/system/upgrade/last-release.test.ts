@@ -215,7 +215,7 @@ describe.skipIf(isSkipped)(`hosts of version ${lastRelease}`, () => {
 
   step('tell the released command to upgrade itself when it deploys', async () => {
     const { code, stderr } = await shop.attempt(released, 1, ['deploy', '--yes']);
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/upgrade (?:this|the|your) command/i)]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining('This command is older than the cluster')]);
   });
 
   step('continue the copy that the released version has begun', expectCopied);
