@@ -297,7 +297,8 @@ stages: {"*": {environ: {MODE: test, HOOK: none}}}
     const before = await containerOf('db');
     await output('deploy');
     expect(await containerOf('db')).toEqual(before);
-    expect((await run('rollback shop r1 --yes')).stderr).toContain('has another version of db');
+    const oldest = (await cluster.app('shop')).releases.findLast(({ state }) => state === 'served');
+    expect((await run(`rollback shop r${oldest?.number} --yes`)).stderr).toContain('has another version of db');
 
     await ask("INSERT INTO orders (note) VALUES ('given up')");
     expect(await output('db upgrade --undo --yes')).toContain('All writes to shop/db since the upgrade at');
