@@ -29,7 +29,8 @@ const allowedActions: readonly unknown[] = [
 
 /** With a token, these belong to the shell for a database that is down, which may be what has stopped the upgrade. */
 function isAllowedAction({ action, token, release }: JsonObject): boolean {
-  const isOfShell = action === 'stop' || action === 'start' || (action === 'run-isolated' && typeof release === 'number');
+  const isOfShell =
+    action === 'stop' || action === 'start' || (action === 'run-isolated' && typeof release === 'number');
   return allowedActions.includes(action) || (isOfShell && typeof token === 'string');
 }
 

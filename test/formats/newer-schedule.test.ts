@@ -10,7 +10,9 @@ const data = { state: { 'stellwerk/apps': { format: 3, apps: {}, hosts: {} } } }
 const schedule = { timestamp: 1, hash: hashJson(data), origin: 'a'.repeat(32), data };
 
 it('a host does not adopt a schedule of a newer format', () => {
-  expect(readSchedule(schedule)).toMatchObject({ error: expect.stringContaining('the state of the apps has format 3') });
+  expect(readSchedule(schedule)).toMatchObject({
+    error: expect.stringContaining('the state of the apps has format 3'),
+  });
 });
 
 it('a stored schedule of a newer format is named, and stays in its place', () => {

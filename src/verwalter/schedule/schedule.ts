@@ -23,7 +23,10 @@ export function stampOf({ timestamp, hash, origin }: ScheduleStamp): ScheduleSta
 }
 
 /** Validates an untrusted body. `expected` is the requested hash. */
-export function readSchedule(body: unknown, expected?: string): Schedule | { readonly error: string; readonly cause?: unknown } {
+export function readSchedule(
+  body: unknown,
+  expected?: string,
+): Schedule | { readonly error: string; readonly cause?: unknown } {
   if (!isObject(body)) return { error: 'not an object' };
   const { timestamp, hash, origin, data } = body;
   if (typeof timestamp !== 'number' || !Number.isSafeInteger(timestamp))
