@@ -11,6 +11,7 @@ import type { DoorTable } from '../../../src/lithos/doors/api.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { type DeployCluster, tunnelObstacle } from '../../support/cluster/deploy-cluster.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
+import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { story } from '../../support/story.ts';
 import { current, expectVersions, letLead } from './mixed-cluster.ts';
@@ -67,13 +68,6 @@ describe.skipIf(isSkipped)(`hosts of version ${lastRelease}`, () => {
         expect([table.tunnel?.peers.length, table.closed?.length], host.name).toEqual([2, 2]);
       }
     });
-  }
-
-  async function expectStage(body: string): Promise<void> {
-    const ask = (path: string) => cluster.entry.http(`http://shop--staging.apps.test${path}`, { method: 'POST' });
-    expect(await ask('/')).toMatchObject({ status: 200, body });
-    expect((await ask('/environ')).body).toContain('KEY=of the stage\n');
-    expect(await shop.run(current, 1, ['exec', 'shop_staging/db', 'cat', '/data/log'])).toBe('line 0\n');
   }
 
   const isStoredConverted = (host: AppHost, file = 'schedule.json'): boolean =>
@@ -220,10 +214,20 @@ describe.skipIf(isSkipped)(`hosts of version ${lastRelease}`, () => {
 
   step('continue the copy that the released version has begun', expectCopied);
 
-  step('keep the stage with its secret and its data, and deploy to it', async () => {
-    await expectStage('staged');
-    await shop.run(current, 1, ['deploy', ...stage]);
-    await expectStage('v4');
+  step('close the stage with copied data, keep its secret and its data, and deploy to it', async () => {
+    const ask = (path: string, login = '') =>
+      cluster.entry.http(`http://shop--staging.apps.test${path}`, {
+        method: 'POST',
+        headers: { authorization: `Basic ${btoa(login)}` },
+      });
+    await cluster.until('the closed stage', async () => (await ask('/')).status === 401);
+    const { output } = await succeed(shop.attempt(current, 1, ['deploy', ...stage, '--yes']));
+    const [login] = /preview:\w+/.exec(output) ?? expect.unreachable(output);
+    await cluster.untilPasses('the new release', async () =>
+      expect(await ask('/', login)).toMatchObject({ status: 200, body: 'v4' }),
+    );
+    expect((await ask('/environ', login)).body).toContain('KEY=of the stage\n');
+    expect(await shop.run(current, 1, ['exec', 'shop_staging/db', 'cat', '/data/log'])).toBe('line 0\n');
   });
 
   step('restore the snapshot of the released version', async () => {
