@@ -1,6 +1,6 @@
 # Unit tests, fuzzers, micro-benchmarks, debug and sanitizer builds of everything native, those of the addons by cmake-js
 # (scripts/build-debug.mjs). Releases are built by node-gyp from bindings.gyp; both read the same sources.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(stellwerk LANGUAGES CXX)
 
 option(STELLWERK_TESTS "Build the GoogleTest unit tests" OFF)
@@ -11,7 +11,9 @@ set(STELLWERK_SANITIZE "" CACHE STRING "Sanitizers, for instance address,undefin
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+# The sources have no modules, and the scan for them would compile each file twice.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 add_compile_options(-Wall -Wextra -Werror -Wno-missing-field-initializers -fno-exceptions)

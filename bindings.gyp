@@ -6,14 +6,16 @@
     "defines": ["_GNU_SOURCE"],
     "include_dirs": ["native"],
     "cflags_cc!": ["-std=gnu++17", "-std=gnu++20"],
-    "cflags_cc": ["-include", "base/precompiled.hpp", "-std=c++20", "-fno-exceptions", "-fno-rtti", "-fvisibility=hidden", "-Wall", "-Wextra", "-Werror", "-Wno-missing-field-initializers", "-Wno-cast-function-type"],
+    "cflags_cc": ["-include", "base/precompiled.hpp", "-std=c++23", "-fno-exceptions", "-fno-rtti", "-fvisibility=hidden", "-Wall", "-Wextra", "-Werror", "-Wno-missing-field-initializers", "-Wno-cast-function-type"],
     "cflags!": ["-fno-omit-frame-pointer"],
     "cflags": ["-ffunction-sections", "-fdata-sections"],
     "configurations": { "Release": { "cflags": ["-O2"] } },
     "target_conditions": [
       ["_type==\"loadable_module\"", {
         "defines": ["NAPI_VERSION=8", "NODE_ADDON_API_DISABLE_CPP_EXCEPTIONS", "NODE_ADDON_API_DISABLE_DEPRECATED", "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS"],
-        "include_dirs": ["<!@(node -p \"require('node-addon-api').include_dir\")"]
+        "include_dirs": ["<!@(node -p \"require('node-addon-api').include_dir\")"],
+        # Hosts have an older libstdc++ than the compiler. The copy stays private, because Node.js loads that of the host.
+        "ldflags": ["-static-libstdc++", "-static-libgcc", "-Wl,--exclude-libs,ALL", "-Wl,--gc-sections"]
       }],
       # Static programs need no libraries of the host, and map none for each container.
       ["_type==\"executable\"", {

@@ -18,7 +18,7 @@ const properties = process.env.STELLWERK_FUZZ_MS
   : 'test/support/seeded-properties.ts';
 
 const env = {
-  // Node.js 20 needs 90 ms at each start to read further authorities. Programs that download get them from `downloadEnv`.
+  // Node.js needs time at each start to read further authorities. Programs that download get them from `downloadEnv`.
   NODE_EXTRA_CA_CERTS: '',
   STELLWERK_TEST_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
   // A command without --to must not reach a cluster that the developer uses.

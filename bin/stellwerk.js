@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 // An ES module in the packages, and CommonJS in a checkout, where the package.json beside it saves the tests 30 ms for each
-// start. In a package, that file would break the launcher of version 0.3.0 during a downgrade.
+// start.
 // No static imports, so that an old Node.js can still print the message.
 const [major, minor] = process.versions.node.split('.').map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  process.stderr.write(`stellwerk: Node.js ${process.versions.node} is too old; 20.19 or newer is needed\n`);
+if (major < 24 || (major === 24 && minor < 9)) {
+  process.stderr.write(`stellwerk: Node.js ${process.versions.node} is too old; 24.9 or newer is needed\n`);
   process.exit(1);
 }
 // Set if the shell script bin/stellwerk was started through a link with an unknown name.

@@ -23,6 +23,10 @@ const folder = values.deb ? join(root, 'build/package', `released-${commit}`) : 
 const prebuilds = `prebuilds/linux-${process.arch}`;
 const inputs = ['scripts/build-released.mjs'];
 
+// The release knew an earlier compiler, whose headers included more and whose library the hosts have.
+process.env.CXXFLAGS = `${process.env.CXXFLAGS ?? ''} -include unistd.h -Wno-error`;
+process.env.LDFLAGS = `${process.env.LDFLAGS ?? ''} -static-libstdc++ -static-libgcc -Wl,--exclude-libs,ALL`;
+
 if (values.deb) {
   const file = resolve(given, 'stellwerk.deb');
   await makeIfStale(`released-${commit}-deb`, {
@@ -44,7 +48,7 @@ if (values.deb) {
 /** @returns {Promise<void>} */
 async function buildCheckout() {
   // Halves the time of the compiler. The test does not depend on the speed of the addons.
-  process.env.CXXFLAGS = `${process.env.CXXFLAGS ?? ''} -O0`;
+  process.env.CXXFLAGS = `${process.env.CXXFLAGS} -O0`;
   await unpack();
   await providePackages();
   const [{ buildClusterParts }, { bundleProgram }] = [await script('build-native.mjs'), await script('bundle.mjs')];
@@ -53,7 +57,6 @@ async function buildCheckout() {
 }
 
 /**
- * Keeps the usual options of the compiler, so that ccache has the files that are unchanged since the release.
  * @type {(file: string) => Promise<void>}
  */
 async function buildPackage(file) {

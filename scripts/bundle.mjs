@@ -19,7 +19,7 @@ function options(outdir) {
     outdir,
     bundle: true,
     platform: 'node',
-    target: 'node20.19',
+    target: 'node24.9',
     loader: { '.lua': 'text', '.sh': 'text' },
     sourcemap: true,
     legalComments: 'none',
@@ -48,7 +48,7 @@ const resident = {
   minifySyntax: true,
   lineLimit: 200,
   // Unused parts of a package can be removed only from its ES modules.
-  alias: { flatbuffers: 'flatbuffers/mjs/flatbuffers.js', graphql: 'graphql/index.mjs' },
+  alias: { flatbuffers: 'flatbuffers/mjs/flatbuffers.js' },
 };
 
 /** Handlebars has a fallback for this package, which it needs only to write source maps of templates. */

@@ -1,6 +1,6 @@
 // Translates the TypeScript types of what the policy reads and stores into classes for lua-language-server.
 import { join } from 'node:path';
-import { API, SymbolFlags, TypeFlags } from 'typescript/unstable/sync';
+import { API, SymbolFlags, TypeFlags } from 'typescript/sync';
 import { fail, root } from './run.mjs';
 
 /** These types become classes or aliases, and so do all that they refer to. */
@@ -18,7 +18,7 @@ export function luaTypes() {
   const api = new API({ cwd: root });
   try {
     const config = join(root, 'tsconfig.json');
-    const { program, checker } = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const { program, checker } = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config);
     const translator = new Translator(checker);
     for (const [file, name] of Object.entries(roots)) {
       const module = checker.getSymbolAtLocation(program.getSourceFile(join(root, file)));

@@ -8,7 +8,7 @@ import { condaFolder, useTestTools } from './test-tools.mjs';
 
 const usage = 'usage: npm run test:install [-- --long]\n--long also installs QEMU, for npm run test:long.';
 
-const common = `apt-utils binutils btrfs-progs bubblewrap bundler busybox-static bzip2 ccache cmake composer crun curl
+const common = `apt-utils binutils btrfs-progs bubblewrap bundler busybox-static bzip2 ccache composer crun curl
   debian-archive-keyring debootstrap dnsmasq-base docker-registry e2fsprogs fish g++ git gnupg gpgv graphite-carbon
   haproxy iproute2 jq keepalived knot lego libgtest-dev libnss-wrapper lua-check lua5.3 make man-db mariadb-client
   mariadb-server-core locales mmdebstrap musl-tools nftables
@@ -20,6 +20,7 @@ const common = `apt-utils binutils btrfs-progs bubblewrap bundler busybox-static
 /** By program. */
 const condaPackages = {
   actionlint: 'actionlint=1.7.12',
+  cmake: 'cmake>=4.4',
   'lua-language-server': 'lua-language-server=3.17.1',
   weed: 'seaweedfs=4.18',
   go: 'go-nocgo',

@@ -39,7 +39,7 @@ function runNativeTests(built) {
     return false;
   }
   // ctest is in the same folder as cmake.
-  const ctest = cmake().replace(/cmake$/, 'ctest');
+  const ctest = 'ctest';
   const passed = succeeds(ctest, ['--test-dir', folder, '--output-on-failure', '--parallel', jobs], 'inherit');
   // Only this log has the reasons.
   const log = join(root, folder, 'Testing/Temporary/LastTest.log');

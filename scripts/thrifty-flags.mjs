@@ -3,7 +3,9 @@
  * CPU time.
  */
 export const thriftyFlags = [
-  ...['--no-optimize-for-size', '--no-flush-bytecode', '--no-memory-reducer', '--single-threaded-gc'],
-  // V8 has renamed the threshold from which it optimizes a function.
-  process.versions.node.startsWith('20.') ? '--interrupt-budget=1500000' : '--no-opt',
+  '--no-optimize-for-size',
+  '--no-flush-bytecode',
+  '--no-memory-reducer',
+  '--single-threaded-gc',
+  '--no-opt',
 ];

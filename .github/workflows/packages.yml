@@ -7,15 +7,18 @@ permissions:
   contents: read
 
 jobs:
-  # Only the compilers of Debian 12 give packages for all supported systems.
+  # Only the C library of Debian 12 gives packages for all supported systems.
   packages:
     runs-on: ubuntu-24.04
-    container: node:20-bookworm
+    container: node:26-bookworm
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false, fetch-depth: 0 }
       - run: scripts/release/install-tools.sh
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
+      - run: scripts/install-gcc.sh
       - run: npm run package -- --fast --arch amd64 --arch arm64
       # The story of the core installs the last release, and upgrades from it.
       - env: { RELEASED: a52e5a6a0be984d02377dbf17f821bf4a8897781 }

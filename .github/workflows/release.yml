@@ -13,16 +13,19 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
-  # Only the compilers of Debian 12 give packages for all supported systems.
+  # Only the C library of Debian 12 gives packages for all supported systems.
   build:
     runs-on: ubuntu-24.04
-    container: node:20-bookworm
+    container: node:26-bookworm
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false, fetch-depth: 0 }
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: scripts/release/install-tools.sh
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
+      - run: scripts/install-gcc.sh
       - name: Build
         env:
           KEY: ${{ vars.RELEASE_PUBLIC_KEY }}

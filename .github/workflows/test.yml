@@ -70,7 +70,7 @@ jobs:
       fail-fast: false
       matrix:
         runner: [macos-latest, windows-latest]
-        node: [20, 24]
+        node: [24, 26]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 15
     steps:

@@ -68,7 +68,7 @@ export function buildReplay(folder: string): (...words: readonly string[]) => st
   const program = join(folder, 'replay');
   const corpus = join(folder, 'corpus');
   writeFileSync(corpus, readCorpus());
-  const options = ['-O2', '-std=c++20', '-fno-exceptions', '-D_GNU_SOURCE', `-I${join(packageRoot(), 'native')}`];
+  const options = ['-O2', '-std=c++23', '-fno-exceptions', '-D_GNU_SOURCE', `-I${join(packageRoot(), 'native')}`];
   const built = spawnSync('c++', [...options, '-o', program, ...sources.map((path) => join(packageRoot(), path))], {
     encoding: 'utf8',
   });

@@ -4,20 +4,12 @@
 #include "hash/thread.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <condition_variable>
 #include <mutex>
 #include <optional>
 
 namespace stellwerk {
 namespace {
-
-// condition_variable::wait needs libstdc++ 12 if it is compiled with GCC 12. The waits with a time limit are inline.
-template <typename Predicate>
-void waitUntilTrue(std::condition_variable& changed, std::unique_lock<std::mutex>& lock, Predicate holds) {
-  while (!changed.wait_for(lock, std::chrono::hours(1), holds)) {
-  }
-}
 
 constexpr std::size_t kPiecesPerThread = 4;
 
@@ -55,7 +47,7 @@ public:
       lock.unlock();
       slot.result = fill(list_, jobs_[number], slot.piece);
     } else {
-      waitUntilTrue(filled_, lock, [&] { return slot.filled; });
+      filled_.wait(lock, [&] { return slot.filled; });
     }
     if (!slot.result) {
       return slot.result.failure();
@@ -82,7 +74,7 @@ private:
   void readOn() {
     std::unique_lock lock(mutex_);
     while (true) {
-      waitUntilTrue(room_, lock, [&] { return stopped_ || next_ == jobs_.size() || next_ < taken_ + slots_.size(); });
+      room_.wait(lock, [&] { return stopped_ || next_ == jobs_.size() || next_ < taken_ + slots_.size(); });
       if (stopped_ || next_ == jobs_.size()) {
         return;
       }

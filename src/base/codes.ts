@@ -2,15 +2,7 @@
 
 /** Why a host cannot take an instance. */
 export type ObstacleCode =
-  | 'lost'
-  | 'unreported'
-  | 'volume'
-  | 'drained'
-  | 'memory'
-  | 'cpu'
-  | 'image-pending'
-  | 'outdated'
-  | 'other';
+  'lost' | 'unreported' | 'volume' | 'drained' | 'memory' | 'cpu' | 'image-pending' | 'outdated' | 'other';
 
 export interface Unplaced {
   /** By host: the reason, for people. */

@@ -4,7 +4,7 @@ const major = Number.parseInt(process.versions.node, 10);
 
 export function canKeepHeapSmall(): boolean {
   // Newer versions have not been tried, and the command line of Node.js has priority.
-  return major <= 24 && !process.execArgv.includes('--no-optimize-for-size');
+  return major <= 26 && !process.execArgv.includes('--no-optimize-for-size');
 }
 
 export function allowHeapGrowth(isAllowed: boolean): void {
@@ -26,6 +26,6 @@ export function keepHeapSmall(): void {
   setFlagsFromString('--no-maglev');
   // Each full collection discards much optimized code. With the default, a tenth of this, compiling the functions that run
   // once for each container takes longer than running them. Until then they run as the baseline code of Sparkplug, which
-  // also takes 3 MiB. Node.js 20 lacks the flag.
-  setFlagsFromString(major >= 22 ? '--invocation-count-for-turbofan=30000' : '--no-sparkplug');
+  // also takes 3 MiB.
+  setFlagsFromString('--invocation-count-for-turbofan=30000');
 }

@@ -17,7 +17,7 @@ export function withLineFeeds(text: string): string {
 export function readAtMost(file: string, maxBytes: number): Buffer | null {
   return closing(openSync(file, 'r'), (fd) => {
     const blocks: Buffer[] = [];
-    for (let length = 0; length <= maxBytes; ) {
+    for (let length = 0; length <= maxBytes;) {
       const block = Buffer.allocUnsafe(64 * 1024);
       const count = readSync(fd, block);
       if (count === 0) return Buffer.concat(blocks);

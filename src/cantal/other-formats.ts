@@ -19,7 +19,7 @@ export async function inFormat(json: Buffer, format: Exclude<Format, 'json'>): P
   const around = JSON.parse(json.toString('utf8', 0, begin) + json.toString('utf8', end)) as object;
   const rows: Buffer[] = [];
   let count = 0;
-  for (let at = begin; at < end; ) {
+  for (let at = begin; at < end;) {
     if (at > begin) await turn();
     const found = json.indexOf(between, at + sliceBytes);
     const next = found < 0 ? end : found + 1;

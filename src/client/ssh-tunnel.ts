@@ -46,7 +46,7 @@ export function openTunnel(stream: Duplex): Promise<Tunnel> {
 }
 
 /**
- * Passes on one buffer at a time. In Node.js 20, an HTTP/2 stream corrupts the batches of strings and buffers that
+ * Passes on one buffer at a time. An HTTP/2 stream can corrupt the batches of strings and buffers that
  * node:http writes to its socket.
  */
 export function plainStream(inner: Duplex): Duplex {

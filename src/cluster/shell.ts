@@ -248,7 +248,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     packets: () => transport.counter.view(),
     electionView() {
       const wallMs = clock.wallMs();
-      // Health checks call this each second. In Node.js 20 a spread would create new hidden classes at each call.
+      // Health checks call this each second. A spread could create new hidden classes at each call.
       return Object.assign(electionView(state, clock.nowMs(), wallMs), {
         last_stable_timestamp: timeline.lastStableMs(wallMs),
         timeline: timeline.changes(),

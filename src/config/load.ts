@@ -93,7 +93,7 @@ function refusal(file: string, problems: readonly ConfigProblem[], unreadable = 
 
 /** The place of a key path, or of its nearest ancestor that has one. */
 export function nearest<P>(places: ReadonlyMap<string, P>, key: string): P | null {
-  for (let at = key; at !== ''; ) {
+  for (let at = key; at !== '';) {
     const place = places.get(at);
     if (place !== undefined) return place;
     at = at.slice(0, Math.max(0, at.lastIndexOf('.'), at.lastIndexOf('[')));

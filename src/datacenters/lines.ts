@@ -52,7 +52,7 @@ export function openLines(stream: Duplex, events: LineEvents, nowMs: () => numbe
 
   function read(chunk: Buffer): void {
     charge(chunk.length, 0);
-    for (let start = 0; start < chunk.length && isOpen; ) {
+    for (let start = 0; start < chunk.length && isOpen;) {
       const end = chunk.indexOf(0x0a, start);
       const part = chunk.subarray(start, end < 0 ? chunk.length : end);
       partial.push(part);

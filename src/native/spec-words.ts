@@ -50,14 +50,7 @@ export type WordedMount =
 
 type Always = 'uid' | 'gid' | 'uidMap' | 'gidMap' | 'namespaces' | 'argv';
 type Sometimes =
-  | 'root'
-  | 'hostname'
-  | 'cwd'
-  | 'supplementaryGroups'
-  | 'rlimits'
-  | 'keepCapabilities'
-  | 'seccomp'
-  | 'passedFds';
+  'root' | 'hostname' | 'cwd' | 'supplementaryGroups' | 'rlimits' | 'keepCapabilities' | 'seccomp' | 'passedFds';
 
 /** What a plan says of its container. The program that reads the plan has fixed values for the rest of a specification. */
 export type WordedSpec = Pick<ContainerSpec, Always> & {

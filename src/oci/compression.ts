@@ -1,8 +1,5 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { pipeline, Readable, type Transform } from 'node:stream';
-import * as zlib from 'node:zlib';
-import { ImageRefused } from './refusal.ts';
+import { pipeline, Readable } from 'node:stream';
+import { createGunzip, createZstdDecompress } from 'node:zlib';
 
 const gzipMagic = Buffer.from([0x1f, 0x8b]);
 const zstdMagic = Buffer.from([0x28, 0xb5, 0x2f, 0xfd]);
@@ -11,10 +8,10 @@ const zstdMagic = Buffer.from([0x28, 0xb5, 0x2f, 0xfd]);
 export async function decompressed(bytes: AsyncIterable<Buffer>): Promise<Readable> {
   const [head, whole] = await peeked(bytes, zstdMagic.length);
   const plain = Readable.from(whole, { objectMode: false });
-  if (head.subarray(0, zstdMagic.length).equals(zstdMagic)) return unpackedByZstd(plain);
-  if (!head.subarray(0, gzipMagic.length).equals(gzipMagic)) return plain;
+  const isZstd = head.subarray(0, zstdMagic.length).equals(zstdMagic);
+  if (!isZstd && !head.subarray(0, gzipMagic.length).equals(gzipMagic)) return plain;
   // An error in either stream destroys the decoder, so the reader sees it.
-  return pipeline(plain, zlib.createGunzip(), () => {});
+  return pipeline(plain, isZstd ? createZstdDecompress() : createGunzip(), () => {});
 }
 
 /** Returns at least the first `length` bytes if there are that many, and the stream from its start. */
@@ -34,22 +31,4 @@ export async function peeked(
 async function* startingWith(head: Buffer, rest: AsyncIterator<Buffer>): AsyncGenerator<Buffer> {
   if (head.length > 0) yield head;
   for (let next = await rest.next(); next.done !== true; next = await rest.next()) yield next.value;
-}
-
-async function unpackedByZstd(plain: Readable): Promise<Readable> {
-  const { createZstdDecompress } = zlib as { createZstdDecompress?: () => Transform };
-  if (createZstdDecompress !== undefined) return pipeline(plain, createZstdDecompress(), () => {});
-  const child = spawn('zstd', ['-dcq'], { stdio: ['pipe', 'pipe', 'ignore'] });
-  try {
-    await once(child, 'spawn');
-  } catch {
-    throw new ImageRefused(
-      `compressed by zstd, which needs the program zstd, or Node 22.15 (this is ${process.version})`,
-    );
-  }
-  // The digest of the content detects a premature end.
-  pipeline(plain, child.stdin, (error) => {
-    if (error) child.stdout.destroy(new Error(`zstd: ${error.message}`));
-  });
-  return child.stdout;
 }

@@ -78,7 +78,7 @@ export async function* wholeTar(chunks: AsyncIterable<Uint8Array>, needsEnd: boo
 
 /** The length of the complete files, folders and links at the start. */
 function ordinaryBytes(bytes: Buffer): number {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const header = bytes.subarray(at, at + block);
     const type = String.fromCharCode(header[156] ?? 0);
     if (header.length < block || !'0125'.includes(type)) return at;
@@ -122,7 +122,7 @@ async function* expandOld(input: ByteReader, header: Buffer, stored: number): As
     }
   };
   collect(header, 386, 4);
-  for (let more = header[482] !== 0; more; ) {
+  for (let more = header[482] !== 0; more;) {
     const next = await input.whole(block);
     collect(next, 0, 21);
     more = next[504] !== 0;
@@ -219,7 +219,7 @@ interface PaxRecord {
 
 /** Each record is `LENGTH KEY=VALUE\n`, and LENGTH covers the whole record. */
 function* recordsOf(body: Buffer): Generator<PaxRecord> {
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const blank = body.indexOf(' ', at);
     const length = Number(body.toString('latin1', at, blank === -1 ? at : blank));
     const whole = body.subarray(at, at + length);
@@ -300,7 +300,7 @@ function byteReader(chunks: AsyncIterable<Uint8Array>): ByteReader {
     return true;
   };
   async function* pass(count: number): AsyncGenerator<Buffer> {
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       if (rest.length === 0 && !(await fill())) throw new ImageRefused('it ends within a file');
       const part = rest.subarray(0, left);
       rest = rest.subarray(part.length);
@@ -310,7 +310,7 @@ function byteReader(chunks: AsyncIterable<Uint8Array>): ByteReader {
   }
   const take = async (count: number): Promise<Buffer> => {
     const parts: Buffer[] = [];
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       if (rest.length === 0 && !(await fill())) break;
       const part = rest.subarray(0, left);
       rest = rest.subarray(part.length);

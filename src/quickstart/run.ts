@@ -115,7 +115,7 @@ function removeMade(dir: string, made: string | undefined): void {
   rmSync(dir, { recursive: true, force: true });
   if (made === undefined) return;
   try {
-    for (let folder = dir; folder !== made; ) {
+    for (let folder = dir; folder !== made;) {
       folder = dirname(folder);
       rmdirSync(folder);
     }

@@ -153,7 +153,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
 
   #read(bytes: Buffer): void {
     this.#flow.bytes += bytes.length;
-    for (let at = 0; at < bytes.length && this.isOpen; ) {
+    for (let at = 0; at < bytes.length && this.isOpen;) {
       const copied = bytes.copy(this.#filling, this.#filled, at);
       at += copied;
       this.#filled += copied;

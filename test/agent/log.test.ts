@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { lineOf, logWish } from '../../src/base/log.ts';
 
@@ -30,11 +30,11 @@ describe('CANTAL_LOG_STYLE', () => {
     expect(logWish({ CANTAL_LOG_STYLE: 'json' }, true).style).toEqual({ kind: 'json' });
   });
 
-  it('removes control characters, and gives each line in the journal its priority', () => {
+  it('removes control characters, and gives each line in the journal its priority', async () => {
     const line = (msg: string) => JSON.stringify({ level: 40, time: '2026-01-01T00:00:00.000Z', msg });
     expect(lineOf({ kind: 'text', colours: false }, line('a\x1b[2J'))).toBe('2026-01-01T00:00:00.000Z WARN  a?[2J\n');
     expect(lineOf({ kind: 'journal' }, line('a\nb'))).toBe('<4>a\n<4>  b\n');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (text) => {
         const shown = lineOf({ kind: 'text', colours: false }, line(text));
         expect(shown.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { agentCommand } from '../../src/agent/commands.ts';
 import type { AgentOptions } from '../../src/agent/options/agent.ts';
@@ -97,8 +97,8 @@ process-metrics: false
     expect(command.opts()).toEqual({ brandNew: 'yes', justSo: true });
   });
 
-  it('of any bytes is options or complaints', () => {
-    fc.assert(
+  it('of any bytes is options or complaints', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         const result = read(bytes);
         if (Array.isArray(result)) for (const line of result) expect(line).toContain(file);
@@ -107,7 +107,7 @@ process-metrics: false
     );
     const key = fc.constantFrom(...agentCommand().options.map(({ long }) => (long ?? '').slice(2)));
     const value = fc.oneof(fc.string(), fc.integer(), fc.boolean(), fc.constant(null), fc.array(fc.string()));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(key, value, { maxKeys: 4 }), (keys) => {
         const result = read(JSON.stringify(keys));
         if (Array.isArray(result)) for (const line of result) expect(line).toContain(file);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assemblePlots, plotRules } from '../../src/agent/overview/plots.ts';
 import { checkRules, maxRules } from '../../src/cantal/query/rule.ts';
@@ -91,14 +91,14 @@ describe('plots', () => {
     expect(figures.map(({ lines }) => lines[0]?.values)).toEqual([none, none]);
   });
 
-  it('survive any answer of a peer', () => {
+  it('survive any answer of a peer', async () => {
     const anything = fc.anything({ maxDepth: 5 });
     const dataset = fc.oneof(
       anything,
       fc.tuple(fc.constantFrom('SingleSeries', 'MultiSeries'), anything, anything, anything),
       fc.tuple(fc.constant('MultiSeries'), fc.array(fc.tuple(anything, fc.tuple(anything, anything), anything))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(dataset, dataset, (requests, running) => {
         const { timestamps, series } = plots({ a1: { 'requests of nodes': requests, 'running of nodes': running } });
         expect(series.requestsPerMinute).toHaveLength(timestamps.length);

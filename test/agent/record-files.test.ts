@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { storageFindings } from '../../src/agent/problems/storage.ts';
 import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
@@ -98,7 +98,7 @@ test('unverified records stay if they cannot be moved to their own file', async 
 
 test('no sequence of key files loses a record', async () => {
   const keyFiles = fc.array(fc.shuffledSubarray([a, b, c], { minLength: 1 }), { maxLength: 6 });
-  const property = fc.asyncProperty(keyFiles, async (steps) => {
+  const property = fc.property(keyFiles, async (steps) => {
     for (const name of readdirSync(folder)) rmSync(join(folder, name));
     for (const [step, keys] of steps.entries())
       await restart(...keys).set({ [`people/p${step}`]: 1, 'last/step': step });

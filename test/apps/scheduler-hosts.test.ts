@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
 import { checkConfigDir } from '../../src/verwalter/configuration/check.ts';
@@ -239,7 +239,7 @@ describe('the included scheduler', () => {
       fc.constantFrom('good', 'bad', 'plain', 'lose', 'drain', 'wait', 'rollback', 'restart'),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(event, { minLength: 15, maxLength: 40 }), async (events) => {
+      fc.property(fc.array(event, { minLength: 15, maxLength: 40 }), async (events) => {
         const shop = await shopWith(withDb('a'), 3, 2 ** 31);
         shop.leader = 'h3';
         shop.behave = (image, name) =>

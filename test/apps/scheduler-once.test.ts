@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import type { InstanceFacts } from '../../src/apps/host/facts.ts';
@@ -261,10 +261,10 @@ describe('any graph of one-offs and lasting processes', () => {
   it('replaces any other, and runs each one-off once and after the new processes before it', {
     timeout: 600_000,
   }, async () => {
-    const property = fc.asyncProperty(graph, graph, async (...graphs) => {
+    const property = fc.property(graph, graph, async (first, second) => {
       const shop = new Stack(1);
       shop.behave = (_, name) => (shop.state.apps.shop?.instances[name.replace('shop/', '')]?.kind ? ok : ready);
-      for (const [index, { nodes, hasPrepare }] of graphs.entries()) {
+      for (const [index, { nodes, hasPrepare }] of [first, second].entries()) {
         const all = nodes.map(({ once, after, volumes, image }, at) =>
           (once ? oneOff : service)(image, {
             volumes,

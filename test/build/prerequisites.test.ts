@@ -9,29 +9,30 @@ import { packageRoot } from '../../src/native/load.ts';
 const good = {
   platform: 'linux',
   arch: 'x64',
-  node: '20.19.0',
+  node: '26.0.0',
   isGlibc: true,
-  versions: { python3: '3.11.2', make: '4.3', 'g++': '12.2.0' },
+  versions: { python3: '3.11.2', make: '4.3', 'g++': '16.1.0' },
 };
 
 describe('what a build needs', () => {
   it('is available on the oldest supported host and on newer ones', () => {
     expect(problemsOf(good)).toEqual([]);
-    expect(problemsOf({ ...good, arch: 'arm64', node: '26.1.0' })).toEqual([]);
+    expect(problemsOf({ ...good, arch: 'arm64', node: '28.1.0' })).toEqual([]);
   });
 
   it('is reported completely, with the command that installs it', () => {
     expect(problemsOf({ ...good, versions: { python3: null, make: null, 'g++': '10.2.1' } })).toEqual([
       'python3 is missing (for node-gyp)',
       'make is missing (for the addons and knot)',
-      'g++ is 10.2.1; 12 or newer is needed (for the addons and knot, which are C++20)',
+      'g++ is 10.2.1; 16 or newer is needed (for the addons and knot, which are C++23)',
       'on Debian and Ubuntu: apt-get install python3 make g++',
+      'if the distribution has an older g++: sudo scripts/install-gcc.sh',
     ]);
   });
 
   it.each([
-    [{ node: '18.20.4' }, /^Node.js is 18.20.4; 20.19 or newer/],
-    [{ node: '20.9.0' }, /^Node.js is 20.9.0/],
+    [{ node: '18.20.4' }, /^Node.js is 18.20.4; 26 or newer/],
+    [{ node: '24.24.0' }, /^Node.js is 24.24.0/],
     [{ isGlibc: false }, /musl/],
     [{ arch: 'riscv64' }, /riscv64; supported are x64 and arm64/],
     [{ platform: 'darwin' }, /darwin; Stellwerk runs on Linux/],

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { seriesOf } from '../../src/apps/usage/answer-series.ts';
 import { fileAfter, filesIn, type Level, levels, surplusOf } from '../../src/cantal/archive/files.ts';
@@ -98,9 +98,9 @@ async function store(folder: string, level: Level, startMs: number, valuesAt = s
 const derived = { functions: [['NonNegativeDerivative']] };
 
 describe('the archive', () => {
-  it('keeps every number exactly', () => {
+  it('keeps every number exactly', async () => {
     const numbers = fc.array(fc.oneof(fc.double(), fc.maxSafeInteger(), fc.nat()), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, (values) => {
         expect(decodeValues(encodeValues(values))).toEqual(values.map((value) => value + 0));
       }),

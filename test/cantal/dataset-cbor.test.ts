@@ -1,5 +1,5 @@
 import { decode, encode } from 'cborg';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Dataset } from '../../src/cantal/query/dataset.ts';
 import { datasetToCbor, keyToCbor, valueToCbor } from '../../src/cantal/query/dataset-cbor.ts';
@@ -23,9 +23,9 @@ describe('a key', () => {
     expect(keyToCbor({})).toHaveLength(0);
   });
 
-  test('comes back, whatever its labels', () => {
+  test('comes back, whatever its labels', async () => {
     const labels = fc.dictionary(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'grapheme' }), { minKeys: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(labels, (any) => {
         const map = decode(keyToCbor(any), { useMaps: true }) as Map<string, string>;
         expect(Object.fromEntries(map)).toEqual({ ...any });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { fewSeries, keyFollower } from '../../src/cantal/key-follower.ts';
 import { pathTable } from '../../src/cantal/sinks/carbon/path-table.ts';
@@ -6,9 +6,9 @@ import { SeriesKind } from '../../src/native/scanner.ts';
 import { until } from '../support/until.ts';
 import { memoryScanner } from './memory-scanner.ts';
 
-it('reads only the key of a reused id, and leaves the index and the paths for Graphite correct', () => {
+it('reads only the key of a reused id, and leaves the index and the paths for Graphite correct', async () => {
   const names = ['a', 'b', 'c'];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(4), fc.constantFrom(...names)), { maxLength: 30 }), (changes) => {
       const scanner = memoryScanner();
       const metrics = Array<string>(5).fill('a');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { CostLimit } from '../../src/cantal/query/cost.ts';
 import type { Dataset, SeriesJson } from '../../src/cantal/query/dataset.ts';
@@ -92,7 +92,7 @@ it('answers at once, and then with the changes', () => {
   expect(take()).toBeNull();
 });
 
-it('a reader of any speed finally has the same data as a single query', () => {
+it('a reader of any speed finally has the same data as a single query', async () => {
   const functions = fc.constantFrom<unknown[]>(
     [],
     [['NonNegativeDerivative']],
@@ -104,7 +104,7 @@ it('a reader of any speed finally has the same data as a single query', () => {
   );
   const value = fc.option(fc.integer({ min: 0, max: 1000 }), { nil: null });
   const steps = fc.array(fc.record({ a: value, b: value, takes: fc.boolean() }), { minLength: 3, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(functions, steps, (folds, scans) => {
       const { scanner, cantal } = start();
       const a = scanner.series({ metric: 'requests', host: 'a' }, SeriesKind.counter);
@@ -168,10 +168,10 @@ it('reports an invalid query and accepts further ones', () => {
   expect(take()?.timestamp).toBe(2000);
 });
 
-it('any text is refused or answered, without an exception', () => {
+it('any text is refused or answered, without an exception', async () => {
   const { cantal } = start();
   const { client, take } = connected(cantal);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
       client.receive(text);
       take();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Dataset } from '../../src/cantal/query/dataset.ts';
 import { evaluate } from '../../src/cantal/query/evaluate.ts';
@@ -232,7 +232,7 @@ describe('conditions', () => {
     expect(found(['Or', ['Eq', 'metric', 'load'], ['Eq', 'pid', '8']])).toEqual([n2, { metric: 'load' }]);
   });
 
-  test('the index agrees with looking at every key', () => {
+  test('the index agrees with looking at every key', async () => {
     const word = fc.constantFrom('a', 'b', 'c', 'constructor', '__proto__');
     const condition = fc.letrec<{ node: Condition }>((tie) => ({
       node: fc.oneof(
@@ -245,7 +245,7 @@ describe('conditions', () => {
       ),
     })).node;
     const labels = fc.array(fc.tuple(word, word), { maxLength: 4 }).map((pairs) => Object.fromEntries(pairs));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(labels, { maxLength: 20 }), condition, (keys, asked) => {
         const index = labelIndex();
         const ids = keys.map((_, position) => position * 2);
@@ -409,13 +409,13 @@ describe('functions', () => {
     expect(chart(9)).toEqual(['Chart', { a: 1, b: 2, c: 1 }]);
   });
 
-  test('a sum of groups is the sum of all, for any series', () => {
+  test('a sum of groups is the sum of all, for any series', async () => {
     const column = fc.array(fc.option(fc.integer({ min: 0, max: 1000 }), { nil: null }), {
       minLength: 5,
       maxLength: 5,
     });
     const shape = fc.array(fc.tuple(fc.constantFrom('x', 'y', 'z'), column), { minLength: 2, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(shape, (series) => {
         const scanner = memoryScanner();
         // The machine always has some series of its own.
@@ -483,7 +483,7 @@ describe('an invalid rule', () => {
     expect(checkRules(many)).toMatchObject({ kind: 'bad', reason: 'more than 100 rules' });
   });
 
-  test('never throws, whatever it is', () => {
+  test('never throws, whatever it is', async () => {
     const names = ['Eq', 'And', 'Not', 'Has', 'RegexLike', 'Tip', 'Sum', 'SumBy', 'Fine', 'Ignore', 'HistoryByNum'];
     const leaf = fc.oneof(
       fc.constantFrom<unknown>(...names),
@@ -500,7 +500,7 @@ describe('an invalid rule', () => {
         fc.dictionary(fc.string(), tie('node')),
       ),
     })).node;
-    fc.assert(
+    await fc.assert(
       fc.property(tree, tree, tree, (condition, extract, functions) => {
         const result = checkQuery({ rules: { r: { series: { source: 'Fine', condition }, extract, functions } } });
         if (result.kind === 'bad') expect(result.path).toMatch(/^rules\.r/);
@@ -572,14 +572,14 @@ describe('functions beyond the original', () => {
     expect(ask(example(), fine(web, ['Tip'], ['Step', 4000]))).toEqual(['Incompatible', 'CantDerive']);
   });
 
-  test('Step and Quantile stay between the extremes of their input and keep its gaps', () => {
+  test('Step and Quantile stay between the extremes of their input and keep its gaps', async () => {
     const sample = fc.option(fc.integer({ min: -1000, max: 1000 }), { nil: null });
     const columns = fc
       .integer({ min: 1, max: 5 })
       .chain((width) =>
         fc.array(fc.array(sample, { minLength: width, maxLength: width }), { minLength: 1, maxLength: 30 }),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(
         columns,
         fc.integer({ min: 1, max: 20_000 }),

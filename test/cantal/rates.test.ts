@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { evaluate } from '../../src/cantal/query/evaluate.ts';
 import { checkRules } from '../../src/cantal/query/rule.ts';
@@ -32,8 +32,8 @@ const joining: fc.Arbitrary<readonly (readonly unknown[])[]> = fc.oneof(
   fc.constant([['SumBy', 'n', 'Ignore', true]]),
 );
 
-test('rates and sums of plain numbers equal those of exact ones, for any series', () => {
-  fc.assert(
+test('rates and sums of plain numbers equal those of exact ones, for any series', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(twelve(value), twelve(real)), { minLength: 1, maxLength: 4 }),
       kindsOfThem,

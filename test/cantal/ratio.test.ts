@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { evaluate } from '../../src/cantal/query/evaluate.ts';
 import { checkRules } from '../../src/cantal/query/rule.ts';
@@ -85,12 +85,12 @@ test('a rule that is missing or depends on itself is named by its path', () => {
   });
 });
 
-test('any combination of ratios is answered or refused, and never loops', () => {
+test('any combination of ratios is answered or refused, and never loops', async () => {
   const ids = ['a', 'b', 'c', 'd'];
   const net = fc.dictionary(fc.constantFrom(...ids), fc.array(fc.constantFrom(...ids), { maxLength: 3 }), {
     minKeys: 1,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(net, (edges) => {
       const rules = Object.fromEntries(
         Object.entries(edges).map(([id, others]) => [

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compileRegex } from '../../src/cantal/query/regex.ts';
 
@@ -45,8 +45,8 @@ const pattern: fc.Arbitrary<string> = fc.letrec<{ node: string }>((tie) => ({
 const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '1', ' ', '.', '\n', 'ü'), maxLength: 12 });
 
 describe('a regular expression', () => {
-  test('matches what JavaScript’s matches', () => {
-    fc.assert(
+  test('matches what JavaScript’s matches', async () => {
+    await fc.assert(
       fc.property(pattern, fc.array(text, { minLength: 3, maxLength: 6 }), (source, texts) => {
         fc.pre(source.length < 300);
         const own = compileRegex(source);
@@ -61,9 +61,9 @@ describe('a regular expression', () => {
     );
   });
 
-  test('accepts nothing that JavaScript refuses', () => {
+  test('accepts nothing that JavaScript refuses', async () => {
     const wild = fc.string({ unit: fc.constantFrom(...'ab\\()[]{}|*+?^$.,-12dwx:=<!'), maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(wild, (source) => {
         // Other dialects accept this escape outside brackets too.
         fc.pre(!source.includes('\\-'));

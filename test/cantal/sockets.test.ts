@@ -1,5 +1,5 @@
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { socketTable } from '../../src/cantal/sockets.ts';
 import { readSockets, type SocketRow } from '../../src/native/scanner.ts';
@@ -50,7 +50,7 @@ it('keeps only statistics for more than a thousand sockets in one place', () => 
   expect(fewer.passive['7']?.['80']?.clients).toHaveLength(1000);
 });
 
-it('counts each socket once, whatever they are', () => {
+it('counts each socket once, whatever they are', async () => {
   const any = fc.record({
     protocol: fc.constantFrom('tcp' as const, 'udp' as const),
     port: fc.integer({ min: 0, max: 3 }),
@@ -59,7 +59,7 @@ it('counts each socket once, whatever they are', () => {
     state: fc.integer({ min: 0, max: 255 }),
     uid: fc.integer({ min: 0, max: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(any), (all) => {
       const table = socketTable(
         all.map(({ protocol, port, peer, wild, state, uid }) =>

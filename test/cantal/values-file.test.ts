@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
 import { mappedFiles, readFileOrPid } from '../../src/cantal/values-paths.ts';
@@ -98,7 +98,7 @@ describe('a meta file', () => {
     expect(metaOf('counter 8: {"a":"b","c":"d"}\ncounter 8: {"c":"d","a":"b"}').entries).toMatchObject([{ offset: 8 }]);
   });
 
-  test('never throws, whatever is in it, and what it accepts can be read', () => {
+  test('never throws, whatever is in it, and what it accepts can be read', async () => {
     const part = fc.constantFrom(
       'counter',
       'level',
@@ -122,7 +122,7 @@ describe('a meta file', () => {
       fc.uint8Array({ maxLength: 60 }),
       fc.array(part, { maxLength: 20 }).map((parts) => Buffer.from(parts.join(''))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, fc.uint8Array({ maxLength: 40 }), (meta, values) => {
         const result = parseMeta(meta);
         if (result.kind === 'bad') expect(result.line).toBeGreaterThan(0);
@@ -133,12 +133,12 @@ describe('a meta file', () => {
     );
   });
 
-  test('written according to the grammar gives the same metrics', () => {
+  test('written according to the grammar gives the same metrics', async () => {
     const entry = fc.oneof(
       fc.record({ head: fc.constant('counter 8'), bits: fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }) }),
       fc.record({ head: fc.constant('level 8 signed'), bits: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(entry, fc.integer({ min: 0, max: 3 }))), (entries) => {
         const lines = entries.map(([{ head }, pad], n) => `pad ${pad}\n${head}: {"n":"${n}"}`);
         const bytes = Buffer.concat(entries.flatMap(([{ bits }, pad]) => [Buffer.alloc(pad), word(bits)]));

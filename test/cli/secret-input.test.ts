@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { assignmentsIn } from '../../src/apps/model/dotenv.ts';
 
@@ -34,9 +34,9 @@ test.each([
   [Buffer.from('A=\xe4', 'latin1'), ' is not UTF-8 text'],
 ])('refuses %j without repeating it', (text, problem) => expect(read(text)).toBe(problem));
 
-test('any text survives double quotes', () => {
+test('any text survives double quotes', async () => {
   const texts = fc.string({ unit: fc.constantFrom(...'a "\'`\\#=$\n\tä') });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (value) => {
       expect(read(`A="${value.replace(/["\\]/g, '\\$&')}"\nB=1`)).toEqual({ A: value, B: '1' });
     }),

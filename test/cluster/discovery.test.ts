@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { splitAddr } from '../../src/base/address.ts';
 import { parseJoin, parseJoinFile, startDiscovery } from '../../src/cluster/discovery.ts';
@@ -43,9 +43,9 @@ test('a target is an address, a name or a file', () => {
   }
 });
 
-test('any file gives addresses that can be used, names, and the line of each mistake', () => {
+test('any file gives addresses that can be used, names, and the line of each mistake', async () => {
   const line = fc.oneof(fc.string(), fc.constantFrom('1.2.3.4:5', 'a.b:1', '# x', '', '  ::1:2 # y', '1.2.3.4'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line), (lines) => {
       const { hosts, problems } = parseJoinFile('/f', lines.join('\n'));
       for (const host of hosts) if (host.kind === 'address') expect(splitAddr(host.addr)).not.toBeNull();

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openMemory } from '../../src/cluster/memory.ts';
 
@@ -89,7 +89,7 @@ test.each([
 
 test('arbitrary bytes in both files never prevent a start', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array(), fc.uint8Array(), async (life, peers) => {
+    fc.property(fc.uint8Array(), fc.uint8Array(), async (life, peers) => {
       writeFileSync(join(folder, 'life'), life);
       writeFileSync(join(folder, 'peers.json'), peers);
       const memory = await open(7_000);

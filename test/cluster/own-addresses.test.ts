@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { joinAddr } from '../../src/base/address.ts';
 import { type InterfaceAddress, ownAddresses } from '../../src/cluster/own-addresses.ts';
@@ -46,19 +46,19 @@ describe('a node reports its addresses', () => {
   });
 });
 
-test('any IP address is decoded in its canonical form', () => {
+test('any IP address is decoded in its canonical form', async () => {
   const unpacked = (ip: string): string => {
     const { ip4, ip6 } = packIps([ip]);
     const [four] = ip4;
     const [six] = ip6;
     return four !== undefined ? ip4Text(four) : ip6Text(...(six ?? [0n, 0n]));
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.ipV4(), (ip) => {
       expect(unpacked(ip)).toBe(ip);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.ipV6(), (ip) => {
       expect([plainIp(ip), plainIp(plainIp(ip))]).toEqual([unpacked(ip), plainIp(ip)]);
     }),

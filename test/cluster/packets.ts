@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { joinAddr, splitAddr } from '../../src/base/address.ts';
 import type { ElectionMessage } from '../../src/cluster/election/message.ts';
 import type { DigestEntry, GossipMessage, Report, Sighting } from '../../src/cluster/gossip/message.ts';

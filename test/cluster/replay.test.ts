@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createReplayGuard } from '../../src/cluster/replay.ts';
 
-test('each number is accepted once, in any order', () => {
+test('each number is accepted once, in any order', async () => {
   const order = fc.uniqueArray(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(order, (counters) => {
       const guard = createReplayGuard();
       for (const counter of counters) expect(guard.check('a', 1, counter, 0)).toBe('new');
@@ -13,9 +13,9 @@ test('each number is accepted once, in any order', () => {
   );
 });
 
-test('no number is ever accepted twice, however large the gaps are', () => {
+test('no number is ever accepted twice, however large the gaps are', async () => {
   const counters = fc.array(fc.oneof(fc.integer({ min: 1, max: 600 }), fc.maxSafeNat()), { maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(counters, (list) => {
       const guard = createReplayGuard();
       const taken = new Set<number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { VersionedMap } from '../../src/cluster/gossip/versioned-map.ts';
 
@@ -12,8 +12,8 @@ const history = fc.array(fc.record({ from: fc.nat(), changes: fc.array(change, {
 
 const sorted = (map: ReadonlyMap<number, number>): [number, number][] => [...map].sort((a, b) => a[0] - b[0]);
 
-test('every version reads like a copy, whatever later versions exist and in any order of reads', () => {
-  fc.assert(
+test('every version reads like a copy, whatever later versions exist and in any order of reads', async () => {
+  await fc.assert(
     fc.property(history, fc.array(fc.nat(), { maxLength: 20 }), (steps, reads) => {
       const copies: Map<number, number>[] = [new Map([[1, 1]])];
       const versions: ReadonlyMap<number, number>[] = [VersionedMap.fork(copies[0] as Map<number, number>)];

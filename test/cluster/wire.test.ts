@@ -1,5 +1,5 @@
 import { createDecipheriv, createHmac, hkdfSync, randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { NodeRecord, Rumour } from '../../src/cluster/member.ts';
 import type { Packet } from '../../src/cluster/packet.ts';
@@ -22,8 +22,8 @@ function bodyOf(envelope: Envelope): Uint8Array {
 }
 
 describe('encode and decode', () => {
-  test('every message is decoded as it was encoded, and fits into one datagram', () => {
-    fc.assert(
+  test('every message is decoded as it was encoded, and fits into one datagram', async () => {
+    await fc.assert(
       fc.property(shortEnvelope, (envelope) => {
         const datagram = seal.seal(bodyOf(envelope));
         expect(datagram.length).toBeLessThanOrEqual(maxDatagramBytes);
@@ -35,8 +35,8 @@ describe('encode and decode', () => {
     );
   });
 
-  test('a packet that is too long for a datagram is split into several with the same content', () => {
-    fc.assert(
+  test('a packet that is too long for a datagram is split into several with the same content', async () => {
+    await fc.assert(
       fc.property(longEnvelope, (envelope) => {
         const parts = fitting(envelope);
         for (const part of parts) expect(decode(bodyOf({ ...envelope, packet: part })).kind).toBe('envelope');
@@ -102,8 +102,8 @@ describe('encode and decode', () => {
     },
   );
 
-  test('arbitrary bytes are refused without an exception', () => {
-    fc.assert(
+  test('arbitrary bytes are refused without an exception', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2_000 }), (bytes) => {
         expect(['refused', 'envelope']).toContain(decode(bytes).kind);
       }),
@@ -111,9 +111,9 @@ describe('encode and decode', () => {
     );
   });
 
-  test('a damaged packet with a valid MAC is refused with the field, or is a valid packet', () => {
+  test('a damaged packet with a valid MAC is refused with the field, or is a valid packet', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(shortEnvelope, damage, (envelope, changes) => {
         const body = Buffer.from(bodyOf(envelope));
         for (const [at, byte] of changes) body[at % body.length] = byte;
@@ -126,8 +126,8 @@ describe('encode and decode', () => {
     );
   });
 
-  test('a packet cut short is refused', () => {
-    fc.assert(
+  test('a packet cut short is refused', async () => {
+    await fc.assert(
       fc.property(shortEnvelope, fc.nat(), (envelope, cut) => {
         const body = bodyOf(envelope);
         // The last bytes may be padding, whose loss has no effect.
@@ -165,10 +165,12 @@ describe('encode and decode', () => {
     });
   });
 
-  test('a refusal names the field', () => {
-    const envelope = fc.sample(
-      shortEnvelope.filter((e) => e.packet.channel === 'gossip' && e.packet.message.kind === 'nack'),
-      { numRuns: 1, seed: 7 },
+  test('a refusal names the field', async () => {
+    const envelope = (
+      await fc.sample(
+        shortEnvelope.filter((e) => e.packet.channel === 'gossip' && e.packet.message.kind === 'nack'),
+        { numRuns: 1, seed: 7 },
+      )
     )[0];
     if (envelope?.packet.channel !== 'gossip') throw new Error('no sample');
     const { me } = envelope.packet;
@@ -183,8 +185,8 @@ describe('encode and decode', () => {
     expect(decode(stranger)).toMatchObject({ field: 'me', reason: 'not the sender' });
   });
 
-  test('encode refuses values beyond the limits', () => {
-    const envelope = fc.sample(shortEnvelope, { numRuns: 1, seed: 1 })[0] as Envelope;
+  test('encode refuses values beyond the limits', async () => {
+    const envelope = (await fc.sample(shortEnvelope, { numRuns: 1, seed: 1 }))[0] as Envelope;
     expect(() => encode({ ...envelope, sender: 'node1' })).toThrow(RangeError);
     expect(() => encode({ ...envelope, life: 1.5 })).toThrow(RangeError);
     expect(() => encode({ ...envelope, counter: -1 })).toThrow(RangeError);
@@ -195,8 +197,8 @@ describe('seal', () => {
   const body = randomBytes(200);
   const keyless = createSeal('test', []);
 
-  test('a bit flipped anywhere is never accepted', () => {
-    fc.assert(
+  test('a bit flipped anywhere is never accepted', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 1, maxLength: maxBodyBytes }),
         fc.nat(),
@@ -213,8 +215,8 @@ describe('seal', () => {
     );
   });
 
-  test('arbitrary bytes are never accepted', () => {
-    fc.assert(
+  test('arbitrary bytes are never accepted', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2_000 }), (bytes) => {
         expect(seal.open(bytes).kind).toBe('refused');
       }),

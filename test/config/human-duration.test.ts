@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseHumanDuration } from '../../src/config/duration.ts';
 
@@ -15,11 +15,11 @@ it.each([
   expect(parseHumanDuration(text)).toEqual({ ms });
 });
 
-it('other text is refused with an example of a duration', () => {
+it('other text is refused with an example of a duration', async () => {
   for (const text of ['', 'hour', '1', '1 fortnight', '-1h', '1h!', '1.5h', '99999999999999h']) {
     expect(parseHumanDuration(text), text).toEqual({ problem: expect.stringContaining('expected a duration such as') });
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), (text) => {
       const parsed = parseHumanDuration(text);
       if ('ms' in parsed) expect(Number.isSafeInteger(parsed.ms)).toBe(true);

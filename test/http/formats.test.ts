@@ -1,5 +1,5 @@
 import { decode, encode } from 'cborg';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { formatAccepted, toCbor } from '../../src/http/answers/format.ts';
 import { gron } from '../../src/http/answers/gron.ts';
@@ -102,8 +102,8 @@ describe('Accept', () => {
     expect(acted).toBe(before);
   });
 
-  test('may be anything', () => {
-    fc.assert(
+  test('may be anything', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.stringMatching(/^[a-z*/;=q.,0-9 -]*$/)), (accept) => {
         expect(['json', 'cbor', null]).toContain(formatAccepted(accept));
       }),
@@ -128,8 +128,8 @@ describe('a body in CBOR', () => {
     expect((await post(Buffer.alloc(60_000, 0x81))).status).toBe(400);
   });
 
-  test('of any bytes is a value or a reason', () => {
-    fc.assert(
+  test('of any bytes is a value or a reason', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         let value: unknown;
         try {
@@ -155,8 +155,8 @@ test('floats stay floats in CBOR, a missing one is null', () => {
   expect(toCbor(Float64Array.of(1, Number.NaN, -0)).toString('hex')).toBe('83f93c00f6f98000');
 });
 
-test('gron is a program that makes the same value', () => {
-  fc.assert(
+test('gron is a program that makes the same value', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), (value) => {
       const text = gron(value);
       if (text.includes('__proto__')) return;

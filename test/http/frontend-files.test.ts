@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { frontendFiles } from '../../src/http/files/frontend-files.ts';
 
@@ -88,13 +88,13 @@ describe('front-ends', () => {
     expect(served.serve('/~ops/css/style.css', { ...plain, ifNoneMatch: etag })?.body.toString()).toBe('b');
   });
 
-  it('serve no files outside their folders, by links or paths', () => {
+  it('serve no files outside their folders, by links or paths', async () => {
     expect(text('/~ops/js/link.js')).toBeNull();
     expect(text('/~ops/img/js/key.js')).toBeNull();
     const parts = ['..', '.', '~', '~ops', '~.hidden', 'ops', 'js', 'img', 'files', 'link.js', 'private.txt', 'secret'];
     const odd = ['key.js', '%2e%2e', '%2f', '%5c', '..%2f..', '%00', '', 'SECRET.txt', '\\', '~..', '~%2e%2e', '%zz'];
     const segment = fc.oneof(fc.constantFrom(...parts, ...odd), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(segment, { maxLength: 8 }), fc.constantFrom('common', 'ops'), (path, name) => {
         expect(text(`/${path.join('/')}`, name) ?? '').not.toContain('SECRET');
       }),

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { accessControl } from '../../src/http/access/access.ts';
 import { attempts } from '../../src/http/access/attempts.ts';
@@ -221,7 +221,7 @@ describe('a session', () => {
     const cookie = cookieOf(await logIn('anns-secret'));
     const [name = '', text = ''] = cookie.split('=');
     await fc.assert(
-      fc.asyncProperty(fc.nat(text.length - 1), fc.constantFrom(...'0123456789abc:.'), async (at, char) => {
+      fc.property(fc.nat(text.length - 1), fc.constantFrom(...'0123456789abc:.'), async (at, char) => {
         fc.pre(text[at] !== char);
         const changed = `${name}=${text.slice(0, at)}${char}${text.slice(at + 1)}`;
         expect((await ask({ port, path: '/v1/read', headers: { cookie: changed } })).status).toBe(401);

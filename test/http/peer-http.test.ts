@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type AddressInfo, createServer } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { clockToleranceMs, clusterGate, proofHeaders, prove } from '../../src/http/access/cluster-auth.ts';
 import { type PeerClient, PeerError, peerHttp } from '../../src/http/peers/peer-http.ts';
@@ -192,14 +192,14 @@ describe('a captured request', () => {
   });
 });
 
-test('a signature is valid only for the signed data', () => {
+test('a signature is valid only for the signed data', async () => {
   const request = fc.record({
     method: fc.constantFrom('GET', 'POST'),
     target: fc.webPath(),
     host: fc.constantFrom('10.0.0.1:1', '10.0.0.2:1'),
     body: fc.uint8Array({ maxLength: 8 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(request, request, (signed, sent) => {
       const same =
         signed.method === sent.method &&

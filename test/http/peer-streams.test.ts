@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { connect, type Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { proofHeaders, prove } from '../../src/http/access/cluster-auth.ts';
@@ -206,10 +206,10 @@ describe('a stream between peers', () => {
 });
 
 describe('the MAC of messages', () => {
-  test('accepts only messages of the other side, and only in order', () => {
+  test('accepts only messages of the other side, and only in order', async () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 20 }), { minLength: 1, maxLength: 5 });
     const attack = fc.constantFrom('none', 'flip', 'swap', 'again', 'reflect', 'cut');
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, attack, fc.nat(), (messages, how, at) => {
         const session = { key, nonce: 'a'.repeat(32) };
         const sender = messageAuth(session, 'asked');

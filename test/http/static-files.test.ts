@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, gunzipSync, gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { byteRange, staticFiles } from '../../src/http/files/static-files.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
@@ -94,8 +94,8 @@ test('a requested range is sent if the file has not changed', async () => {
   }
 });
 
-test('a range never exceeds the file', () => {
-  fc.assert(
+test('a range never exceeds the file', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(fc.stringMatching(/^bytes=\d{0,12}-\d{0,12}$/), fc.string()),
       fc.nat(1000),
@@ -115,7 +115,7 @@ test('no path leaves the folder', async () => {
   expect((await get('/assets/%2e%2e/%2e%2e/secret.txt')).status).toBe(404);
   expect((await get('/link.txt')).status).toBe(404);
   const files = staticFiles(join(folder, 'web'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom('..', '%2e%2e', '.', '', 'secret.txt', 'assets', '\0', '%00')), (parts) => {
       const reply = files.serve(`/${parts.join('/')}`, plainly);
       expect(reply?.body.toString() ?? page).toBe(page);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { digestOf, keptToken, readTokens, tokenRing } from '../../src/http/access/token.ts';
 
@@ -38,8 +38,8 @@ describe('a token file', () => {
     expect(() => readTokens(text, file)).not.toThrow('s3cret');
   });
 
-  it('of any content is read, or refused with its name', () => {
-    fc.assert(
+  it('of any content is read, or refused with its name', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.string({ unit: fc.constantFrom(...'ab :,\n#act.view-') })), (text) => {
         try {
           for (const { secret } of readTokens(text, file)) expect(secret).toMatch(/^\S+$/);

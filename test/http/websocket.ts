@@ -7,7 +7,7 @@ export interface Client {
   close(): void;
 }
 
-/** A WebSocket client for tests (RFC 6455), because Node 20 has none. It receives text frames and sends nothing. */
+/** A WebSocket client for tests (RFC 6455) that shows its frames. It receives text frames and sends nothing. */
 export function WebSocket(url: string, headers: Readonly<Record<string, string>> = {}): Promise<Client> {
   const { hostname, port, host, pathname, search } = new URL(url);
   const more = Object.entries({ host, ...headers })

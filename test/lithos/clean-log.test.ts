@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   type History,
@@ -76,13 +76,13 @@ describe('a line of a config log', () => {
     expect(parseConfigLogLine(text)).toEqual({ problem: expect.stringMatching(message) });
   });
 
-  it('never throws, and gives only plain image names', () => {
+  it('never throws, and gives only plain image names', async () => {
     const good = line(1, { web: 'shop/v1', cron: 'jobs' }).trimEnd();
     const noise = fc.constantFrom('', '{', '}', '"', '..', '/', '\0', ' ', ':', ',', 'null', '[', '\u2028', '\\u0000');
     const damaged = fc
       .tuple(fc.nat({ max: good.length }), fc.nat({ max: 9 }), fc.oneof(noise, fc.string()))
       .map(([from, length, put]) => good.slice(0, from) + put + good.slice(from + length));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           damaged,
@@ -137,9 +137,9 @@ describe('the history of a sandbox', () => {
     expect(names(history, { versionsMin: 3, versionsMax: 1 }, 6)).toEqual(['w5', 'w4', 'w3', 'c5', 'c4', 'c3']);
   });
 
-  it('keeps at least min(versions, versions-min) and at most max(min, max) of each process', () => {
+  it('keeps at least min(versions, versions-min) and at most max(min, max) of each process', async () => {
     const steps = fc.array(fc.integer({ min: 0, max: 9 }), { minLength: 1, maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.nat(12), fc.nat(12), fc.nat(40), (images, versionsMin, versionsMax, historyDays) => {
         const history = historyIn(images.map((image, index) => line(index, { web: `v${image}` })).join(''));
         const kept = names(history, { historyDays, versionsMin, versionsMax }, images.length);
@@ -239,9 +239,9 @@ describe('a used-images-list', () => {
     expect(problems.map((problem) => problem.slice(0, 5))).toEqual(['/l:1:', '/l:2:', '/l:3:']);
   });
 
-  it('loses no line: each is an image or a problem', () => {
+  it('loses no line: each is an image or a problem', async () => {
     const word = fc.oneof(fc.string(), fc.constantFrom('a', 'a/b', '../x', '/', 'a//b', '\0', '\u0085'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(word), (words) => {
         const lines = words.join('\n').split('\n');
         const { images, problems } = parseUsedImages(lines.join('\n'), 1, 'l');
@@ -256,10 +256,10 @@ describe('a used-images-list', () => {
 });
 
 describe('an instance.json', () => {
-  it('yields a plain image name or a reason for any content', () => {
+  it('yields a plain image name or a reason for any content', async () => {
     expect(parseInstanceImage('{"instances":1,"image":"shop/v1","config":"/c"}')).toBe('shop/v1');
     expect(parseInstanceImage('{"image":"../etc"}')).toEqual({ problem: expect.stringMatching(/none of them empty/) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),

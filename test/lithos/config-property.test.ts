@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { resolveInView } from '../../src/config/view.ts';
 import { loadMaster } from '../../src/lithos/config/master.ts';
@@ -56,9 +56,9 @@ describe('damaged configs', () => {
     ['images/app/config/web.yaml', containerText] as const,
   ];
 
-  it('yield instances or problems with a position, and a refused sandbox counts as broken', () => {
+  it('yield instances or problems with a position, and a refused sandbox counts as broken', async () => {
     for (const [path, good] of files()) {
-      fc.assert(
+      await fc.assert(
         fc.property(damaged(good), (bytes) => {
           writeFileSync(join(host.dir, path), bytes);
           const { instances, problems, brokenSandboxes } = host.load();
@@ -79,9 +79,9 @@ describe('damaged configs', () => {
     expect(host.problems()).toEqual([]);
   });
 
-  it('never make a master config throw', () => {
+  it('never make a master config throw', async () => {
     const good = `runtime-dir: /run/x\ncgroup-name: x.slice\ncontrol-users: [1]\nlog-level: info\n`;
-    fc.assert(
+    await fc.assert(
       fc.property(damaged(good), (bytes) => {
         const file = join(host.dir, 'm.yaml');
         writeFileSync(file, bytes);
@@ -95,10 +95,10 @@ describe('damaged configs', () => {
 });
 
 describe('names of images and configs', () => {
-  it('never lead out of their folder', () => {
+  it('never lead out of their folder', async () => {
     const part = fc.constantFrom('..', '.', '', 'app', 'bin', 'usr', 'config', 'web.yaml', 'etc', 'passwd');
     const root = join(host.dir, 'images/app');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part, { maxLength: 8 }), (parts) => {
         const place = resolveInView({ root, mounts: new Map() }, `/${parts.join('/')}`);
         if (place.kind === 'found') expect(`${place.host}/`.startsWith(`${root}/`)).toBe(true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { absoluteConfig, findForest, planOf, treeConfigOf, treeOf } from '../../src/lithos/ps/forest.ts';
 import type { ProcessRow } from '../../src/lithos/ps/proc.ts';
@@ -131,7 +131,7 @@ describe('a forest', () => {
     expect(knots.map(({ name }) => name)).toEqual(['ant/z.0', 'box/a.3', 'box/b.9', 'box/b.10']);
   });
 
-  it('lists each process of a container at most once for any rows, even with cycles', () => {
+  it('lists each process of a container at most once for any rows, even with cycles', async () => {
     const lines = fc.constantFrom('', tree, 'sh', knot('a/b.0'), knot('a/b.1'), 'node lithos tree', 'knot --plan /x');
     const rows = fc.array(
       fc
@@ -139,7 +139,7 @@ describe('a forest', () => {
         .map(([pid, ppid, line, startTicks]) => row(pid, ppid, line, { startTicks })),
       { maxLength: 14 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(rows, (all) => {
         const unique = [...new Map(all.map((each) => [each.pid, each])).values()];
         for (const { heads } of findForest(unique).knots) {
@@ -153,8 +153,8 @@ describe('a forest', () => {
     );
   });
 
-  it('never throws for any command lines', () => {
-    fc.assert(
+  it('never throws for any command lines', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(fc.string({ unit: 'binary' }))), (lines) => {
         const { trees, knots } = findForest(lines.map((words, index) => row(index + 1, index, '', { words })));
         expect(trees.length + knots.length).toBeLessThanOrEqual(lines.length);

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openProc, parseBoot, parseDetail, parseStat, parseWords } from '../../src/lithos/ps/proc.ts';
 
@@ -42,9 +42,9 @@ describe('a stat line', () => {
     expect(parseStat(stat('x', 'Z', 2))).not.toBeNull();
   });
 
-  it('that is truncated or damaged yields integers or null, and never throws', () => {
+  it('that is truncated or damaged yields integers or null, and never throws', async () => {
     const good = stat('node');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: good.length }), fc.nat({ max: 9 }), fc.string({ unit: 'binary' }), (at, gone, put) => {
         for (const text of [put, good.slice(0, at), good.slice(0, at) + put + good.slice(at + gone)]) {
           const row = parseStat(text);
@@ -60,9 +60,9 @@ describe('a stat line', () => {
 });
 
 describe('a command line', () => {
-  it('round-trips', () => {
+  it('round-trips', async () => {
     const word = fc.string({ unit: 'binary' }).filter((text) => !text.includes('\0'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(word, { minLength: 1 }), (words) => {
         fc.pre(words.join('') !== '' || words.length > 1);
         expect(parseWords(words.map((each) => `${each}\0`).join(''))).toEqual(words);
@@ -81,9 +81,9 @@ describe('a status', () => {
     expect(parseDetail('Name:\tx\n')).toBeNull();
   });
 
-  it('yields numbers or null for any text', () => {
+  it('yields numbers or null for any text', async () => {
     const line = fc.oneof(fc.string(), fc.constantFrom('Uid:\t1\t2', 'VmRSS:\t9 kB', 'VmRSS: x kB', 'VmSwap:\t1 kB'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line), (lines) => {
         const detail = parseDetail(lines.join('\n'));
         for (const number of Object.values(detail ?? {})) expect(Number.isSafeInteger(number)).toBe(true);

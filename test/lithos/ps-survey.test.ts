@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { surveyJson } from '../../src/lithos/ps/json.ts';
 import { openProc, type Proc } from '../../src/lithos/ps/proc.ts';
@@ -158,14 +158,14 @@ describe('a survey', () => {
     ]);
   });
 
-  it('yields JSON even if processes vanish at any moment', () => {
+  it('yields JSON even if processes vanish at any moment', async () => {
     run({ pid: 10, ppid: 1, words: treeWords(master('a')) });
     for (const pid of [20, 30, 40]) runContainer(pid, 10, knotWords('a', `box/web.${pid}`));
     const whole = proc();
     const pids = whole.processes().map(({ pid }) => pid);
     expect(pids).toHaveLength(10);
     const gone = fc.subarray(pids).map((each) => new Set(each));
-    fc.assert(
+    await fc.assert(
       fc.property(gone, gone, (early, late) => {
         const vanishing: Proc = {
           ...whole,

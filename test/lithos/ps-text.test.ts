@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatDuration } from '../../src/base/durations.ts';
 import { formatBytes } from '../../src/base/quantities.ts';
@@ -110,8 +110,8 @@ problem: /etc/p.yaml:3:1: web.image: missing
     expect(coloured.replace(/\x1b\[\d+m/g, '')).toBe(text([{ tree, answer: null }]));
   });
 
-  it('does not let untrusted text control the terminal', () => {
-    fc.assert(
+  it('does not let untrusted text control the terminal', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (evil) => {
         const end = { failure: { message: `\x1b]0;${evil}` } };
         const answer = {
@@ -129,7 +129,7 @@ problem: /etc/p.yaml:3:1: web.image: missing
 });
 
 describe('the answer of a tree', () => {
-  it('is parsed in part or rejected, whatever its shape', () => {
+  it('is parsed in part or rejected, whatever its shape', async () => {
     const known = fc.record(
       {
         containers: fc.array(
@@ -143,7 +143,7 @@ describe('the answer of a tree', () => {
       },
       { requiredKeys: ['containers'] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.jsonValue(), known), (value) => {
         const parsed = parseTold(value);
         if (parsed !== null) expect(text([{ tree, answer: { kind: 'told', told: parsed } }])).toMatch(/^tree 10/);
@@ -205,8 +205,8 @@ describe('the JSON document', () => {
     expect(JSON.parse(surveyJson({ trees: [two], problems: [] })).trees[0].children[0].ok).toBe(false);
   });
 
-  it('escapes any path for a terminal', () => {
-    fc.assert(
+  it('escapes any path for a terminal', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (config) => {
         const json = surveyJson({ trees: [{ ...tree, config }], problems: [] });
         expect(JSON.parse(json).trees[0].config).toBe(config);

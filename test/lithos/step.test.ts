@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { restartLimits } from '../../src/lithos/config/restart-limits.ts';
 import { encodeDefinition, parseDefinition } from '../../src/lithos/instance/definition.ts';
@@ -556,8 +556,8 @@ describe('with random events', () => {
     return { state, live };
   }
 
-  it('the running instances converge to the desired ones', () => {
-    fc.assert(
+  it('the running instances converge to the desired ones', async () => {
+    await fc.assert(
       fc.property(fc.array(happening, { maxLength: 40 }), (happenings) => {
         const { state, live } = run(happenings, false);
         expect(new Map([...live].map(([each, { definition: runs }]) => [each, runs]))).toEqual(
@@ -572,8 +572,8 @@ describe('with random events', () => {
     );
   });
 
-  it('a shutdown leaves nothing', () => {
-    fc.assert(
+  it('a shutdown leaves nothing', async () => {
+    await fc.assert(
       fc.property(fc.array(happening, { maxLength: 40 }), (happenings) => {
         const { state, live } = run(happenings, true);
         expect([live.size, state.instances.size]).toEqual([0, 0]);

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { cgroupName } from '../../src/cantal/usage.ts';
 import { parseMeta, readValues } from '../../src/cantal/values-file.ts';
@@ -60,13 +60,13 @@ describe('a knot’s status', () => {
     expect(read?.failure?.message).toBe('mount: open_tree: /x: no such file or directory');
   });
 
-  it('is rejected if it has another version, is truncated or is invalid', () => {
+  it('is rejected if it has another version, is truncated or is invalid', async () => {
     expect(parseKnotStatus(JSON.stringify({ ...status, version: 2 }))).toBeNull();
     expect(parseKnotStatus(JSON.stringify({ ...status, knotPid: -1 }))).toBeNull();
     expect(parseKnotStatus(JSON.stringify({ ...status, phase: 'dancing' }))).toBeNull();
     const whole = JSON.stringify(status);
     for (let length = 0; length < whole.length; length++) expect(parseKnotStatus(whole.slice(0, length))).toBeNull();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
         expect(parseKnotStatus(text)).toBeNull();
       }),
@@ -191,9 +191,9 @@ describe('cgroups', () => {
     ]);
   });
 
-  it('have a weight from 1 to 10000 that rises with the shares', () => {
+  it('have a weight from 1 to 10000 that rises with the shares', async () => {
     expect([0, 2, 262_144, 1e9].map(weightOf)).toEqual([1, 1, 10_000, 10_000]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(300_000), fc.nat(300_000), (a, b) => weightOf(Math.min(a, b)) <= weightOf(Math.max(a, b))),
     );
   });
@@ -267,7 +267,7 @@ describe('the journal of a tree', () => {
     });
   });
 
-  it('parses to null or a usable value for any text', () => {
+  it('parses to null or a usable value for any text', async () => {
     const look = (text: string): void => {
       const journal = parseJournal(text);
       if (journal === null) return;
@@ -275,8 +275,8 @@ describe('the journal of a tree', () => {
       for (const each of journal.counts.values()) expect(Object.values(each).every(Number.isSafeInteger)).toBe(true);
       for (const { restarts } of journal.instances.values()) expect(Number.isSafeInteger(restarts)).toBe(true);
     };
-    fc.assert(fc.property(fc.string(), look));
-    fc.assert(
+    await fc.assert(fc.property(fc.string(), look));
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), fc.jsonValue(), (a, b, c) =>
         look(
           JSON.stringify({

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Header, pack } from 'tar-stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { recordedFolders } from '../../src/oci/folders.ts';
@@ -95,7 +95,7 @@ describe('layers', () => {
 
   it('with arbitrary entries change nothing outside the root', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.array(entry, { maxLength: 8 }), { minLength: 1, maxLength: 3 }), async (layers) => {
+      fc.property(fc.array(fc.array(entry, { maxLength: 8 }), { minLength: 1, maxLength: 3 }), async (layers) => {
         fresh();
         for (const entries of layers) {
           const here = (text: string): string => text.replace('ABS', dir);
@@ -123,7 +123,7 @@ describe('layers', () => {
     ]);
     const change = fc.tuple(fc.nat(whole.length - 1), fc.nat(255));
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { maxLength: 6 }), fc.nat(whole.length), async (changes, length) => {
+      fc.property(fc.array(change, { maxLength: 6 }), fc.nat(whole.length), async (changes, length) => {
         fresh();
         const bytes = Buffer.from(whole.subarray(0, length));
         for (const [at, value] of changes) if (at < bytes.length) bytes[at] = value;
@@ -144,7 +144,7 @@ describe('layers', () => {
       mtime: fc.constant(new Date(7_000)),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(any, { maxLength: 7 }), async (entries) => {
+      fc.property(fc.array(any, { maxLength: 7 }), async (entries) => {
         const tar = await tarOf(entries.map((each, index) => [each, each.type === 'file' ? `text ${index}` : '']));
         const outcome = (more: Parameters<typeof apply>[1]): Promise<unknown> => {
           fresh();
@@ -194,7 +194,7 @@ describe('layers', () => {
   it('keep the files of a lower layer unless an upper one hides them', async () => {
     const names = fc.uniqueArray(fc.constantFrom<string>('a', 'b', 'c', 'd/e', 'd/f'), { maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(names, names, names, async (lower, hidden, upper) => {
+      fc.property(names, names, names, async (lower, hidden, upper) => {
         fresh();
         const files = (list: readonly string[], text: string) =>
           list.map((each) => [{ name: each, type: 'file' } as Partial<Header>, text] as const);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { atDigest, isRemote, parseReference } from '../../src/oci/reference.ts';
 
@@ -46,7 +46,7 @@ describe('the name of an image', () => {
     expect(parseReference(text)).toMatchObject({ problem: expect.stringContaining(reason) }),
   );
 
-  it('is parsed or refused for any text, and keeps its meaning when pinned to a digest', () => {
+  it('is parsed or refused for any text, and keeps its meaning when pinned to a digest', async () => {
     const parts = fc.constantFrom(
       'a',
       'B',
@@ -65,7 +65,7 @@ describe('the name of an image', () => {
       ' ',
       '\n',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(parts, { maxLength: 12 }), (words) => {
         const text = words.join('');
         const read = parseReference(text);

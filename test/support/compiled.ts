@@ -12,7 +12,7 @@ export function compiled(file: string, ...options: readonly string[]): string {
   if (existsSync(result)) return result;
   mkdirSync(dirname(result), { recursive: true });
   const temporary = `${result}.${process.pid}`;
-  execFileSync('g++', ['-std=c++20', '-O1', ...options, '-o', temporary, source]);
+  execFileSync('g++', ['-std=c++23', '-O1', ...options, '-o', temporary, source]);
   renameSync(temporary, result);
   return result;
 }

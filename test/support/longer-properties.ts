@@ -1,6 +1,6 @@
 // Setup of the unit tests in `npm run fuzz`: repeats each property with new seeds for STELLWERK_FUZZ_MS. The first seed is
 // STELLWERK_FUZZ_SEED.
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
 import { vi } from 'vitest';
 
 vi.mock('fast-check', async (importOriginal) => {
@@ -8,21 +8,12 @@ vi.mock('fast-check', async (importOriginal) => {
   const first = Number(process.env.STELLWERK_FUZZ_SEED);
   const milliseconds = Number(process.env.STELLWERK_FUZZ_MS);
 
-  const assert = (
-    property: fc.IRawProperty<unknown, boolean>,
-    params?: fc.Parameters<unknown>,
-  ): void | Promise<void> => {
+  const assert = async (property: fc.Property<unknown>, params?: fc.Parameters<unknown>): Promise<void> => {
     // The expected result belongs to that seed.
     if (params?.seed !== undefined) return original.assert(property, params);
     const until = Date.now() + milliseconds;
-    const round = (index: number): void | Promise<void> =>
-      original.assert(property, { ...params, seed: (first + index) | 0 });
-    if (property.isAsync()) {
-      return (async () => {
-        for (let index = 0; index === 0 || Date.now() < until; index += 1) await round(index);
-      })();
-    }
-    for (let index = 0; index === 0 || Date.now() < until; index += 1) round(index);
+    for (let index = 0; index === 0 || Date.now() < until; index += 1)
+      await original.assert(property, { ...params, seed: (first + index) | 0 });
   };
-  return { ...original, assert, default: { ...original.default, assert } };
+  return { ...original, assert };
 });

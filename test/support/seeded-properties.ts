@@ -1,6 +1,6 @@
 // Setup of all tests: properties use the same inputs in each run, so that a failure belongs to a change of the code. A
 // failure prints the seed. `npm run fuzz` looks for further inputs (longer-properties.ts).
-import type fc from 'fast-check';
+import type * as fc from 'fast-check';
 import { vi } from 'vitest';
 
 vi.mock('fast-check', async (importOriginal) => {
@@ -10,9 +10,9 @@ vi.mock('fast-check', async (importOriginal) => {
   if (asksForMore.some((name) => process.env[name])) return original;
 
   /** Makes a quarter of the runs of a property, but at least the usual hundred. */
-  const assert = (property: fc.IRawProperty<unknown, boolean>, params: fc.Parameters<unknown> = {}) => {
+  const assert = (property: fc.Property<unknown>, params: fc.Parameters<unknown> = {}) => {
     const { numRuns = 100 } = params;
     return original.assert(property, { ...params, numRuns: Math.max(Math.min(numRuns, 100), Math.ceil(numRuns / 4)) });
   };
-  return { ...original, assert, default: { ...original.default, assert } };
+  return { ...original, assert };
 });

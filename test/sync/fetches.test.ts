@@ -45,7 +45,7 @@ it('an upload without a source is withdrawn, unless the image is needed, has exi
   const { node, fetches, update } = await waitingNode((path) => isPeerAlive && path === '/s/c');
   isPeerAlive = false;
   const waits = 'waits: source';
-  await expect.poll(update, { timeout: 30_000, interval: 200 }).toEqual([waits, waits, waits, waits]);
+  await expect.poll(() => update(), { timeout: 30_000, interval: 200 }).toEqual([waits, waits, waits, waits]);
   vi.setSystemTime(Date.now() + abandonedMs + 1_000);
   onTestFinished(() => void vi.useRealTimers());
   expect(await update()).toEqual(['removed', waits, waits, 'removed']);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { blake2b } from '@noble/hashes/blake2.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { chunkBytes } from '../../src/native/sync.ts';
 import { generateKey } from '../../src/ssh/private-key.ts';
@@ -64,9 +64,9 @@ it('a scan reads only changed files, and a later change ends the upload', async 
   ).rejects.toThrow(/changed while it was read/);
 });
 
-it('a damaged index is refused or contains only plain paths', () => {
+it('a damaged index is refused or contains only plain paths', async () => {
   const insert = fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom('/', '..', '/../', '\n', '\\u0000', '"'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(index.length), fc.nat(6), insert, (at, cut, text) => {
       let paths: readonly string[] = [];
       try {
@@ -80,7 +80,7 @@ it('a damaged index is refused or contains only plain paths', () => {
   );
 });
 
-it('the native reader of an index accepts the same texts, and finds the same entries and pieces', () => {
+it('the native reader of an index accepts the same texts, and finds the same entries and pieces', async () => {
   const [a, b, hole] = ['a'.repeat(64), 'b'.repeat(64), holeDigest()];
   const lines = [
     ...['stellwerk-index 2', 'd 0755 0 0 0 "/"', `f 1644 1 2 3 ${3 * chunkBytes + 1} ${a},${hole},${a},${b} "/a"`],
@@ -151,7 +151,7 @@ it('the native reader of an index accepts the same texts, and finds the same ent
   ];
   // Inside of digests, all positions are alike.
   const places = [...lines.matchAll(/[0-9a-f]{60}|./gs)].map(({ index }) => index);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...places), fc.nat(2), fc.constantFrom(...words, ...escapes), (at, cut, word) => {
       compare(lines.slice(0, at) + word + lines.slice(at + cut));
     }),
@@ -170,7 +170,7 @@ it('an index accepts a hard link only to an earlier file', () => {
     );
 });
 
-it('all hosts keep the same tickets, in whatever order these arrive', () => {
+it('all hosts keep the same tickets, in whatever order these arrive', async () => {
   const ticket = fc
     .tuple(
       fc.constantFrom('append', 'replace', 'remove'),
@@ -197,14 +197,14 @@ it('all hosts keep the same tickets, in whatever order these arrive', () => {
     );
   const merged = (all: readonly Ticket[]) =>
     all.reduce((known: readonly Ticket[], each) => currentTickets(known.concat(each)), []);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(ticket), (all) => void expect(merged([...all.toReversed(), ...all])).toEqual(merged(all))),
   );
 });
 
-it('retention keeps used images, then recent ones up to the maximum, then the newest up to the minimum', () => {
+it('retention keeps used images, then recent ones up to the maximum, then the newest up to the minimum', async () => {
   const image = fc.record({ time: fc.nat(100), use: fc.constantFrom(null, null, 'used') });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uniqueArray(image, { selector: ({ time }) => time }),
       fc.nat(4),
@@ -251,7 +251,7 @@ it('a channel answers any frame or closes', async () => {
     fc.constantFrom('{"method":"echo","data":1}', '{"method":"constructor"}'),
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom(0, 1, 1, 2, 3),
       json,
       fc.constantFrom(0, 2 ** 32 - 1),

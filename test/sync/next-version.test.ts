@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inflateSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyDifference, editsBetween, writeDifference } from '../../src/sync/image/difference.ts';
 import { type Entry, readIndex } from '../../src/sync/image/index-text.ts';
@@ -159,7 +159,7 @@ describe('the next version of a large image', () => {
   });
 });
 
-it('a difference restores the text, in whatever order its lines are', () => {
+it('a difference restores the text, in whatever order its lines are', async () => {
   const lines = fc.array(fc.tuple(fc.nat(2), fc.constantFrom('a', 'a/b', 'a.b', 'b', ' "/')), { maxLength: 8 });
   const common = 'd "/m"\n'.repeat(60);
   const text = fc.tuple(lines, lines).map((parts) => {
@@ -167,7 +167,7 @@ it('a difference restores the text, in whatever order its lines are', () => {
     return Buffer.from(head + common + tail);
   });
   let found = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (base, next) => {
       const edits = editsBetween(base, next);
       if (edits === null) return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { afterEvent, type BuildEvent, begun, type RunningBuild, statusLine } from '../../src/vagga/build/progress.ts';
 import { stepTitle } from '../../src/vagga/build/step-title.ts';
@@ -35,8 +35,8 @@ describe('the progress of a build', () => {
     expect(statusLine(later([0, bytes(1e6)], [1, step(2)]), 1, 80)).toBe('app 2/3 !Sh make  0 s');
   });
 
-  it('never is wider than the terminal', () => {
-    fc.assert(
+  it('never is wider than the terminal', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.integer({ min: 40, max: 200 }), (title, columns) => {
         const build = later([0, { kind: 'step', number: 1, of: 1, title }]);
         expect(statusLine(build, 0, columns).length).toBeLessThanOrEqual(columns);

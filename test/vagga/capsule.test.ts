@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type CapsuleHost, planCapsule } from '../../src/vagga/capsule/mounts.ts';
 import { settingsText } from '../../src/vagga/capsule/settings-text.ts';
@@ -122,7 +122,7 @@ describe('a vagga in a capsule', () => {
     expect(otherIds([], [], null)).toBe(null);
   });
 
-  it('inherits the outer settings, with external volumes at their capsule paths', () => {
+  it('inherits the outer settings, with external volumes at their capsule paths', async () => {
     const key = fc.stringMatching(/^[A-Za-z_]\w{0,8}$/);
     const maybeText = fc.option(fc.stringMatching(/^[\w./:-]{1,20}$/));
     const settings: fc.Arbitrary<Settings> = fc.record({
@@ -140,7 +140,7 @@ describe('a vagga in a capsule', () => {
       externalVolumes: fc.array(key).map((names) => new Map(names.map((name) => [name, `/srv/${name}`]))),
       sharedCache: fc.constant(false),
     }) as unknown as fc.Arbitrary<Settings>;
-    fc.assert(
+    await fc.assert(
       fc.property(settings, (given) => {
         const read = readSettings({ root: '/work', home: null, variable: settingsText(given), read: () => null });
         const inside = new Map([...given.externalVolumes.keys()].map((name) => [name, `/volumes/${name}`]));

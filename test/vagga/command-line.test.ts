@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { BuiltInContext } from '../../src/vagga/built-ins/built-in.ts';
 import { shapesOf } from '../../src/vagga/built-ins/built-in-shape.ts';
@@ -132,7 +132,7 @@ describe('options of a command', () => {
     });
   });
 
-  it('are parsed or refused for arbitrary descriptions', () => {
+  it('are parsed or refused for arbitrary descriptions', async () => {
     const usage = [
       'Usage: ',
       'vagga x ',
@@ -168,7 +168,7 @@ describe('options of a command', () => {
     const args = fc.array(fc.constantFrom('-v', '--port', '--port=5', '5', 'a', '--', '-', '--verbose', ''), {
       maxLength: 4,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(text, args, (words, given) => {
         const options = `Usage: vagga x [options]${words.join('')}`;
         const parsed = parseOptions('x', optionsText({ name: 'x', description: null, options }, false), given);
@@ -210,12 +210,12 @@ describe('options of a command', () => {
     expect(refused.kind === 'refused' && refused.message).toMatch(/^Unknown flag: '--nope'\n\nUsage: vagga serve/);
   });
 
-  it('are parsed or refused for arbitrary texts and arguments', () => {
+  it('are parsed or refused for arbitrary texts and arguments', async () => {
     const word = fc.oneof(
       fc.constantFrom('--port', '-v', '--', '--port=', '<a>', '[options]'),
       fc.string({ maxLength: 6 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ maxLength: 60 }), fc.array(word, { maxLength: 5 }), (text, words) => {
         const parsed = parseOptions(
           'x',
@@ -227,8 +227,8 @@ describe('options of a command', () => {
     );
   });
 
-  it('are quoted so that a shell reads them as they are', () => {
-    fc.assert(
+  it('are quoted so that a shell reads them as they are', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ minLength: 1, maxLength: 20 }).filter((text) => !text.includes('\0')),
         (word) => {
@@ -443,9 +443,9 @@ describe('children of a supervise', () => {
     expect(split('a', '--', '--only', 'web').rest).toEqual(['a', '--', '--only', 'web']);
   });
 
-  it('leave every other word as it was', () => {
+  it('leave every other word as it was', async () => {
     const word = fc.oneof(fc.string(), fc.constantFrom('--only', '--exclude', '--', 'web', '--only=x'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(word), (args) => {
         const { rest, selection } = splitSelection(args, new Set(['web']));
         const taken = args.length - rest.length;

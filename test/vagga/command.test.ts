@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Volume } from '../../src/vagga/config/volumes.ts';
 import { commandMaps } from '../../src/vagga/run/command.ts';
@@ -51,7 +51,7 @@ describe('the environment of a command', () => {
     expect(commandEnvironment({ ...all, set: new Map([['X', null]]) })).not.toHaveProperty('X');
   });
 
-  it('is read from KEY=value lines, and an invalid line is reported by number', () => {
+  it('is read from KEY=value lines, and an invalid line is reported by number', async () => {
     expect(parseEnvironFile('A=1\n\nB="x y"\n', '/e')).toEqual({
       value: new Map([
         ['A', '1'],
@@ -61,7 +61,7 @@ describe('the environment of a command', () => {
     expect(parseEnvironFile('A=1\nnothing\n', '/e')).toEqual({
       problem: '/e:2: expected KEY=value, found "nothing"',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         const parsed = parseEnvironFile(text, '/e');
         return 'problem' in parsed || [...parsed.value.keys()].every((key) => key !== '' && !key.includes('='));

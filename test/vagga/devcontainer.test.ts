@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseDevcontainer } from '../../src/vagga/config/devcontainer.ts';
 
@@ -64,9 +64,9 @@ describe('a devcontainer.json', () => {
     expect(read('{"image": "a", "features": {}}').kind).toBe('read');
   });
 
-  it('is parsed or refused with a reason for arbitrary text', () => {
+  it('is parsed or refused with a reason for arbitrary text', async () => {
     const json = fc.json().map((text) => text.replace('{', '{"image": "a",'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), json), (text) => {
         const given = read(text);
         if (given.kind !== 'read') expect(given.reason).toMatch(/^d\.json:/);

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type ExportedImage, imageBlobs, indexJson, layerType } from '../../src/vagga/export/image-json.ts';
 import { folderProblem, writeLayoutArchive, writeLayoutFolder } from '../../src/vagga/export/write-layout.ts';
@@ -57,9 +57,9 @@ describe('an exported image', () => {
     expect(config.Env).toEqual(['PATH=/opt/bin']);
   });
 
-  it('replaces its tag in any index', () => {
+  it('replaces its tag in any index', async () => {
     const { manifest } = imageBlobs(image);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.constantFrom('latest', 'v1'), (before, tag) => {
         const once = JSON.parse(indexJson(before, manifest, 'amd64', tag));
         const twice = JSON.parse(indexJson(once, manifest, 'amd64', tag));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   identityMap,
@@ -42,8 +42,8 @@ describe('/etc/subuid', () => {
     });
   });
 
-  it('yields spans or a problem for arbitrary text', () => {
-    fc.assert(
+  it('yields spans or a problem for arbitrary text', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.stringMatching(/^(anna|bert|1000|#)?:?\d{0,12}:?\d{0,12}\n?$/)), (text) => {
         const outcome = parse(text);
         if ('problem' in outcome) return /^\/etc\/subuid:\d+: /.test(outcome.problem);
@@ -100,8 +100,8 @@ describe('the map of a container', () => {
   const span = fc.record({ first: fc.integer({ min: 0, max: 500 }), count: fc.integer({ min: 1, max: 60 }) });
   const spans = fc.array(span, { maxLength: 6 });
 
-  it('maps every requested id, and no id twice on either side', () => {
-    fc.assert(
+  it('maps every requested id, and no id twice on either side', async () => {
+    await fc.assert(
       fc.property(spans, spans, (asked, given) => {
         const wanted = asked.map(({ first, count }) => ({ first, last: first + count - 1 }));
         const outcome = requestedMap(wanted, given, 1000, 'uid');
@@ -123,8 +123,8 @@ describe('the map of a container', () => {
     );
   });
 
-  it('keeps its host ids when nested in the maximum map', () => {
-    fc.assert(
+  it('keeps its host ids when nested in the maximum map', async () => {
+    await fc.assert(
       fc.property(spans, spans, (asked, given) => {
         const wanted = asked.map(({ first, count }) => ({ first, last: first + count - 1 }));
         const map = requestedMap(wanted, given, 1000, 'uid');
@@ -141,8 +141,8 @@ describe('the map of a container', () => {
     expect(mapWithin([{ inside: 0, outside: 5, count: 2 }], [{ inside: 0, outside: 6, count: 2 }])).toBe(null);
   });
 
-  it('numbers all granted ids from 1 if it is the maximum map', () => {
-    fc.assert(
+  it('numbers all granted ids from 1 if it is the maximum map', async () => {
+    await fc.assert(
       fc.property(spans, (given) => {
         const outsides = new Set(given.flatMap(({ first, count }) => numbers(first, count)));
         outsides.delete(0);

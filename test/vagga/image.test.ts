@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { pack } from 'tar-stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { packImage } from '../../src/vagga/build/image/pack.ts';
@@ -77,7 +77,7 @@ function write(place: string, entries: Tree): void {
 describe('an image', () => {
   it('that is packed, unpacked and packed again is the same bytes', async () => {
     await fc.assert(
-      fc.asyncProperty(tree, async (entries) => {
+      fc.property(tree, async (entries) => {
         const root = fresh('from');
         write(root, entries);
         const bytes = await packed(root);
@@ -123,7 +123,7 @@ describe('an image', () => {
       fc.nat(valid.length).map((length) => valid.subarray(0, length)),
     );
     await fc.assert(
-      fc.asyncProperty(bytes, async (each) => {
+      fc.property(bytes, async (each) => {
         const to = fresh('within');
         mkdirSync(join(to, 'root'));
         await unpack(each, join(to, 'root')).catch((error: unknown) => expect(error).toBeInstanceOf(Error));

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../src/native/container.ts';
 import { noOptions, parseGlobal } from '../../src/vagga/command-line/global-options.ts';
@@ -114,13 +114,7 @@ describe('the folder of plans', () => {
 
 describe('a cached configuration', () => {
   type Value =
-    | null
-    | string
-    | number
-    | boolean
-    | readonly Value[]
-    | ReadonlyMap<Value, Value>
-    | { readonly [key: string]: Value };
+    null | string | number | boolean | readonly Value[] | ReadonlyMap<Value, Value> | { readonly [key: string]: Value };
   const value = fc.letrec<{ value: Value }>((tie) => ({
     value: fc.oneof(
       { maxDepth: 4 },
@@ -134,8 +128,8 @@ describe('a cached configuration', () => {
     ),
   })).value;
 
-  it('round-trips through JSON', () => {
-    fc.assert(
+  it('round-trips through JSON', async () => {
+    await fc.assert(
       fc.property(value, (given) => {
         const encoded = encodeValue(given);
         expect(encoded).not.toBe(undefined);

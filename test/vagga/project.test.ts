@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { expandYaml } from '../../src/config/expand.ts';
 import { formatProblem } from '../../src/config/problem.ts';
@@ -190,7 +190,7 @@ describe('includes', () => {
     expect(containers.get('c')?.volumes.get('/x')?.tag).toBe('Tmpfs');
   });
 
-  it('yield values or problems for arbitrary text', () => {
+  it('yield values or problems for arbitrary text', async () => {
     const piece = fc.constantFrom(
       'a: &a',
       '<<: *a',
@@ -205,7 +205,7 @@ describe('includes', () => {
       ': ',
       ' x',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 20 }), fc.array(piece, { maxLength: 10 }), (one, two) => {
         const files: Files = { 'vagga.yaml': one.join(''), f: two.join('') };
         const expanded = expandYaml(parseYaml('vagga.yaml', Buffer.from(one.join(''))), reader(files));
@@ -283,11 +283,11 @@ describe('versions', () => {
     expect(isAtLeast('0.8', '0.8.1')).toBe(false);
   });
 
-  it('are totally ordered', () => {
+  it('are totally ordered', async () => {
     const version = fc
       .array(fc.oneof(fc.nat(30).map(String), fc.constantFrom('rc', 'beta')), { maxLength: 4 })
       .map((parts) => parts.join('.'));
-    fc.assert(fc.property(version, version, (a, b) => isAtLeast(a, b) || isAtLeast(b, a)));
-    fc.assert(fc.property(version, (a) => isAtLeast(a, a)));
+    await fc.assert(fc.property(version, version, (a, b) => isAtLeast(a, b) || isAtLeast(b, a)));
+    await fc.assert(fc.property(version, (a) => isAtLeast(a, a)));
   });
 });

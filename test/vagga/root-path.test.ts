@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entryPath } from '../../src/vagga/build/archive-entry.ts';
 import { type LookUp, pathInRoot } from '../../src/vagga/build/root-path.ts';
@@ -24,14 +24,14 @@ describe('a path inside a root', () => {
     );
   });
 
-  it('never escapes the root through links or dots', () => {
+  it('never escapes the root through links or dots', async () => {
     const part = fc.constantFrom('a', 'b', 'c', '..', '.', '');
     const path = fc.array(part, { maxLength: 6 }).map((parts) => parts.join('/'));
     const target = fc.tuple(fc.constantFrom('', '/'), path).map(([slash, rest]) => slash + rest);
     const place = fc
       .array(fc.constantFrom('a', 'b', 'c'), { minLength: 1, maxLength: 3 })
       .map((p) => `/r/${p.join('/')}`);
-    fc.assert(
+    await fc.assert(
       fc.property(path, fc.boolean(), fc.dictionary(place, target, { maxKeys: 6 }), (asked, follow, links) => {
         try {
           const found = pathInRoot('/r', asked, follow, withLinks(links));
@@ -57,8 +57,8 @@ describe('an entry of an archive', () => {
     expect(() => entryPath('a/../../etc/passwd', '')).toThrow('leads out of the folder');
   });
 
-  it('never has dot components or a trailing slash', () => {
-    fc.assert(
+  it('never has dot components or a trailing slash', async () => {
+    await fc.assert(
       fc.property(fc.string(), (name) => {
         if (name.split('/').includes('..')) return;
         expect(

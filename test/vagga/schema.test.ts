@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv } from 'ajv';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { readConfig } from '../../src/config/load.ts';
@@ -170,9 +170,9 @@ describe('the JSON Schema of vagga.yaml', () => {
     });
   });
 
-  it('accepts numbers exactly where vagga does', () => {
+  it('accepts numbers exactly where vagga does', async () => {
     const suffix = fc.constantFrom('', 'k', 'M', 'Mi', 'Ki', 'ki', 'm', 'b', '.5', 'e3');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: -5, max: 5000 }), suffix, (number, unit) => {
         const yaml = `containers: { a: { volumes: { /a: !Tmpfs { size: ${number}${unit} } } } }`;
         const takes = isTaken(yaml);

@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isTold, logLevel } from '../../src/vagga/base/log-level.ts';
 import { VaggaRefusal } from '../../src/vagga/base/refusal.ts';
@@ -73,8 +73,8 @@ describe('the storage folder', () => {
     expect(storeOf(project, { ...settings, storageDir }, {}).storage).toBe(join(folder, 'real/p'));
   });
 
-  it('has a sanitized name if a variable names it', () => {
-    fc.assert(
+  it('has a sanitized name if a variable names it', async () => {
+    await fc.assert(
       fc.property(fc.string(), (value) => {
         let name: string | null;
         try {

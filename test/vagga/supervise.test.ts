@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   beginSupervision,
@@ -219,8 +219,8 @@ describe('any run of a supervise', () => {
     anyForeground,
   );
 
-  it('ends once, leaves no child, and signals all children at shutdown', () => {
-    fc.assert(
+  it('ends once, leaves no child, and signals all children at shutdown', async () => {
+    await fc.assert(
       fc.property(
         fc.subarray(names, { minLength: 1 }),
         fc.constantFrom<SuperviseMode>('stop-on-failure', 'wait-all-successful'),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { PacketChain, PacketFilter } from '../../src/native/container.ts';
 import { networkControl } from '../../src/vagga/test-network/control.ts';
@@ -139,8 +139,8 @@ describe('the partition of a test network', () => {
       { minLength: 1, maxLength: 4 },
     );
 
-  it('lets two nodes talk exactly if a group has both, in both directions; the bridge reaches all', () => {
-    fc.assert(
+  it('lets two nodes talk exactly if a group has both, in both directions; the bridge reaches all', async () => {
+    await fc.assert(
       fc.property(
         someNodes.chain((nodes) => fc.tuple(fc.constant(nodes), groupsOf(nodes))),
         ([nodes, groups]) => {
@@ -157,12 +157,12 @@ describe('the partition of a test network', () => {
     );
   });
 
-  it('answers arbitrary arguments and changes only when it reports a change', () => {
+  it('answers arbitrary arguments and changes only when it reports a change', async () => {
     const word = fc.oneof(
       fc.constantFrom('a', 'b', 'c', '--', 'fullmesh', 'isolate', 'disjoint', 'split', 'loss', 'run', 'status', '50'),
       fc.string(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(word, { maxLength: 6 }), { maxLength: 5 }), (lines) => {
         let calls = 0;
         const control = networkControl(abc, () => {

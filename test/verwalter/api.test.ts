@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
@@ -270,7 +270,7 @@ describe('an action of any shape', () => {
 
   it('never fails a round of the api example: it is answered', { timeout: 600_000 }, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(button, { minLength: 1, maxLength: 25 }), async (buttons) => {
+      fc.property(fc.array(button, { minLength: 1, maxLength: 25 }), async (buttons) => {
         const at = await begun();
         await at(5, [{ action: 'start_update', group: 'main', to_version: 'v1.1' }]);
         const round = await at(10, buttons as JsonObject[]);
@@ -285,7 +285,7 @@ describe('an action of any shape', () => {
     const rollout = join(dir, '../version-rollout');
     const { data: runtime } = readMetadata(join(rollout, 'runtime'));
     await fc.assert(
-      fc.asyncProperty(fc.array(button, { minLength: 1, maxLength: 25 }), async (buttons) => {
+      fc.property(fc.array(button, { minLength: 1, maxLength: 25 }), async (buttons) => {
         const round = startRounds(readSources(rollout, appsLibrary).files);
         const pressed = buttons.map((each) => ({ ...(each as JsonObject), role: 'django' }));
         const { answers } = await round({ seconds: 0, alive: three, runtime, buttons: pressed });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Json } from '../../src/base/json.ts';
 import { statusText } from '../../src/cli/cluster/scheduler/status-text.ts';
@@ -130,8 +130,8 @@ describe('verwalter status', () => {
     expect(statusText(status, 0, [twice]).text).not.toContain('problem    ');
   });
 
-  it('formats any agent response', () => {
-    fc.assert(
+  it('formats any agent response', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), (value, part) => {
         for (const odd of [value, { roles: value, errors: part, leadership: value, schedule: part, held: value }]) {
           expect(statusText(odd as Json, 0).text.endsWith('\n')).toBe(true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FileError } from '../../src/verwalter/configuration/yaml-text.ts';
 import { compileTemplates, TemplateError } from '../../src/verwalter/render/handlebars.ts';
@@ -16,8 +16,8 @@ describe('an arbitrary template', () => {
   const names = ['role', 'list', 'map.a', 'none', 'gone.x', '../', 'this', '@index', '@root', 'lookup ', '[', ']'];
   const others = [' ', '\n', '(', ')', '"', '|', 'as |a b|', '0', '=', '.'];
 
-  it('is rendered, or refused with the name of its file', () => {
-    fc.assert(
+  it('is rendered, or refused with the name of its file', async () => {
+    await fc.assert(
       fc.property(piecesOf(...tags, ...blocks, ...names, ...others), fc.boolean(), (words, strict) => {
         try {
           const text = compileTemplates({ 't.hbs': words.join('') }).render('t.hbs', variables, { strict });
@@ -59,8 +59,8 @@ describe('an arbitrary render file', () => {
   ];
   const others = ['\n', '\n  ', '\n- ', '- ', '{', '}', '[', ']', ', ', ': ', '"', '<<: '];
 
-  it('is read, or refused with its name', () => {
-    fc.assert(
+  it('is read, or refused with its name', async () => {
+    await fc.assert(
       fc.property(piecesOf(...keys, ...values, ...others), (words) => {
         try {
           expect(parseRenderFile('t.render.yaml', words.join('')).commands).toBeInstanceOf(Array);

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { canonicalJson, hashJson } from '../../src/base/canonical-json.ts';
 import { isObject, type Json, type JsonObject } from '../../src/base/json.ts';
@@ -13,7 +13,7 @@ import { readSchedule } from '../../src/verwalter/schedule/schedule.ts';
 import { checkOutput } from '../../src/verwalter/scheduler/output.ts';
 
 const jsonValue = fc
-  .jsonValue({ maxDepth: 4, noUnicodeString: false })
+  .jsonValue({ maxDepth: 4, stringUnit: 'binary' })
   .map((value) => JSON.parse(JSON.stringify(value)) as Json);
 const jsonObject = fc
   .dictionary(fc.string({ maxLength: 4 }), jsonValue, { maxKeys: 5 })
@@ -41,8 +41,8 @@ describe('canonical JSON', () => {
     );
   });
 
-  it('is independent of key order and survives a round trip', () => {
-    fc.assert(
+  it('is independent of key order and survives a round trip', async () => {
+    await fc.assert(
       fc.property(jsonValue, (value) => {
         expect(canonicalJson(shuffled(value))).toBe(canonicalJson(value));
         expect(JSON.parse(canonicalJson(value))).toEqual(value);
@@ -65,8 +65,8 @@ describe('an untrusted schedule', () => {
     expect(readSchedule(body, 'f'.repeat(64))).toHaveProperty('error');
   });
 
-  it('never throws on invalid input', () => {
-    fc.assert(fc.property(fc.anything(), (body) => 'error' in readSchedule(body)));
+  it('never throws on invalid input', async () => {
+    await fc.assert(fc.property(fc.anything(), (body) => 'error' in readSchedule(body)));
   });
 });
 
@@ -78,7 +78,7 @@ describe('merging variables', () => {
     expect(mergeVariables([{ a: { x: 1 } }, { a: 5 }, { a: { y: 2 } }])).toEqual({ a: { x: 1, y: 2 } });
   });
 
-  it('matches the reference rule for arbitrary layers', () => {
+  it('matches the reference rule for arbitrary layers', async () => {
     const rule = (layers: readonly JsonObject[]): Record<string, Json> => {
       const result: [string, Json][] = [];
       for (const key of new Set(layers.flatMap((layer) => Object.keys(layer)))) {
@@ -98,7 +98,7 @@ describe('merging variables', () => {
       }
       return Object.fromEntries(result);
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(jsonObject, { maxLength: 4 }), (layers) => {
         const before = JSON.stringify(layers);
         expect(canonicalJson(mergeVariables(layers))).toBe(canonicalJson(rule(layers)));
@@ -218,8 +218,8 @@ describe('the check of a scheduler’s output', () => {
     expect(checkOutput('{}', hosts, { strict: true })).toMatchObject({ ok: true });
   });
 
-  it('never throws, whatever the text', () => {
-    fc.assert(
+  it('never throws, whatever the text', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),
@@ -369,9 +369,9 @@ describe('the metadata reader', () => {
     ]);
   });
 
-  it('never throws on arbitrary files', () => {
+  it('never throws on arbitrary files', async () => {
     let number = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(
           fc.tuple(
@@ -452,7 +452,7 @@ commands:
     expect(problem).toMatchObject({ file: 'x.render.yaml', line, text: expect.stringContaining(message) });
   });
 
-  it('is parsed or rejected with a FileError for any content', () => {
+  it('is parsed or rejected with a FileError for any content', async () => {
     const word = fc.constantFrom(
       'templates:',
       'commands:',
@@ -468,7 +468,7 @@ commands:
       '"',
       '*a',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),

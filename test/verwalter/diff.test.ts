@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { JsonObject } from '../../src/base/json.ts';
 import { diffCommand } from '../../src/cli/cluster/scheduler/diff.ts';
@@ -84,14 +84,14 @@ describe('the difference of two schedules', () => {
     ]);
   });
 
-  it('accounts for every instance, and is empty only for equal schedules', () => {
+  it('accounts for every instance, and is empty only for equal schedules', async () => {
     const counts = fc.dictionary(
       fc.constantFrom('a', 'b', 'c', 'd'),
       fc.dictionary(fc.constantFrom('x', 'y'), fc.nat(3)),
     );
     const total = (nodes: Record<string, Record<string, number>>): number =>
       Object.values(nodes).reduce((sum, daemons) => sum + Object.values(daemons).reduce((a, b) => a + b, 0), 0);
-    fc.assert(
+    await fc.assert(
       fc.property(counts, counts, (old, now) => {
         const moves = diffSchedules(schedule(old), schedule(now)).filter(({ daemon }) => daemon !== null);
         expect(moves.reduce((sum, { before, after }) => sum + after - before, 0)).toBe(total(now) - total(old));

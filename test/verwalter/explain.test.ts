@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
 import type { JsonObject } from '../../src/base/json.ts';
@@ -87,7 +87,7 @@ describe('the explanation of a role', () => {
     for (const role of ['celery', 'constructor', '__proto__', 'toString', '']) expect(explained(role)).toBeNull();
   });
 
-  it('accepts any JSON as schedule and input, and ignores unexpected shapes', () => {
+  it('accepts any JSON as schedule and input, and ignores unexpected shapes', async () => {
     const word = fc.constantFrom('nodes', 'roles', 'explain', 'web', 'n1', 'daemons', 'instances', 'reasons', 'scores');
     const tree = fc.letrec<{ value: unknown }>((tie) => ({
       value: fc.oneof(
@@ -98,7 +98,7 @@ describe('the explanation of a role', () => {
       ),
     })).value;
     const object = fc.dictionary(fc.oneof(word, fc.string()), tree) as fc.Arbitrary<JsonObject>;
-    fc.assert(
+    await fc.assert(
       fc.property(object, object, (data, seen) => {
         const found = explainRole('web', { schedule: scheduleOf(data), input: seen, hosts: ['n1'] });
         if (found === null) return;
@@ -125,9 +125,9 @@ describe('a formatted dataset', () => {
     expect(datasetText(['Incompatible', 'Dissimilar'])).toBe('incompatible: Dissimilar');
   });
 
-  it('has a text for any input', () => {
+  it('has a text for any input', async () => {
     const kinds = fc.constantFrom('SingleSeries', 'MultiSeries', 'SingleTip', 'MultiTip', 'Chart', 'Empty', 'x');
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(fc.jsonValue(), fc.tuple(kinds, fc.jsonValue(), fc.jsonValue(), fc.jsonValue())),
         (value) => {

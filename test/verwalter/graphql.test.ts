@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Route, Stream } from '../../src/http/route.ts';
@@ -114,7 +114,7 @@ describe('GraphQL', () => {
       fc.array(fc.constantFrom(...words), { maxLength: 20 }).map((all) => all.join(' ')),
     );
     await fc.assert(
-      fc.asyncProperty(text, async (query) => {
+      fc.property(text, async (query) => {
         expect([200, 400]).toContain((await ask(query)).status);
       }),
       { numRuns: 100 },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runWithApps } from '../support/run-with-apps.ts';
 
 // Runs Lua code in the real sandbox. The code gets `input` and returns a table.
@@ -22,4 +22,5 @@ export const forEachCase = <T>(body: string, cases: readonly unknown[]): Promise
 
 export const sum = (counts: Readonly<Record<string, number>>): number =>
   Object.values(counts).reduce((a, b) => a + b, 0);
-export const samples = <T>(arbitrary: fc.Arbitrary<T>, count: number): readonly T[] => fc.sample(arbitrary, count);
+export const samples = <T>(arbitrary: fc.Arbitrary<T>, count: number): Promise<readonly T[]> =>
+  fc.sample(arbitrary, { numRuns: count });

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type IndexedLog, openIndexedLog } from '../../src/verwalter/log/indexed-log.ts';
 import { outdatedSegments } from '../../src/verwalter/log/retention.ts';
@@ -111,7 +111,7 @@ describe('the log of deployments', () => {
     expect(log.problem()).toMatch(/ENOTDIR/);
   });
 
-  it('always stays within its limits and deletes the oldest files first', () => {
+  it('always stays within its limits and deletes the oldest files first', async () => {
     const segment = fc.record({
       path: fc.uuid(),
       bytes: fc.nat(1000),
@@ -119,7 +119,7 @@ describe('the log of deployments', () => {
       current: fc.boolean(),
     });
     const segments = fc.uniqueArray(segment, { selector: ({ path }) => path });
-    fc.assert(
+    await fc.assert(
       fc.property(segments, fc.nat(3000), fc.nat(1000), (all, bytes, ms) => {
         const gone = new Set(outdatedSegments(all, { bytes, ms }, 1000));
         const kept = all.filter(({ path }) => !gone.has(path));

@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSy
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openBelow } from '../../src/http/files/open-file.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
@@ -187,7 +187,7 @@ describe('logs over HTTP', () => {
     );
     const start = fc.constantFrom('external/nginx', 'external', 'role/web', 'role', 'index', 'global', 'changes', '');
     await fc.assert(
-      fc.asyncProperty(start, fc.array(piece, { maxLength: 6 }), async (first, rest) => {
+      fc.property(start, fc.array(piece, { maxLength: 6 }), async (first, rest) => {
         const reply = await get(`/v1/log/${[first, ...rest].join('/')}`);
         expect(reply.text).not.toContain(secret);
         expect(reply.text).not.toContain('root:');
@@ -199,7 +199,7 @@ describe('logs over HTTP', () => {
 
   it('opens only files inside the folder, for any path', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.oneof(
           fc.string(),
           fc.array(fc.constantFrom('..', 'away', 'sub', '/', 'secret')).map((parts) => parts.join('/')),

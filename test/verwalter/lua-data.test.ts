@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canonicalJson } from '../../src/base/canonical-json.ts';
 import { isObject, type Json } from '../../src/base/json.ts';
@@ -7,7 +7,7 @@ import { luaSyntaxProblem, runScheduler, type SchedulerRun } from '../../src/ver
 // JSON values must be unchanged after a round trip through Lua.
 
 const json = fc
-  .jsonValue({ maxDepth: 5, noUnicodeString: false })
+  .jsonValue({ maxDepth: 5, stringUnit: 'binary' })
   .map((value) => JSON.parse(JSON.stringify(value)) as Json);
 
 /**
@@ -32,7 +32,7 @@ const textOf = (result: SchedulerRun): string => {
 
 describe('data between JavaScript and Lua', () => {
   it('survives a round trip, as tables and as text', async () => {
-    const values = fc.sample(json, 300);
+    const values = await fc.sample(json, { numRuns: 300 });
     const expected = canonicalJson({ values: values.map(throughLua) });
     expect(textOf(await run('return { schedule = { values = input.values } }', { values }))).toBe(expected);
     const again = "local json = require 'json' return json.encode({ values = json.decode(json.encode(input.values)) })";
@@ -93,9 +93,9 @@ describe('data between JavaScript and Lua', () => {
   });
 
   it('parses and rejects JSON like JSON.parse', async () => {
-    const texts = fc.sample(
+    const texts = await fc.sample(
       fc.oneof(fc.json(), fc.string(), fc.string({ unit: fc.constantFrom(...'{}[]",:0.1e-ntfu\\ ') })),
-      300,
+      { numRuns: 300 },
     );
     const body = `local json, out = require 'json', {}
       for i, text in ipairs(input.texts) do
@@ -143,7 +143,7 @@ describe('data between JavaScript and Lua', () => {
       '\x1bLua',
       'ü',
     );
-    for (const source of fc.sample(fc.string({ unit, maxLength: 30 }), 60)) {
+    for (const source of await fc.sample(fc.string({ unit, maxLength: 30 }), { numRuns: 60 })) {
       const result = await runScheduler({ sources: { 'main.lua': source }, input: {}, seed: 1 });
       expect(result.ok).toBe(false);
       const problem = luaSyntaxProblem(source, '@main.lua');

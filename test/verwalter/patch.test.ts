@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { canonicalJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
@@ -9,12 +9,12 @@ import { scheduleText } from '../../src/verwalter/schedule/schedule-text.ts';
 
 const overTheWire = <T>(value: T): T => JSON.parse(JSON.stringify(value));
 
-it('a patch gives exactly the other object, with the order of its keys', () => {
+it('a patch gives exactly the other object, with the order of its keys', async () => {
   const key = fc.constantFrom('a', 'b', 'c', '1', '0', '__proto__', 'constructor');
   const object = fc
     .object({ key, maxDepth: 3, values: [fc.constantFrom(null, 0, 1, '', 'x', false)] })
     .map((each) => overTheWire(each) as JsonObject);
-  fc.assert(
+  await fc.assert(
     fc.property(object, object, (before, after) => {
       expect(JSON.stringify(patched(before, overTheWire(patchOf(before, after))))).toBe(JSON.stringify(after));
     }),
@@ -22,13 +22,13 @@ it('a patch gives exactly the other object, with the order of its keys', () => {
   );
 });
 
-it('the text of a schedule that shares objects with the last one is that of a new one', () => {
+it('the text of a schedule that shares objects with the last one is that of a new one', async () => {
   const key = fc.constantFrom(...'abcdefghijk"', '10', '9', '__proto__');
   const table = (value: fc.Arbitrary<unknown>) => fc.dictionary(key, value, { maxKeys: 12, size: 'max' });
   const object = table(fc.oneof(fc.constantFrom(null, 'é', [{ b: 1, a: 2 }]), table(table(fc.nat(1))))).map(
     (each) => overTheWire(each) as JsonObject,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(object, object, (before, changes) => {
       for (const data of [before, sharing(before, overTheWire({ ...before, ...changes }))])
         expect(scheduleText(data)).toEqual({ json: JSON.stringify(data), canonical: canonicalJson(data) });

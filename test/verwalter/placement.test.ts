@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { forEachCase, result, samples, sum } from './in-sandbox.ts';
 
@@ -58,7 +58,7 @@ describe('spread', () => {
   };
 
   it('places all that fits, evenly, never above a limit, with as few moves as evenness allows', async () => {
-    const plans = samples(plan, 150);
+    const plans = await samples(plan, 150);
     for (const [index, { counts, report }] of (await place(plans)).entries()) {
       const given = plans[index] as Plan;
       expect(sum(counts) + report.unplaced).toBe(given.total);
@@ -189,7 +189,7 @@ describe('pack', () => {
   };
 
   it('never exceeds capacity, places everything that fits, and explains every pair', async () => {
-    const plans = samples(plan, 120);
+    const plans = await samples(plan, 120);
     for (const [index, { placed, unplaced, explain }] of (await pack(plans)).entries()) {
       const { tasks, nodes } = plans[index] as { tasks: Task[]; nodes: Node[] };
       expect(broken(tasks, nodes, placed)).toBeNull();
@@ -212,7 +212,7 @@ describe('pack', () => {
   });
 
   it('is stable without changes, and moves only the instances of a lost node', async () => {
-    const plans = samples(plan, 60);
+    const plans = await samples(plan, 60);
     const first = await pack(plans);
     const again = await pack(plans.map((each, index) => ({ ...each, previous: first[index]?.placed })));
     expect(again.map(({ placed }) => placed)).toEqual(first.map(({ placed }) => placed));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Json } from '../../src/base/json.ts';
 import { maxPlotLines, readPlots } from '../../src/verwalter/schedule/plots.ts';
@@ -78,8 +78,8 @@ describe('the plots that a schedule declares', () => {
     expect(checkOutput('{"plots":5}', new Set(), { strict: true })).toMatchObject({ ok: false });
   });
 
-  it('that are not understood always come with a warning', () => {
-    fc.assert(
+  it('that are not understood always come with a warning', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.jsonValue()), (value) => {
         const { plots, warnings } = read(value as Json);
         expect(plots.length === value.length || warnings.length > 0).toBe(true);

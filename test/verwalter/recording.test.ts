@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
@@ -294,11 +294,11 @@ describe('bytes of a recording', () => {
     return encodeFrame({ ...round(7), id: 5 }, raw.length, raw);
   };
 
-  it('are checked for truncation and for any changed byte in a head', () => {
+  it('are checked for truncation and for any changed byte in a head', async () => {
     const bytes = frame();
     const head = decodeFrameHead(bytes);
     if ('problem' in head) throw new Error(head.problem);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(head.bodyOffset - 1), fc.integer({ min: 1, max: 255 }), (at, flip) => {
         const copy = Buffer.from(bytes);
         copy[at] = (copy[at] ?? 0) ^ flip;
@@ -308,17 +308,17 @@ describe('bytes of a recording', () => {
       }),
     );
   });
-  it('never make the decoder throw', () => {
-    fc.assert(
+  it('never make the decoder throw', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decodeFrameHead(bytes);
         decodeBody(bytes);
       }),
     );
   });
-  it('are decoded quickly and without throwing if a body is corrupted', () => {
+  it('are decoded quickly and without throwing if a body is corrupted', async () => {
     const raw = encodeBody(bodyOfRound(round(7), emptyBlobTable()));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(raw.length - 1), fc.nat(255)), { minLength: 1, maxLength: 8 }),
         (changes) => {
@@ -339,7 +339,7 @@ describe('bytes of a recording', () => {
     const bytes = readFileSync(file);
     const right = [0, 1, 2, 3].map(expected);
     await fc.assert(
-      fc.asyncProperty(fc.nat(bytes.length - 1), fc.nat(255), fc.boolean(), async (at, value, cut) => {
+      fc.property(fc.nat(bytes.length - 1), fc.nat(255), fc.boolean(), async (at, value, cut) => {
         const copy = Buffer.from(bytes);
         copy[at] = value;
         writeFileSync(file, copy);
@@ -364,7 +364,7 @@ describe('a round split into parts', () => {
     let n = 0;
     const recorder = open();
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.dictionary(fc.string(), json, { maxKeys: 6 }),
         fc.array(json, { maxLength: 3 }),
         async (more, parents) => {

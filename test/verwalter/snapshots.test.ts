@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../src/base/json.ts';
@@ -58,13 +58,13 @@ describe('which snapshots are due', () => {
     expect(of('daily')[0]).toBe(snapshotName('daily', last - 13 * 24 * hourMs));
   });
 
-  it('ignores foreign files and never removes a snapshot that it is creating', () => {
+  it('ignores foreign files and never removes a snapshot that it is creating', async () => {
     const name = fc.oneof(
       fc.string(),
       fc.constantFrom('schedule.json', 'hourly-old.json.gz', 'daily-20260101.json'),
       fc.integer({ min: 0, max: 10_000 }).map((hours) => snapshotName('hourly', start + hours * hourMs)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(name), fc.integer({ min: 0, max: 4e12 }), (present, now) => {
         const { make, remove } = planSnapshots(present, now);
         for (const each of remove) expect(present.includes(each) && snapshotPattern.test(each)).toBe(true);

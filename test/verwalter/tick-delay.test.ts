@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import { startLeading } from '../../src/verwalter/decide/lead.ts';
@@ -42,14 +42,14 @@ it('wakes a leader when its next round is due', () => {
   expect(tickDelayMs(leading, 1000)).toBe(15);
 });
 
-it('skips only ticks that would have no effect', () => {
+it('skips only ticks that would have no effect', async () => {
   const period = fc.record({
     role: fc.constantFrom('leader', 'leader', 'follower', 'none'),
     version: fc.nat(2),
     succeeds: fc.boolean(),
     steps: fc.nat(40),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(period, { maxLength: 6 }), (periods) => {
       let state = initial;
       let nowMs = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkRules } from '../../src/cantal/query/rule.ts';
 import { exploreHref, scoreWords } from '../../web/src/cantal/anomaly.ts';
@@ -86,7 +86,7 @@ describe('answers of the stream', () => {
     });
   });
 
-  it('always keep one value per timestamp in each line', () => {
+  it('always keep one value per timestamp in each line', async () => {
     const column = (length: number) => fc.array(fc.option(fc.integer()), { minLength: length, maxLength: length });
     const part = fc.integer({ min: 0, max: 5 }).chain((length) =>
       fc.record({
@@ -95,7 +95,7 @@ describe('answers of the stream', () => {
         length: fc.constant(length),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part, { maxLength: 8 }), fc.integer({ min: 0, max: 40 }), (parts, since) => {
         let held: Table = { times: [], lines: [] };
         let now = 0;
@@ -144,8 +144,8 @@ describe('the search', () => {
     ['', { metric: 'anything' }, true],
   ])('%s on %j: %s', (text, labels, expected) => expect(fits(text, labels as Record<string, string>)).toBe(expected));
 
-  it('converts any input to a valid rule, apart from invalid regular expressions', () => {
-    fc.assert(
+  it('converts any input to a valid rule, apart from invalid regular expressions', async () => {
+    await fc.assert(
       fc.property(fc.array(word, { maxLength: 6 }), (words) => {
         const condition = conditionOf(parseSearch(words.join(' ')));
         if (condition === null) return;
@@ -156,9 +156,9 @@ describe('the search', () => {
     );
   });
 
-  it('keeps the labels that no term excludes, and never throws', () => {
+  it('keeps the labels that no term excludes, and never throws', async () => {
     const labels = fc.dictionary(fc.string({ maxLength: 6 }), fc.string({ maxLength: 6 }));
-    fc.assert(fc.property(fc.array(word), labels, (words, own) => void fits(words.join(' '), own)));
+    await fc.assert(fc.property(fc.array(word), labels, (words, own) => void fits(words.join(' '), own)));
   });
 });
 
@@ -251,11 +251,11 @@ describe('the tree of processes', () => {
     ]);
   });
 
-  it('lists each process once for any parent links, including cycles', () => {
+  it('lists each process once for any parent links, including cycles', async () => {
     const tables = fc.array(fc.tuple(fc.integer({ min: 0, max: 12 }), fc.integer({ min: 0, max: 12 })), {
       maxLength: 14,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(tables, (pairs) => {
         const table = [...new Map(pairs).entries()].map(([pid, ppid]) => process(pid, ppid));
         const rows = processRows(
@@ -308,9 +308,9 @@ describe('the bands of a strip', () => {
     expect(columns.at(-1)).toBe(1);
   });
 
-  it('have as many columns as asked and no value that no sample has', () => {
+  it('have as many columns as asked and no value that no sample has', async () => {
     const samples = fc.array(fc.tuple(fc.integer({ min: -50, max: 300 }), fc.option(fc.integer())), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(samples, fc.integer({ min: 1, max: 90 }), fc.integer({ min: -20, max: 250 }), (pairs, count, to) => {
         const sorted = pairs.sort((a, b) => a[0] - b[0]);
         const values = sorted.map(([, value]) => value);
@@ -355,9 +355,9 @@ describe('the displayed time range', () => {
     expect(rangeOf(new URLSearchParams(), { oldest: 0, newest: 0 }).to).toBeGreaterThan(1e12);
   });
 
-  it('has a positive length for any URL', () => {
+  it('has a positive length for any URL', async () => {
     const text = fc.oneof(fc.string(), fc.integer().map(String), fc.constantFrom('NaN', 'Infinity', '-1', '1e999'));
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, text, (from, to, window) => {
         const shown = rangeOf(new URLSearchParams({ from, to, window }), { oldest: 1, newest: 10_000_000 });
         expect(Number.isFinite(shown.from) && Number.isFinite(shown.to) && shown.to > shown.from).toBe(true);
@@ -418,8 +418,8 @@ describe('peers', () => {
     ]);
   });
 
-  it('are read from any JSON without throwing', () => {
-    fc.assert(
+  it('are read from any JSON without throwing', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.jsonValue(), fc.jsonValue(), (value, more, own) => {
         peerFacts(value, more, 0);
         peerFacts(
@@ -597,17 +597,17 @@ describe('names of cgroups', () => {
     expect(shownName(`a.${id}0`)).toBe(`a.${id}0`);
   });
 
-  it('decode any systemd escape', () => {
+  it('decode any systemd escape', async () => {
     const escaped = (text: string) =>
       [...new TextEncoder().encode(text)].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (text) => {
         const shown = decodeUnit(escaped(text));
         expect([text, escaped(text)]).toContain(shown);
         if (/^[\x21-\x7e]*$/.test(text)) expect(shown).toBe(text);
       }),
     );
-    fc.assert(fc.property(fc.string(), (text) => void shownName(text)));
+    await fc.assert(fc.property(fc.string(), (text) => void shownName(text)));
   });
 });
 

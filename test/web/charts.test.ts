@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { trendsView } from '../../src/apps/usage/trend.ts';
 import { dataStart, fittedWindowMs } from '../../web/src/charts/fit.ts';
@@ -44,8 +44,8 @@ describe('marks of events', () => {
     ).toMatchObject([{ at: 20, label: 'crash +2', tone: 'bad', text: '3 events: crash; r2; r1' }, mark(500)]);
   });
 
-  it('keep their distance, and count every event', () => {
-    fc.assert(
+  it('keep their distance, and count every event', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(1_000)), (times) => {
         const merged = mergedMarks(
           times.sort((a, b) => a - b).map((at) => mark(at)),

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatBytes, formatCount, formatCpu, formatDuration, formatMs } from '../../web/src/common/format.ts';
 import { endCause, endedBadly, endedWords } from '../../web/src/containers/ended.ts';
 
 describe('number formatting', () => {
-  it('writes bytes with three digits in binary units and never as 1024 of a unit', () => {
+  it('writes bytes with three digits in binary units and never as 1024 of a unit', async () => {
     expect([0, 1023, 1024, 11_400_000, 1024 ** 3 - 1, 8.2e9].map(formatBytes)).toEqual([
       '0 B',
       '1023 B',
@@ -13,7 +13,7 @@ describe('number formatting', () => {
       '1.00 GiB',
       '7.64 GiB',
     ]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.double({ min: 0, max: 1e17, noNaN: true }), (bytes) => !formatBytes(bytes).startsWith('1024 ')),
     );
   });

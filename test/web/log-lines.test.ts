@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { plainText } from '../../web/src/common/plain-text.ts';
 import { spansOf } from '../../web/src/container-log/colours.ts';
@@ -20,9 +20,9 @@ it.each<[string, readonly string[]]>([
   expect(styled(line)).toEqual(expected);
 });
 
-it('keeps all text of a line, and no control character', () => {
+it('keeps all text of a line, and no control character', async () => {
   const part = fc.constantFrom('a', '<b>', '\x1b[31m', '\x1b[0m', '\x1b[K', '\x07', '\x1b[38;5m');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 600, size: 'max' }), (parts) => {
       const line = parts.join('');
       expect(spansOf(line).reduce((all, { text }) => all + text, '')).toBe(plainText(line));

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join as joinPath } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openIndexedLog } from '../../src/verwalter/log/indexed-log.ts';
 import type { Overview } from '../../web/src/client/api.ts';
@@ -73,7 +73,7 @@ describe('the index of deployments', () => {
     expect(readIndex(text.slice(0, -5), false)).toEqual({ entries: whole.slice(0, -1), broken: 0 });
   });
 
-  it('counts invalid lines and never throws', () => {
+  it('counts invalid lines and never throws', async () => {
     expect(
       readIndex('x\n[]\n["2026-01-01T00:00:00Z","id",{"variant":"Role","fields":["a","1",-1]},"RoleStart"]\n', false),
     ).toEqual({ entries: [], broken: 3 });
@@ -97,7 +97,7 @@ describe('the index of deployments', () => {
         fc.oneof(part, fc.record({ variant: part, fields: fc.array(field) })),
       )
       .map((each) => JSON.stringify(each));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.oneof(line, fc.string())), fc.boolean(), (lines, cut) => {
         const { entries } = readIndex(lines.join('\n'), cut);
         const roles = groupDeployments(entries).flatMap((deployment) => deployment.roles);
@@ -108,7 +108,7 @@ describe('the index of deployments', () => {
 });
 
 describe('the election', () => {
-  it('is shown with its history, newest first, if the agent records it', () => {
+  it('is shown with its history, newest first, if the agent records it', async () => {
     const value = {
       state: 'follower',
       epoch: 3,
@@ -134,7 +134,7 @@ describe('the election', () => {
       { atMs: 1000, epoch: 1, role: 'starting', leader: null },
     ]);
     expect(readElection({ error: 'no' })).toBeNull();
-    fc.assert(fc.property(fc.jsonValue(), (any) => void readElection(any)));
+    await fc.assert(fc.property(fc.jsonValue(), (any) => void readElection(any)));
   });
 });
 
@@ -213,8 +213,8 @@ describe('the loaded part of a log', () => {
   });
   const held = (bytes: Uint8Array, first: number, last: number): Tail => ({ ...piece(bytes, first, last) });
 
-  it('grows at both ends until it is the whole file, whatever the sizes', () => {
-    fc.assert(
+  it('grows at both ends until it is the whole file, whatever the sizes', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'binary', minLength: 1, maxLength: 400 }),
         fc.nat(),

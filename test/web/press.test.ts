@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { peerFacts } from '../../web/src/cantal/peer-facts.ts';
 import { curlLine } from '../../web/src/verwalter/roles/curl-line.ts';
@@ -27,19 +27,19 @@ describe('the outcome of a press', () => {
     expect(outcomeOf(status, body)).toEqual({ kind, words });
   });
 
-  it('has a message for any response', () => {
-    fc.assert(
+  it('has a message for any response', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 100, max: 599 }), fc.option(fc.jsonValue(), { nil: undefined }), (status, body) => {
         expect(outcomeOf(status, body).words).not.toBe('');
       }),
     );
   });
 
-  it('never drops a pending press, and keeps one line per button', () => {
+  it('never drops a pending press, and keeps one line per button', async () => {
     const presses = fc.array(fc.record({ key: fc.constantFrom('a', 'b', 'c'), waits: fc.boolean() }), {
       maxLength: 30,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(presses, (all) => {
         let list: readonly Press[] = [];
         const waiting = new Set<number>();

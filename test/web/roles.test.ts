@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeOverview } from '../../web/src/client/api.ts';
 import { readApi, stepStates, type Update, updateButtons } from '../../web/src/verwalter/roles/api-kind.ts';
@@ -107,8 +107,8 @@ const schedules = (() => {
 })();
 
 describe('the readers of roles', () => {
-  it('survive a schedule of any shape and report unexpected data', () => {
-    fc.assert(
+  it('survive a schedule of any shape and report unexpected data', async () => {
+    await fc.assert(
       fc.property(schedules, (data) => {
         // After a round trip through JSON, as received from the agent.
         for (const sentence of readAll(JSON.parse(JSON.stringify(data)))) expect(typeof sentence).toBe('string');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Move, otherDifferences, scheduleMoves } from '../../web/src/verwalter/schedule-diff.ts';
 
@@ -76,8 +76,8 @@ describe('the difference of two schedules', () => {
     { maxKeys: 5 },
   );
 
-  it('gives the new counts when its moves are applied to the old ones', () => {
-    fc.assert(
+  it('gives the new counts when its moves are applied to the old ones', async () => {
+    await fc.assert(
       fc.property(counts, counts, (before, after) => {
         const now = new Map<string, number>();
         const add = (node: string, daemon: string, by: number): void => {
@@ -104,7 +104,7 @@ describe('the difference of two schedules', () => {
     );
   });
 
-  it('is empty for equal schedules, regardless of key order', () => {
+  it('is empty for equal schedules, regardless of key order', async () => {
     const reversed = (value: unknown): unknown =>
       typeof value === 'object' && value !== null && !Array.isArray(value)
         ? Object.fromEntries(
@@ -113,7 +113,7 @@ describe('the difference of two schedules', () => {
               .map(([key, each]) => [key, reversed(each)]),
           )
         : value;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           counts.map((each) => scheduleOf(each)),
@@ -127,11 +127,11 @@ describe('the difference of two schedules', () => {
     );
   });
 
-  it('accepts any JSON from a scheduler', () => {
+  it('accepts any JSON from a scheduler', async () => {
     const strange = fc.record({
       nodes: fc.dictionary(fc.string(), fc.record({ roles: fc.dictionary(fc.string(), fc.jsonValue()) })),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(strange, fc.jsonValue()), fc.oneof(strange, fc.jsonValue()), (before, after) => {
         for (const { before: was, after: is } of scheduleMoves(before, after)) expect(was >= 0 && is >= 0).toBe(true);
       }),

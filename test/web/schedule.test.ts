@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readDecision } from '../../web/src/cluster/decision.ts';
 import { fitOf, scheduleMatrix } from '../../web/src/cluster/matrix.ts';
@@ -32,9 +32,11 @@ describe('desired and running instances', () => {
     expect(web && fitOf(web.total)).toBe('surplus');
   });
 
-  it('survives a schedule of any shape', () => {
+  it('survives a schedule of any shape', async () => {
     const shapes = fc.oneof(fc.jsonValue(), fc.record({ nodes: fc.dictionary(fc.constant('node1'), fc.jsonValue()) }));
-    fc.assert(fc.property(shapes, (value) => scheduleMatrix(nodes, value).every((row) => row.cells.length === 3)));
+    await fc.assert(
+      fc.property(shapes, (value) => scheduleMatrix(nodes, value).every((row) => row.cells.length === 3)),
+    );
   });
 });
 
@@ -47,13 +49,13 @@ describe('the reading of a decision', () => {
     ]);
   });
 
-  it('survives data of any shape', () => {
+  it('survives data of any shape', async () => {
     const part = fc.jsonValue();
     const shapes = fc.oneof(
       part,
       fc.record({ changes: part, warnings: part, explain: part, state: part, roles: part }),
     );
-    fc.assert(fc.property(shapes, (value) => Array.isArray(readDecision(value).changes)));
+    await fc.assert(fc.property(shapes, (value) => Array.isArray(readDecision(value).changes)));
   });
 });
 

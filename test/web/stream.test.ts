@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { emptyPlots, mergePlots, nextSince, plotWindowMs } from '../../web/src/charts/plot-merge.ts';
 import type { PlotAnswer } from '../../web/src/client/api.ts';
@@ -62,9 +62,9 @@ describe('the merge of plot data', () => {
     expect(nextSince(mergePlots(emptyPlots, answer([100_000], [1])))).toBe(80_000);
   });
 
-  it('always keeps timestamps ascending and columns equally long', () => {
+  it('always keeps timestamps ascending and columns equally long', async () => {
     const stamps = fc.array(fc.integer({ min: 0, max: 5_000_000 }), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(stamps, stamps, (first, second) => {
         const merged = [first, second].reduce((held, list) => mergePlots(held, answer(list, [])), emptyPlots);
         expect(merged.timestamps.every((stamp, at) => at === 0 || stamp > (merged.timestamps[at - 1] ?? 0))).toBe(true);

@@ -205,7 +205,7 @@ async function fillDisk({ layout }: RunningNode, lastsMs: number): Promise<void>
   const handle = openSync(file, 'w');
   for (const size of [1024 * 1024, 4096, 1]) {
     try {
-      for (const block = Buffer.alloc(size); ; ) writeSync(handle, block);
+      for (const block = Buffer.alloc(size); ;) writeSync(handle, block);
     } catch {
       // ENOSPC: smaller blocks may still fit.
     }

@@ -46,9 +46,7 @@ interface Promotion {
 }
 
 export type RestoreCheckpoint =
-  | { readonly step: 'rewind' }
-  | { readonly step: 'copy'; readonly result: Result }
-  | Promotion;
+  { readonly step: 'rewind' } | { readonly step: 'copy'; readonly result: Result } | Promotion;
 
 type Work = Restore & OperationContext<RestoreCheckpoint>;
 

@@ -7,14 +7,12 @@ import type { Origin } from '../../apps/databases/origin.ts';
 import { decompressed, peeked } from '../../oci/compression.ts';
 import { ask, hasZstd, type Server, through } from './server.ts';
 
-/** As in zstd.h. The types of Node.js 20 lack these constants. */
-const [level, checksum] = [100, 201];
+const { ZSTD_c_compressionLevel: level, ZSTD_c_checksumFlag: checksum } = zlib.constants;
 const zstdOptions = { params: { [level]: 1, [checksum]: 1 }, chunkSize: 64 * 1024 };
 
-/** The name of a PACKER that both ends have, and its compressor. Node.js 20 lacks zstd. */
+/** The name of a PACKER that both ends have, and its compressor. */
 async function packerFor(server: Server, isCompressed: boolean): Promise<readonly [string, Transform]> {
-  const { createZstdCompress } = zlib as { createZstdCompress?: (options: object) => Transform };
-  if (createZstdCompress && (await hasZstd(server))) return ['zstd', createZstdCompress(zstdOptions)];
+  if (await hasZstd(server)) return ['zstd', zlib.createZstdCompress(zstdOptions)];
   return ['gzip', zlib.createGzip({ level: isCompressed ? 0 : 1 })];
 }
 

@@ -32,8 +32,7 @@ export interface Undo extends Change {
 }
 
 export type UndoCheckpoint =
-  | { readonly step: 'restore' | 'switch' | 'retire' }
-  | { readonly step: 'undo'; readonly reason: string };
+  { readonly step: 'restore' | 'switch' | 'retire' } | { readonly step: 'undo'; readonly reason: string };
 
 export const undo: OperationKind<Undo, UndoCheckpoint> = {
   name: 'db-undo',

@@ -54,7 +54,7 @@ export async function lastLines(path: string, { lines: max, isTooOld, unfinished
       // It was renamed after it had been read under its former name.
       if (seen.has(file.inode)) continue;
       seen.add(file.inode);
-      for (let end = file.size; end > 0 && !enough; ) {
+      for (let end = file.size; end > 0 && !enough;) {
         const start = Math.max(0, end - blockBytes);
         const block = await readAt(file.fd, start, end - start);
         if (place === null) {

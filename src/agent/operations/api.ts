@@ -7,8 +7,7 @@ export const noLeaderCode = 'no-leader';
 
 /** At most one operation runs for each app and for each host. */
 export type Subject =
-  | { readonly app: string; readonly host?: undefined }
-  | { readonly host: string; readonly app?: undefined };
+  { readonly app: string; readonly host?: undefined } | { readonly host: string; readonly app?: undefined };
 
 export interface OperationLine {
   readonly text: string;

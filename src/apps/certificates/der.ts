@@ -43,7 +43,7 @@ export function der(tag: keyof typeof tags, ...parts: readonly Buffer[]): Buffer
 /** The elements that follow each other in `bytes`. Throws if a length is damaged. */
 export function elementsIn(bytes: Buffer = Buffer.of()): readonly Element[] {
   const elements: Element[] = [];
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const first = bytes.readUInt8(offset + 1);
     const lengthBytes = first < 0x80 ? 0 : first - 0x80;
     const start = offset + 2 + lengthBytes;

@@ -99,7 +99,7 @@ export class Rehearsal {
   /** Runs rounds until `isDone`, or until nothing changes and nothing is due soon. */
   async settle(isDone = (): boolean => false): Promise<void> {
     const endMs = this.#nowMs + horizonMs;
-    for (let last = ''; !isDone(); ) {
+    for (let last = ''; !isDone();) {
       this.isCutShort ||= !this.#hasTime();
       if (this.isCutShort) return;
       await this.round();

@@ -140,7 +140,7 @@ export class ImageGuard {
 
   /** The host may find all content in its own folders, so the repair is `stuck` only when sync says so. */
   async awaitRepair(path: string): Promise<'repaired' | 'stuck' | 'under way'> {
-    for (const endMs = performance.now() + repairMs; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + repairMs; performance.now() < endMs;) {
       await sleep(lookMs);
       const image = this.#view(path);
       if (image === undefined || !repairStates.includes(image.state)) return 'stuck';

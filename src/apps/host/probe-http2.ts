@@ -11,8 +11,7 @@ export interface Http2Request {
 
 /** `headers` includes the trailers if the request had a body. `problem` is an error code, or `timeout`. */
 export type Http2Answer =
-  | { readonly headers: IncomingHttpHeaders; readonly body: Buffer }
-  | { readonly problem: string };
+  { readonly headers: IncomingHttpHeaders; readonly body: Buffer } | { readonly problem: string };
 
 const healthPath = '/grpc.health.v1.Health/Check';
 /** The length prefix of an empty message, which asks about the whole server. */

@@ -16,8 +16,7 @@ export interface EntryOptions {
 
 /** `obstacle` is null if the tree reports the reason itself. */
 export type Entry =
-  | { readonly mayEnter: true }
-  | { readonly mayEnter: false; readonly obstacle: FloatingObstacle | null };
+  { readonly mayEnter: true } | { readonly mayEnter: false; readonly obstacle: FloatingObstacle | null };
 
 export async function entryOf({ own, status, others, isKnown, ask }: EntryOptions): Promise<Entry> {
   if (status.hasTable) return { mayEnter: true };

@@ -5,8 +5,7 @@ import type { Vector } from './vector.ts';
 
 /** The value at each step, as a function of the time in ms. */
 export type AtTime =
-  | { readonly kind: 'scalar'; at(ms: number): number }
-  | { readonly kind: 'vector'; at(ms: number): Vector };
+  { readonly kind: 'scalar'; at(ms: number): number } | { readonly kind: 'vector'; at(ms: number): Vector };
 
 export type VectorAt = (ms: number) => Vector;
 

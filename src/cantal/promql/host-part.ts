@@ -18,8 +18,7 @@ export interface Select {
 
 /** As JSON, a matcher loses its function `test`. */
 export type Question =
-  | Listing
-  | { readonly kind: 'samples'; readonly selects: readonly Select[]; readonly mostSamples: number };
+  Listing | { readonly kind: 'samples'; readonly selects: readonly Select[]; readonly mostSamples: number };
 
 /** The series of one Select. Most of them share their times. */
 interface Packed {

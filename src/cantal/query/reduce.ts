@@ -122,8 +122,10 @@ function stepped({ key, kind, timestamps, values }: Series, ms: number): readonl
     values: buckets.map(({ there }) => (there.length === 0 ? null : of(there))),
   });
   return [
+    // biome-ignore lint/complexity/useMathMinMax: one NaN would replace the result
     made('min', (there) => there.reduce((low, value) => (value < low ? value : low))),
     made('avg', mean),
+    // biome-ignore lint/complexity/useMathMinMax: one NaN would replace the result
     made('max', (there) => there.reduce((high, value) => (value > high ? value : high))),
   ];
 }

@@ -12,8 +12,7 @@ import { limits } from './limits.ts';
 import { type Beacon, kindsByCode, type Reply, type Request, type Stats } from './message.ts';
 
 export type Decoded<T> =
-  | { readonly kind: 'message'; readonly message: T }
-  | { readonly kind: 'refused'; readonly reason: string };
+  { readonly kind: 'message'; readonly message: T } | { readonly kind: 'refused'; readonly reason: string };
 
 /** Neither function throws, whatever the bytes are, because the sender may run another or a faulty version. */
 export function decodeRequest(body: Uint8Array): Decoded<Request> {

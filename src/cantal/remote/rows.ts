@@ -80,7 +80,7 @@ export function decodeRows(bytes: Uint8Array, count: number, { kinds, last }: Sl
         case 0:
         case 1:
           if (rest === 0 || row.length + rest > kinds.length) throw new DamagedRows('a run is longer than its row');
-          for (let end = row.length + rest; row.length < end; ) {
+          for (let end = row.length + rest; row.length < end;) {
             row.push(token % 4 === 1 ? null : (last[row.length] ?? refuseRepeat()));
           }
           break;

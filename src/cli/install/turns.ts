@@ -62,7 +62,7 @@ export async function beginTurns(change: Change): Promise<Turns> {
 
   return {
     async each(steps, take, restarts = true) {
-      for (let left = steps; ; ) {
+      for (let left = steps; ;) {
         const step = nextStep(left, restarts && left.length > 1 ? await leaderNow() : null);
         if (step === undefined) return;
         left = left.filter((each) => each !== step);

@@ -45,7 +45,7 @@ export class VersionedMap<K, V> implements ReadonlyMap<K, V> {
   /** Keys that may differ in `map`, a later version of this one; null if they are not known. */
   touchedUntil(map: ReadonlyMap<K, V>): ReadonlySet<K> | null {
     const keys = new Set<K>();
-    for (let version: VersionedMap<K, V> = this; version !== map; ) {
+    for (let version: VersionedMap<K, V> = this; version !== map;) {
       const later: VersionedMap<K, V> | null = version.#later;
       if (later === null) return null;
       for (const { key } of later.#undo ?? []) keys.add(key);

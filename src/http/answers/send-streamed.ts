@@ -19,7 +19,7 @@ export async function sendStreamed(
     gone = true;
     wake();
   });
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const chunk = await body.read(at, Math.min(chunkBytes, body.length - at)).catch(() => Buffer.alloc(0));
     if (gone) return;
     // The file was truncated or the disk failed. As the length was already sent, only closing the connection can signal

@@ -54,10 +54,8 @@ export function openNodeApp(tls: TlsOptions | null): HttpApp {
     isWebSocket(request) ? upgradeAt(upgrades, nodeRequest(request).getUrl()) : undefined;
 
   const newServer = (): Server => {
-    // Called by Node 24.9 and later. Older versions emit an event for every upgrade request.
     const shouldUpgradeCallback = (request: IncomingMessage): boolean => upgradeOf(request) !== undefined;
-    // Types of Node 20 do not know it.
-    const options: ServerOptions = Object.assign({}, limits, { shouldUpgradeCallback });
+    const options: ServerOptions = { ...limits, shouldUpgradeCallback };
     const handle = (request: IncomingMessage, reply: ServerResponse): void =>
       answer(new NodeResponse(request, reply), nodeRequest(request));
     const server = tls === null ? createServer(options, handle) : createTlsServer({ ...options, ...tls }, handle);

@@ -11,7 +11,7 @@ import binaries from './uws-binaries.json' with { type: 'json' };
  */
 export interface Platform {
   readonly arch: string;
-  /** process.versions.modules: 127 = Node 22, 137 = Node 24 */
+  /** process.versions.modules: 137 = Node 24, 147 = Node 26 */
   readonly abi: string;
   /** process.version */
   readonly node: string;

@@ -3,8 +3,8 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type Dispatcher, fetch, type RequestInit, type Response } from 'undici';
 import { shortRequest } from '../short-request.ts';
+import { asStored, storedHeaders } from './as-stored.ts';
 import { hasProxy, proxyAgent, reasonOf } from './connections.ts';
-import { asStored, readingAhead, storedHeaders } from './read-ahead.ts';
 
 /** The part of a Response that callers need. */
 export interface Answer extends Pick<Response, 'ok' | 'status' | 'statusText'> {
@@ -45,7 +45,7 @@ export function httpClient(
   let dispatcher: Dispatcher | undefined;
   const connections = (): Dispatcher => {
     dispatcher ??= proxyAgent(environment, idleMs);
-    return readingAhead(dispatcher);
+    return dispatcher;
   };
   const send = async (url: string, init: RequestInit): Promise<Response> => {
     try {

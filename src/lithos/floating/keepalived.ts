@@ -45,7 +45,7 @@ export function keepalivedIn(folder: string): Keepalived {
   }
 
   async function waitFor(isDone: () => boolean): Promise<boolean> {
-    for (const endMs = performance.now() + waitMs; !isDone() && performance.now() < endMs; ) await sleep(20);
+    for (const endMs = performance.now() + waitMs; !isDone() && performance.now() < endMs;) await sleep(20);
     return isDone();
   }
 

@@ -12,7 +12,7 @@ const buffer = Buffer.allocUnsafeSlow(32_768);
 const fullReadBytes = 2_048;
 
 function readAll(fd: number): string {
-  for (let end = 0; ; ) {
+  for (let end = 0; ;) {
     const bytes = readSync(fd, buffer, end, buffer.length - end, end);
     end += bytes;
     if (bytes < fullReadBytes || end === buffer.length) return buffer.toString('latin1', 0, end);

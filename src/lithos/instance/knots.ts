@@ -12,8 +12,7 @@ export interface Knot {
 export type KnotSignal = 'SIGTERM' | 'SIGKILL' | 'SIGUSR1';
 
 export type Spawned =
-  | { readonly kind: 'spawned'; readonly knot: Knot }
-  | { readonly kind: 'failed'; readonly message: string };
+  { readonly kind: 'spawned'; readonly knot: Knot } | { readonly kind: 'failed'; readonly message: string };
 
 const signalNumbers = { SIGTERM: 15, SIGKILL: 9, SIGUSR1: 10 } as const;
 

@@ -57,7 +57,7 @@ export function addressBytes(address: string): Buffer {
 
 export function messagesIn(bytes: Buffer): readonly Message[] {
   const found: Message[] = [];
-  for (let at = 0; at + headerBytes <= bytes.length; ) {
+  for (let at = 0; at + headerBytes <= bytes.length;) {
     const length = Math.max(headerBytes, bytes.readUInt32LE(at));
     found.push({ type: bytes.readUInt16LE(at + 4), body: bytes.subarray(at + headerBytes, at + length) });
     at += aligned(length);
@@ -67,7 +67,7 @@ export function messagesIn(bytes: Buffer): readonly Message[] {
 
 export function attributesIn(bytes: Buffer): readonly Message[] {
   const found: Message[] = [];
-  for (let at = 0; at + 4 <= bytes.length; ) {
+  for (let at = 0; at + 4 <= bytes.length;) {
     const length = Math.max(4, bytes.readUInt16LE(at));
     found.push({ type: bytes.readUInt16LE(at + 2) & typeMask, body: bytes.subarray(at + 4, at + length) });
     at += aligned(length);

@@ -112,7 +112,7 @@ export async function monitor(shell: MonitorShell): Promise<void> {
   keys?.on('data', press);
   if (isTerminal) output.write(`${enter}${home}${eraseBelow}`);
   try {
-    for (let before: Look | null = null; !stop.signal.aborted; ) {
+    for (let before: Look | null = null; !stop.signal.aborted;) {
       const look = shell.look();
       const lines = monitorLines(look, before, shell.paint);
       before = look;

@@ -7,9 +7,7 @@ import type { Told, ToldContainer } from './told.ts';
 
 /** The result of querying a tree. Null if there is no tree or its socket is unknown. */
 export type Answer =
-  | { readonly kind: 'told'; readonly told: Told }
-  | { readonly kind: 'silent'; readonly reason: string }
-  | null;
+  { readonly kind: 'told'; readonly told: Told } | { readonly kind: 'silent'; readonly reason: string } | null;
 
 export interface AnsweredTree {
   readonly tree: SurveyedTree;

@@ -63,7 +63,7 @@ export function confirmationWait(
   /** Not a deadline of step(), because the wall clock often jumps soon after a boot. */
   async function awaitSolitude(): Promise<void> {
     await endOfBoot();
-    for (let sinceMs = performance.now(); obstacle !== null || performance.now() - sinceMs < limitMs; ) {
+    for (let sinceMs = performance.now(); obstacle !== null || performance.now() - sinceMs < limitMs;) {
       await sleep(limitMs / rounds, undefined, closed);
       const found = isRefused(master) ? 'the agent says that the cluster no longer accepts this host' : await company();
       if (closed.signal.aborted) return;

@@ -128,7 +128,7 @@ export function supervisor(options: ChoresOptions & Pick<ConfirmationLimit, 'com
     async rouse(name) {
       const isSleepy = (): boolean =>
         network.statusOf(name).network?.sleep !== undefined && state().instances.get(name)?.phase !== 'running';
-      for (const untilMs = performance.now() + rouseMs; isSleepy() && performance.now() < untilMs; ) {
+      for (const untilMs = performance.now() + rouseMs; isSleepy() && performance.now() < untilMs;) {
         dispatch({ kind: 'wake', name, nowMs: nowMs() });
         await pause(busyTickMs);
       }

@@ -77,7 +77,7 @@ export function applyDifference(base: Buffer, difference: Buffer, length: number
   const edits = inflateSync(difference, { maxOutputLength: length });
   const text = Buffer.alloc(length);
   let [inBase, inText] = [0, 0];
-  for (let at = 0; at < edits.length; ) {
+  for (let at = 0; at < edits.length;) {
     const [kept, removed, added] = [edits.readUInt32BE(at), edits.readUInt32BE(at + 4), edits.readUInt32BE(at + 8)];
     at += headBytes;
     inText += base.copy(text, inText, inBase, inBase + kept);

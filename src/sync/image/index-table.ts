@@ -113,7 +113,7 @@ function lastUpTo(numbers: Uint32Array, max: number): number {
 
 function lastWhere(length: number, holds: (position: number) => boolean): number {
   let low = 0;
-  for (let high = length; high - low > 1; ) {
+  for (let high = length; high - low > 1;) {
     const middle = (low + high) >>> 1;
     if (holds(middle)) low = middle;
     else high = middle;

@@ -29,7 +29,7 @@ export function outlinesOf(bytes: Uint8Array): Outlines {
   const max = entryBytes * Math.ceil(bytes.length / segmentBytes.min);
   const [segments, groups] = [Buffer.allocUnsafe(max), Buffer.allocUnsafe(max)];
   let [segmentsEnd, groupsEnd, groupStart, groupLow, groupHigh] = [0, 0, 0, 0, 0];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = at;
     const earliest = start + segmentBytes.min;
     const latest = Math.min(bytes.length, start + segmentBytes.max);

@@ -156,7 +156,7 @@ export class Fetch {
   }
 
   async #run(): Promise<void> {
-    for (let failures = 0; !this.#isCancelled; ) {
+    for (let failures = 0; !this.#isCancelled;) {
       try {
         const obstacle = await this.#attempt();
         if (obstacle?.kind === 'disk') this.#set('waits: disk', obstacle.reason);
@@ -196,7 +196,7 @@ export class Fetch {
     const { peers, placer } = this.#context;
     const limits = { ...pieceLimits, maxBytes: this.#stored.indexBytes + maxNetworkBytes };
     if (this.#context.expectsUploader(this.image)) await this.#awaitUploader([], uploaderMs);
-    for (const startMs = performance.now(); !this.#isCancelled; ) {
+    for (const startMs = performance.now(); !this.#isCancelled;) {
       const uploaders = this.#uploaders();
       for (const name of [...uploaders, ...sample(env(), this.#context.sources(this.image), 3)]) {
         const index = await this.#ask(name, async (source) => {

@@ -268,7 +268,7 @@ async function doubtfulFiles(
   const [unusable, touched]: [number[], number[]] = [[], []];
   const count = inodesAtOnce * threadCount;
   for (let first = 0, end = 0; first < layout.entryCount; first = Math.max(first + 1, end)) {
-    for (end = first; end < Math.min(layout.entryCount, first + count) && !ignored.has(end); ) end++;
+    for (end = first; end < Math.min(layout.entryCount, first + count) && !ignored.has(end);) end++;
     if (end === first) continue;
     await letOthersRun();
     statesOfFiles(root, layout.lines(first, end), sinceMs, threadCount).forEach((state, index) => {

@@ -158,7 +158,7 @@ class Upload {
   async #follow(gate: Gate, ticket: Ticket): Promise<void> {
     const { wait, onEvent, targets, signal } = this.#options;
     const startMs = performance.now();
-    for (let movedMs = startMs; ; ) {
+    for (let movedMs = startMs; ;) {
       signal.throwIfAborted();
       const askedMs = performance.now();
       const image = await gate.progress({});

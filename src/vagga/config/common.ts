@@ -30,8 +30,7 @@ export const texts = list(text);
 
 /** A program with its arguments, or a text for the container's shell. */
 export type Run =
-  | { readonly kind: 'words'; readonly words: readonly string[] }
-  | { readonly kind: 'shell'; readonly script: string };
+  { readonly kind: 'words'; readonly words: readonly string[] } | { readonly kind: 'shell'; readonly script: string };
 
 const words = checked(texts, (list) =>
   list.length === 0 ? { problem: 'an empty list; expected a program and its arguments' } : { value: list },

@@ -69,7 +69,7 @@ export function requestedMap(
   let place = 0;
   let used = 0;
   for (const span of inside) {
-    for (let done = 0; done < span.count; ) {
+    for (let done = 0; done < span.count;) {
       const from = outside[place]!;
       const count = Math.min(span.count - done, from.count - used);
       map.push({ inside: span.first + done, outside: from.first + used, count });
@@ -122,7 +122,7 @@ export function mapOfText(text: string): readonly IdMapping[] | null {
 /** Whether every id of the first map means the same id of the host in the second, which may have more. */
 export function isPartOf(map: readonly IdMapping[], other: readonly IdMapping[]): boolean {
   return map.every(({ inside, outside, count }) => {
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const id = inside + done;
       const row = other.find((each) => id >= each.inside && id < each.inside + each.count);
       if (row === undefined || row.outside + id - row.inside !== outside + done) return false;
@@ -150,7 +150,7 @@ export function outsideId(map: readonly IdMapping[], id: number): number | undef
 export function mapWithin(outer: readonly IdMapping[], map: readonly IdMapping[]): readonly IdMapping[] | null {
   const within: IdMapping[] = [];
   for (const { inside, outside, count } of map) {
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const id = outside + done;
       const row = outer.find((each) => id >= each.outside && id < each.outside + each.count);
       if (row === undefined) return null;

@@ -103,8 +103,7 @@ export function planMounts(request: MountRequest): MountPlan {
 }
 
 type Planned =
-  | { readonly mounts: readonly Mount[]; readonly folders: readonly NeededFolder[] }
-  | { readonly problem: string };
+  { readonly mounts: readonly Mount[]; readonly folders: readonly NeededFolder[] } | { readonly problem: string };
 
 function planVolume(target: string, volume: Volume, request: MountRequest): Planned {
   const { root, places } = request;

@@ -210,7 +210,7 @@ interface Listed {
 
 async function listAll(root: string, threads: number): Promise<readonly Listed[] | NativeFailure> {
   const inFolder = new Map<string, readonly Listed[]>();
-  for (let level: readonly string[] = ['']; level.length > 0; ) {
+  for (let level: readonly string[] = ['']; level.length > 0;) {
     const folders = Buffer.from(level.map((path) => `${path === '' ? '.' : path}\0`).join(''), 'latin1');
     const names = await hashAddon().listFolders(root, '', folders, threads);
     if (isFailure(names)) return names;

@@ -7,7 +7,7 @@ import { bridgeFilter, decide, filterOf, initialState, type NetworkState, type N
 const sunPathBytes = 108; // unix(7)
 /**
  * An abstract socket, so only processes in the bridge's network can connect. The client is native/network/main.cc. The
- * name is padded to full length, because Node 20 pads it and later versions do not.
+ * name is padded to full length, as that client does.
  */
 const controlSocket = '\0vagga-network'.padEnd(sunPathBytes, '\0');
 const maxBytes = 1 << 20;

@@ -1,8 +1,7 @@
 import { spawn } from 'node:child_process';
 
 export type Described =
-  | { readonly kind: 'described'; readonly text: string }
-  | { readonly kind: 'failed'; readonly reason: string };
+  { readonly kind: 'described'; readonly text: string } | { readonly kind: 'failed'; readonly reason: string };
 
 /** Removes git's own variables. In a git hook they select the hook's repository, regardless of the folder. */
 function environment(): NodeJS.ProcessEnv {

@@ -16,8 +16,7 @@ export interface Rule {
 }
 
 export type ParsedRule =
-  | { readonly kind: 'rule'; readonly rule: Rule }
-  | { readonly kind: 'invalid'; readonly message: string };
+  { readonly kind: 'rule'; readonly rule: Rule } | { readonly kind: 'invalid'; readonly message: string };
 
 export const defaultRules: readonly string[] = [
   '!.git/',

@@ -4,8 +4,7 @@ import type { Step } from '../config/steps.ts';
 // Steps of which only the values in vagga.yaml are hashed.
 
 export type PlainField =
-  | { readonly key: string; readonly value: string }
-  | { readonly key: string; readonly values: readonly string[] };
+  { readonly key: string; readonly value: string } | { readonly key: string; readonly values: readonly string[] };
 
 /** Steps that look at files, at other containers or at git. */
 export type LookingTag =

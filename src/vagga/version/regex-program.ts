@@ -96,7 +96,7 @@ export function regexProgram(pattern: RegexNode): RegexProgram | null {
 
   const run = (text: string, end: 'edge' | 'unknown'): boolean => {
     let state = stateOf('edge', [start]);
-    for (let at = 0; at < text.length; ) {
+    for (let at = 0; at < text.length;) {
       const code = text.charCodeAt(at);
       const letter = code < asciiLetters ? null : String.fromCodePoint(text.codePointAt(at) ?? code);
       let next = letter === null ? state.ascii[code] : state.next.get(letter);

@@ -19,8 +19,7 @@ export interface Judge {
 }
 
 export type CompiledSelection =
-  | { readonly kind: 'judge'; readonly judge: Judge }
-  | { readonly kind: 'invalid'; readonly message: string };
+  { readonly kind: 'judge'; readonly judge: Judge } | { readonly kind: 'invalid'; readonly message: string };
 
 export const defaultIgnoreRegex = '(^|/)\\.(git|hg|svn|vagga)($|/)|~$|\\.bak$|\\.orig$|^#.*#$';
 

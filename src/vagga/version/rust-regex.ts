@@ -7,8 +7,7 @@ import { classOf, type Escape, escapeLiteral, escapeOf } from './rust-regex-clas
 export type RustRegex = RegexProgram;
 
 export type Compiled =
-  | { readonly kind: 'regex'; readonly regex: RustRegex }
-  | { readonly kind: 'invalid'; readonly message: string };
+  { readonly kind: 'regex'; readonly regex: RustRegex } | { readonly kind: 'invalid'; readonly message: string };
 
 interface Flags {
   readonly multiLine: boolean;

@@ -43,7 +43,7 @@ export async function walk(
     if (warnings.length < maxWarnings) warnings.push(warning);
   };
   // Level by level: all folders of one level are listed in parallel.
-  for (let level: readonly Folder[] = [top]; level.length > 0; ) {
+  for (let level: readonly Folder[] = [top]; level.length > 0;) {
     const names = Buffer.from(level.map(({ path }) => `${path === '' ? '.' : path}\0`).join(''));
     const listed = await addon.listFolders(root, start, names, threads);
     if (isFailure(listed)) return listed;

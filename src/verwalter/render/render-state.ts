@@ -74,8 +74,7 @@ export function initialRenderState(records: readonly RoleRecord[]): RenderState 
 }
 
 export type RenderResult =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly code: number; readonly error: string };
+  { readonly ok: true } | { readonly ok: false; readonly code: number; readonly error: string };
 
 export type RenderEvent =
   | { readonly kind: 'schedule'; readonly schedule: Schedule; readonly debug: string }

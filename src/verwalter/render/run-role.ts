@@ -11,8 +11,7 @@ import { absolute, type Failure, type Run, runList, switchBack } from './run-com
 
 /** `code` is the exit code: 10 template failed, 20 command failed, 21 check failed and rolled back. */
 export type RoleResult =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly code: 10 | 20 | 21; readonly error: string };
+  { readonly ok: true } | { readonly ok: false; readonly code: 10 | 20 | 21; readonly error: string };
 
 /**
  * Renders all templates of a role to temporary files, then runs its commands in order. A failure restores the files and

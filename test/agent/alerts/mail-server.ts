@@ -43,7 +43,7 @@ export async function startMailServer(): Promise<MailServer> {
   });
   const ended = once(child, 'exit');
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const next = async () => JSON.parse((await lines.next()).value);
+  const next = async () => JSON.parse((await lines.next()).value ?? '');
   return {
     ports: await next(),
     certificateFile,

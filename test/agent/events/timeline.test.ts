@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openTimeline } from '../../../src/agent/events/files.ts';
 import { bytesOf, type EventRecord, recordOf } from '../../../src/agent/events/record.ts';
@@ -25,13 +25,13 @@ function timelineOf(...records: readonly unknown[]): Timeline {
 const textsIn = (timeline: Timeline, filter = {}) => timeline.find(filter).events.map(({ text }) => text);
 
 describe('a timeline', () => {
-  it('is the same in whichever order and however often it gets the records', () => {
+  it('is the same in whichever order and however often it gets the records', async () => {
     const records = fc.array(
       fc
         .tuple(fc.nat(60), fc.nat(3), fc.nat(2), fc.constantFrom('anna', null))
         .map(([name, day, version, by]) => event(`${name}`, day * dayMs, { version, by })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(records, (all) => {
         const other = new Timeline();
         for (const record of [...all.toReversed(), ...all]) other.merge([record]);

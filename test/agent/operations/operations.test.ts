@@ -55,7 +55,7 @@ describe('an operation', () => {
     });
     await expect(runOperation(ada, kind, {}, ada)).rejects.toStrictEqual(new PartlyDone('only half'));
     expect(ada.lines).toEqual(['for ada', 'on h1', 'careful']);
-    await expect.poll(states, soon).toEqual(['partly done']);
+    await expect.poll(() => states(), soon).toEqual(['partly done']);
   });
 
   it('continues at its checkpoint under a leader that has missed its start', async () => {
@@ -84,7 +84,7 @@ describe('an operation', () => {
     await start();
     await expect.poll(() => times, soon).toEqual([0]);
     elect('h2');
-    await expect.poll(states, soon).toEqual(['done']);
+    await expect.poll(() => states(), soon).toEqual(['done']);
     expect(times[1]).toBeGreaterThan(0);
   });
 
@@ -102,7 +102,7 @@ describe('an operation', () => {
     await expect.poll(() => hosts.h2.runner.list()[0]?.steps, soon).toEqual(['change']);
     world.away.add('h1');
     elect('h2');
-    await expect.poll(states, soon).toEqual(['done']);
+    await expect.poll(() => states(), soon).toEqual(['done']);
     world.away.clear();
     isThawed = true;
     await expect.poll(() => failure, soon).toBeInstanceOf(Deposed);
@@ -120,7 +120,7 @@ describe('an operation', () => {
     await start();
     await expect.poll(() => world.away.size, soon).toBe(1);
     elect('h2');
-    await expect.poll(states, soon).toEqual(['done']);
+    await expect.poll(() => states(), soon).toEqual(['done']);
     world.onRequest = () => {};
     world.away.clear();
     await hosts.h1.records.refresh();

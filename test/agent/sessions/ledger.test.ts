@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { browserName } from '../../../src/agent/access/sessions/browser-name.ts';
 import {
@@ -18,7 +18,7 @@ const entryOf = (offset: number, more: Partial<Entry> = {}): Entry => ({
   ...{ address: Array(8).fill('ffff').join(':'), browser: 'unknown program on ChromeOS', ...more },
 });
 
-it('hosts reach the same ledger in any order, and keep each ending', () => {
+it('hosts reach the same ledger in any order, and keep each ending', async () => {
   const entry = fc
     .tuple(fc.nat(5), fc.record({ usedMs: fc.constantFrom(nowMs, nowMs + 9), address: fc.constantFrom('a', 'b') }))
     .map(([offset, more]) => entryOf(offset, more));
@@ -27,7 +27,7 @@ it('hosts reach the same ledger in any order, and keep each ending', () => {
     entry.map(endingOf),
     entry.map(({ sinceMs }) => ({ endedUpTo: sinceMs })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), (changes) => {
       const all = merged(changes, nowMs);
       expect(changes.reduceRight((sum, each) => merged([sum, each], nowMs), merged([], nowMs))).toEqual(all);

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { backupFindings } from '../../../src/agent/problems/backups.ts';
 import type { StorageView } from '../../../src/apps/model/api.ts';
@@ -92,7 +92,7 @@ describe('retention', () => {
     expect(expiredBackups([backup(3), ...all], 'ours', usualPolicy, new Set())).toEqual([]);
   });
 
-  it('from another machine keeps recent, weekly and monthly backups, whatever is forged', () => {
+  it('from another machine keeps recent, weekly and monthly backups, whatever is forged', async () => {
     const real = Array.from({ length: 100 }, (_, index) => backup(start + index * day));
     const policy = { ...onlyLast, keepWeekly: 2, keepMonthly: 3, keepWithinMs: 2 * day };
     const kept = (forged: readonly Backup[]) => {
@@ -104,7 +104,7 @@ describe('retention', () => {
     const safe = ['02-01', '03-01', '04-01', '04-06', '04-13', '04-14'];
     expect(kept(real.map(({ atMs }) => backup(atMs + 1)))).toEqual(safe);
     const forgery = fc.record({ atMs: fc.integer({ min: start, max: start + 200 * day }), expires: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(forgery), (list) => {
         const forged = list.map(({ atMs, expires }) => ({ ...backup(atMs), ...(expires && { expires }) }));
         expect(kept(forged)).toEqual(expect.arrayContaining(safe));
@@ -136,7 +136,7 @@ describe('retention', () => {
     expect(kept).toEqual(['02-13T12', '02-13T00', '02-12T12', '02-08T12', '01-31T12']);
   });
 
-  it('never deletes a backup of another cluster, or the last one of a volume or generation', () => {
+  it('never deletes a backup of another cluster, or the last one of a volume or generation', async () => {
     const traits = fc.record({
       cluster: fc.constantFrom('ours', 'lost'),
       subject: fc.constantFrom('wiki/data', 'shop/data'),
@@ -151,7 +151,7 @@ describe('retention', () => {
         expect(all.find((each) => each.cluster === 'ours' && keyOf(each) === keyOf(expired))).not.toBe(expired);
       }
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   const [old, shared, last] = [backup(1), backup(2, { data: 'aaaaaaaa' }), backup(3, { data: 'aaaaaaaa' })];

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { backupFindings } from '../../../src/agent/problems/backups.ts';
 import { encodePiece } from '../../../src/apps/databases/wal/pieces.ts';
@@ -145,9 +145,9 @@ describe('the way from a backup to a time', () => {
     });
   });
 
-  it('has the same end in the list of all backups', () => {
+  it('has the same end in the list of all backups', async () => {
     const ranges = fc.array(fc.tuple(fc.nat(12), fc.integer({ min: 1, max: 4 })), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(ranges, fc.array(fc.tuple(fc.nat(12), fc.nat(16)), { maxLength: 4 }), (spans, places) => {
         const logs = spans.map(([from, length]) => part(from + length, from, from + length));
         const catalog = catalogOf(
@@ -206,7 +206,7 @@ describe('the retention of a log', () => {
     );
   };
 
-  it('reaches each time of the last week after daily pruning, and keeps little more', () => {
+  it('reaches each time of the last week after daily pruning, and keeps little more', async () => {
     const all = series(20 * 24, 1000);
     let kept = catalogOf([], []);
     for (let nowMs = day + 1; nowMs <= 20 * day + 1; nowMs += day) {
@@ -216,7 +216,7 @@ describe('the retention of a log', () => {
     }
     expect(kept.backups.length).toBeLessThanOrEqual(10);
     expect(kept.logs.length).toBeLessThanOrEqual(8 * 24);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 13 * day + 1, max: 20 * day }), (untilMs) => {
         const base = kept.backups.find(({ atMs }) => atMs <= untilMs) as Backup;
         expect(pathOf(kept, base, { untilMs, nowMs: 20 * day })).toMatchObject({ reachedMs: untilMs, isShort: false });

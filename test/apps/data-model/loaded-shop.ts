@@ -48,7 +48,7 @@ export class LoadedShop extends Shop {
 
   /** As on a leader, a round runs only if its input has changed or its `wake` has come. */
   async play(seconds: number): Promise<void> {
-    for (const endMs = this.nowMs + seconds * 1000; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + seconds * 1000; this.nowMs < endMs;) {
       this.nowMs += scanMs;
       this.#measure();
       const input = JSON.stringify({ ...this.input([]), now: 0 });

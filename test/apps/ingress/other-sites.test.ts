@@ -1,5 +1,5 @@
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { dnsFollower } from '../../../src/apps/ingress/dns/follower.ts';
 import type { DnsRecord } from '../../../src/apps/ingress/dns/plan.ts';
@@ -185,7 +185,7 @@ it('neither asks nor removes the addresses that a site only claims', async () =>
 it('never leaves the name empty, and lists both sites after any faults', async () => {
   const faults = ['link', 'path', 'ams', 'fra', 'elect ams', 'elect fra'] as const;
   const steps = fc.array(fc.tuple(fc.constantFrom(...faults), fc.integer({ min: 3, max: 30 })), { maxLength: 6 });
-  const property = fc.asyncProperty(steps, async (all) => {
+  const property = fc.property(steps, async (all) => {
     const { state, pass, addresses, ...sites } = world();
     await pass(12);
     for (const [fault, seconds] of all) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { changeOf, choiceOf } from '../../../src/apps/ingress/dns/plan.ts';
 import { noStanding, standingAfter } from '../../../src/apps/ingress/dns/standing.ts';
@@ -67,9 +67,9 @@ describe('the records of a name', () => {
   it('lose their last IPv6 address if IPv4 serves', () => expect(wantedOf([a, six], [b])).toEqual([b]));
   it('keep their last IPv4 address although IPv6 serves', () => expect(wantedOf([a], [six])).toEqual([six, a]));
 
-  it('never lose their last address or a foreign one, and are stable', () => {
+  it('never lose their last address or a foreign one, and are stable', async () => {
     const some = (...all: string[]) => fc.subarray(all);
-    fc.assert(
+    await fc.assert(
       fc.property(some(a, b, c, six, foreign), some(a, b, c, six), some(a, b, c, six), (listed, serving, undecided) => {
         const options = { choice: { serving, undecided }, owned, ttl: 60 };
         const change = changeOf(

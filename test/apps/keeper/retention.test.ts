@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Snapshot, SnapshotReason } from '../../../src/apps/storage/pool/api.ts';
 import { expendable, expired, type History, weekMs, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
@@ -92,14 +92,14 @@ describe('thinning', () => {
     expect(remaining({ ...history, nowMs: 4 * weekMs })).toEqual([]);
   });
 
-  it('never deletes diverged data, a held snapshot, or the copy that has arrived last', () => {
+  it('never deletes diverged data, a held snapshot, or the copy that has arrived last', async () => {
     const entry = fc.record({
       atMs: fc.nat(2 ** 31 - 1),
       reason: fc.constantFrom('copy', 'diverged', 'release'),
       isHeld: fc.boolean(),
     });
     const entries = fc.uniqueArray(entry, { selector: ({ atMs }) => atMs, minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(entries, fc.nat(100), (arrivals, weeks) => {
         const all = arrivals.map(({ atMs, reason, isHeld }, receivedAtMs) =>
           snapshot(atMs, reason, { receivedAtMs, holds: isHeld ? ['backup'] : [] }),

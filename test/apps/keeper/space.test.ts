@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { VolumeUsage } from '../../../src/apps/storage/pool/api.ts';
 import { extentOf } from '../../../src/apps/storage/pool/extents.ts';
@@ -65,9 +65,9 @@ describe('the size of a pool file', () => {
     expect(calmAfter(calm, { bytes: 4 * gibibyte, freeBytes: 2 * gibibyte }, calmMs)).toBeNull();
   });
 
-  it('never oscillates, and never shrinks until snapshots give way', () => {
+  it('never oscillates, and never shrinks until snapshots give way', async () => {
     const share = fc.integer({ min: 0, max: 100 }).map((percent) => percent / 100);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 3, max: 60 }), share, share, share, (size, ofPool, ofUse, ofOthers) => {
         const bytes = Math.max(gibibyte, ofPool * size * gibibyte);
         const sizes = sizesOf(size * gibibyte, ofOthers * (size * gibibyte - bytes), ofUse * bytes, bytes);

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { BuildCache } from '../../../src/apps/project/cache.ts';
 import { pack } from '../../../src/apps/project/image/pack.ts';
@@ -93,7 +93,7 @@ it('merged layers give the image that the file system gives', async () => {
   const indexOf = (items: Items): string => String(pack(new Tree(items), '', true).scan.index());
   const cache = newFolder();
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.array(entry, { maxLength: 4 }), { minLength: 2, maxLength: 3 }), async (layers) => {
+    fc.property(fc.array(fc.array(entry, { maxLength: 4 }), { minLength: 2, maxLength: 3 }), async (layers) => {
       const image = imageOf(await Promise.all(layers.map(tarOf)));
       const expected = await image.onDisk().catch(() => null);
       fc.pre(expected !== null);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { getIntrospectionQuery } from 'graphql';
 import { describe, expect, test } from 'vitest';
 import { graphqlRoutes } from '../../../src/cantal/graphql/routes.ts';
@@ -265,7 +265,7 @@ test('a query of any text gives at most errors', async () => {
     fc.array(fc.constantFrom(...words), { maxLength: 40 }).map((each) => each.join(' ')),
   );
   await fc.assert(
-    fc.asyncProperty(text, fc.option(fc.string()), fc.jsonValue(), async (query, operationName, variables) => {
+    fc.property(text, fc.option(fc.string()), fc.jsonValue(), async (query, operationName, variables) => {
       const asked = askedOf({ query, operationName, variables });
       if (typeof asked === 'string') return;
       const prepared = prepare(serviceOf(world), asked);

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createClient } from 'graphql-ws';
 import { afterEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
@@ -321,21 +321,17 @@ test('any message in either protocol is parsed, and never ends the process', asy
       .map((value) => JSON.stringify(value)),
   );
   await fc.assert(
-    fc.asyncProperty(
-      fc.constantFrom(olderWords, modernWords),
-      fc.array(message, { maxLength: 15 }),
-      async (words, all) => {
-        const { client, world, pass, due } = bench(words);
-        for (const each of all) {
-          expect(hear(each, words).kind).toBeTypeOf('string');
-          client.receive(each);
-        }
-        await pass(100);
-        client.leave();
-        await pass(1);
-        expect([world.reported, due.length]).toEqual([[], 0]);
-      },
-    ),
+    fc.property(fc.constantFrom(olderWords, modernWords), fc.array(message, { maxLength: 15 }), async (words, all) => {
+      const { client, world, pass, due } = bench(words);
+      for (const each of all) {
+        expect(hear(each, words).kind).toBeTypeOf('string');
+        client.receive(each);
+      }
+      await pass(100);
+      client.leave();
+      await pass(1);
+      expect([world.reported, due.length]).toEqual([[], 0]);
+    }),
     { numRuns: 100 },
   );
 });

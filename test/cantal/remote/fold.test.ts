@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Dataset, Labels, Result, Series } from '../../../src/cantal/query/dataset.ts';
 import { checkClusterQuery, continued } from '../../../src/cantal/remote/cluster-query.ts';
@@ -37,13 +37,13 @@ describe('a sum over hosts', () => {
     expect(foldParts([a, b], sum, now).hosts).toEqual([1, 2, 2]);
   });
 
-  test('equals the result of a single host with all series', () => {
+  test('equals the result of a single host with all series', async () => {
     const values = fc.array(fc.option(fc.integer({ min: 0, max: 1000 })), { minLength: 1, maxLength: 40 });
     const host = fc.array(values, { minLength: 1, maxLength: 3 });
     const across = fc.constantFrom<FoldSpec['across']>(
       ...(['Sum', 'Avg', 'Min', 'Max', 'Count'] as const).map((how) => ({ how })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(host, { minLength: 1, maxLength: 4 }), across, (hosts, how) => {
         const of = spec(how);
         const apart = foldParts(
@@ -129,9 +129,9 @@ describe('a sum over hosts', () => {
     expect(partOf(ofSeries(...cut), spec({ how: 'Sum' }, ['n']), {})).toMatch(/60 groups with 60000 numbers/);
   });
 
-  test('that is repeated needs only the new buckets, and equals a full query', () => {
+  test('that is repeated needs only the new buckets, and equals a full query', async () => {
     const value = fc.option(fc.integer({ min: 0, max: 100 }));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(value, value), { minLength: 2, maxLength: 80 }),
         fc.nat(),
@@ -182,10 +182,10 @@ function withoutEmpty(whole: Part): Part {
 }
 
 describe('untrusted data', () => {
-  test('a peer’s part is read if it is valid', () => {
+  test('a peer’s part is read if it is valid', async () => {
     const whole = part(ofSeries(series({ a: 'b' }, [1, null, 3])), spec({ how: 'Avg' }, ['a']));
     expect(readPart(JSON.parse(JSON.stringify(whole)))).toEqual(whole);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => void readPart(value)),
       { numRuns: 300 },
     );
@@ -217,7 +217,7 @@ describe('untrusted data', () => {
     expect(checkFold(fold)).toEqual({ kind: 'bad', path, reason: expect.stringMatching(reason) });
   });
 
-  test('an invalid query gives the error and its place', () => {
+  test('an invalid query gives the error and its place', async () => {
     const rules = { r: { series: { source: 'Fine', condition: ['Has', 'm'] }, extract: ['Tip'] } };
     const problem = (body: unknown) => {
       const checked = checkClusterQuery(body);
@@ -230,7 +230,7 @@ describe('untrusted data', () => {
     expect(problem({ rules, fold: { step: 1000 }, host: {} })).toBe('body.host');
     expect(problem({ rules: { r: 1 }, fold: { step: 1000 } })).toBe('rules.r');
     expect(problem([])).toBe('body');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => void checkClusterQuery(value)),
       { numRuns: 300 },
     );

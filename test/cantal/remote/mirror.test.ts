@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkRules, type Rule } from '../../../src/cantal/query/rule.ts';
 import type { SeriesSource } from '../../../src/cantal/query/source.ts';
@@ -58,7 +58,7 @@ function shown(source: SeriesSource, rows: number): ReadonlyMap<string, readonly
 const mirrored = (mirror: Mirror) => mirror.source(0, null);
 
 describe('the data of feeds and mirrors', () => {
-  test('equals that of the host, even for late subscribers, missed scans, and reused ids', () => {
+  test('equals that of the host, even for late subscribers, missed scans, and reused ids', async () => {
     const value = fc.oneof(fc.nat(40), fc.constant(null), fc.double({ noNaN: true, min: 0, max: 1e6 }));
     const action = fc.oneof(
       {
@@ -73,7 +73,7 @@ describe('the data of feeds and mirrors', () => {
       },
       { weight: 2, arbitrary: fc.record({ kind: fc.constant('sleep' as const), who: fc.nat(3) }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
         const scanner = memoryScanner();
         const source = scannerSource(scanner);

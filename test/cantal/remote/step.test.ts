@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { seeded } from '../../../src/base/random.ts';
 import { filterId, type WantedFilter } from '../../../src/cantal/remote/filter.ts';
@@ -263,7 +263,7 @@ describe('connections to peers', () => {
     expect(run.sent().length).toBe(before + 1);
   });
 
-  test('in any order of events, at most 64 connections open at once, with 4096 peers, one socket per peer, and none when off', () => {
+  test('in any order of events, at most 64 connections open at once, with 4096 peers, one socket per peer, and none when off', async () => {
     const number = fc.integer({ min: 1, max: 90 });
     const action = fc.oneof(
       fc.record({ kind: fc.constant('pass' as const), ms: fc.integer({ min: 1, max: 100_000 }) }),
@@ -288,7 +288,7 @@ describe('connections to peers', () => {
       fc.record({ kind: fc.constant('stats' as const), number, name: fc.constantFrom('a', 'b', 'x') }),
       fc.record({ kind: fc.constant('damaged' as const), number }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 80 }), fc.nat(), (actions, seed) => {
         const run = machine(seed);
         const used = new Set<number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { NumberKind, Sample } from '../../../src/cantal/query/sample.ts';
 import { small } from '../../../src/cantal/query/sample.ts';
@@ -42,8 +42,8 @@ const filled = (kinds: readonly NumberKind[], rows: readonly (readonly (Sample |
 };
 
 describe('rows', () => {
-  test('are decoded exactly, in one piece or in several', () => {
-    fc.assert(
+  test('are decoded exactly, in one piece or in several', async () => {
+    await fc.assert(
       fc.property(table, fc.nat(8), ({ kinds, rows }, cut) => {
         const whole = filled(kinds, rows);
         const writer: Sample[] = [];
@@ -69,8 +69,8 @@ describe('rows', () => {
     expect(encodeRows([kinds.map((_, slot) => slot * 1e9 + 15)], { kinds, last }).length).toBe(1000);
   });
 
-  test('of damaged bytes are refused or still valid', () => {
-    fc.assert(
+  test('of damaged bytes are refused or still valid', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 60 }),
         fc.array(kind, { maxLength: 6 }),
@@ -147,13 +147,13 @@ const replies: fc.Arbitrary<Reply> = fc.oneof(
 );
 
 describe('messages between peers', () => {
-  test('are decoded as they were encoded', () => {
-    fc.assert(
+  test('are decoded as they were encoded', async () => {
+    await fc.assert(
       fc.property(requests, (request) => {
         expect(decodeRequest(encodeRequest(request))).toEqual({ kind: 'message', message: request });
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(replies, (reply) => {
         expect(decodeReply(encodeReply(reply))).toEqual({ kind: 'message', message: reply });
       }),
@@ -161,14 +161,14 @@ describe('messages between peers', () => {
     );
   });
 
-  test('of any bytes, or with any damage, are refused with a reason instead of an exception', () => {
+  test('of any bytes, or with any damage, are refused with a reason instead of an exception', async () => {
     const read = (bytes: Uint8Array) => {
       for (const decoded of [decodeRequest(bytes), decodeReply(bytes)]) {
         if (decoded.kind === 'refused') expect(decoded.reason).not.toBe('');
       }
     };
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), read), { numRuns: 1000 });
-    fc.assert(
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), read), { numRuns: 1000 });
+    await fc.assert(
       fc.property(replies, fc.nat(), fc.integer({ min: 1, max: 255 }), fc.nat(), (reply, at, change, end) => {
         const bytes = new Uint8Array(encodeReply(reply));
         bytes[at % bytes.length] = (bytes[at % bytes.length] ?? 0) ^ change;

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { bulkJobs } from '../../../src/cantal/bulk/jobs.ts';
 import { exportRoutes } from '../../../src/cantal/export-routes.ts';
@@ -199,8 +199,8 @@ describe('lines', () => {
     expect(cleaned('a→b')).toBe('a_b');
   });
 
-  it('have three fields, whatever the names contain', () => {
-    fc.assert(
+  it('have three fields, whatever the names contain', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (name) => {
         expect(cleaned(name)).toMatch(/^[\w.:@#%+=~-]+$/);
         expect(cleaned(name)).not.toMatch(/^\.|\.\.|\.$/);
@@ -210,8 +210,8 @@ describe('lines', () => {
 });
 
 describe('the list of paths', () => {
-  it('numbers each distinct path once, also after it has grown', () => {
-    fc.assert(
+  it('numbers each distinct path once, also after it has grown', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(400), { minLength: 300, maxLength: 900 }), (numbers) => {
         const given = numbers.map((number) => `${'a.'.repeat(number % 40)}${number}`);
         const distinct = [...new Set(given)];
@@ -224,8 +224,8 @@ describe('the list of paths', () => {
     );
   });
 
-  it('has room for any number in a line, and skips values that are not finite', () => {
-    fc.assert(
+  it('has room for any number in a line, and skips values that are not finite', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.double(),
@@ -254,14 +254,14 @@ describe('the queue', () => {
     expect(queue.size).toBe(1);
   });
 
-  it('keeps the newest lines and counts the dropped ones, in any order of events', () => {
+  it('keeps the newest lines and counts the dropped ones, in any order of events', async () => {
     const step = fc.oneof(
       fc.record({ push: fc.nat({ max: 30 }) }),
       fc.record({ take: fc.nat({ max: 40 }) }),
       fc.constant({ confirm: true as const }),
       fc.constant({ back: true as const }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const queue = lineQueue(20);
         const held = (): number => chunks.reduce((sum, count) => sum + count, 0);
@@ -323,8 +323,8 @@ async function receiver(reads: boolean, port = 0) {
 }
 
 describe('a connection', () => {
-  it('is retried after 50 to 150 ms at first, and later after 15 to 30 s', () => {
-    fc.assert(
+  it('is retried after 50 to 150 ms at first, and later after 15 to 30 s', async () => {
+    await fc.assert(
       fc.property(
         fc.nat({ max: 1000 }),
         fc.double({ min: 0, max: 1, noNaN: true, maxExcluded: true }),
@@ -397,7 +397,7 @@ describe('replay', () => {
       60_000, 58_000, 40_000, 38_000, 36_000, 34_000, 32_000, 30_000, 28_000, 26_000, 24_000, 22_000, 20_000,
     ];
     const all: number[] = [];
-    for (let sent = 20_000; ; ) {
+    for (let sent = 20_000; ;) {
       const index = nextScan(times, sent, 10_000);
       if (index === null) break;
       sent = times[index] ?? 0;
@@ -409,8 +409,8 @@ describe('replay', () => {
     expect(nextScan([], 0, 1000)).toBeNull();
   });
 
-  it('ends, keeps the order, and never skips more than an interval of existing scans', () => {
-    fc.assert(
+  it('ends, keeps the order, and never skips more than an interval of existing scans', async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(fc.nat({ max: 100_000 }), { minLength: 1, maxLength: 60 }),
         fc.integer({ min: 1, max: 20_000 }),
@@ -635,13 +635,13 @@ describe('the bridge', () => {
     );
   });
 
-  it('reports what is wrong with any invalid answer', () => {
+  it('reports what is wrong with any invalid answer', async () => {
     expect(bridgeLines({ error: 'no' }, naming)).toMatch(/not the answer of a cantal/);
     expect(bridgeLines(reply([{ labels: { a: [] }, name: 'm', value: 1, timestamp: 1 }]), naming)).toMatch(/no text/);
     expect(bridgeLines(reply([{ labels: {}, name: { toString: [] }, value: 1, timestamp: 1 }]), naming)).toEqual([
       'cantal.no-cluster.a_b.unnamed 1 0\n',
     ]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.anything(), fc.array(fc.anything()), (any, list) => {
         for (const value of [
           any,

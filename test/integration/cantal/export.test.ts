@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { exportRoutes } from '../../../src/cantal/export-routes.ts';
 import { cantalRoutes } from '../../../src/cantal/routes.ts';
@@ -147,7 +147,7 @@ describe('/metrics', () => {
 
   it.skipIf(skipped(hasPrometheus, 'promtool on any names', without))(
     'can be read whatever programs call their metrics',
-    () => {
+    async () => {
       const labels = fc.dictionary(fc.string({ unit: 'grapheme', maxLength: 12 }), fc.string({ maxLength: 12 }));
       const value = fc.oneof(
         fc.tuple(fc.constant('Counter' as const), fc.nat()),
@@ -155,7 +155,7 @@ describe('/metrics', () => {
         fc.tuple(fc.constant('State' as const), fc.tuple(fc.nat(), fc.string())),
       );
       const tip = fc.tuple(labels, fc.string({ maxLength: 8 }), value);
-      const tips = fc.sample(tip, { numRuns: 3000, seed: 5 }).map(
+      const tips = (await fc.sample(tip, { numRuns: 3000, seed: 5 })).map(
         ([own, metric, plain]): MetricTip => ({
           labels: { ...own, metric },
           value: plain as MetricTip['value'],
@@ -169,13 +169,13 @@ describe('/metrics', () => {
     },
   );
 
-  it('never repeats a sample or splits a family', () => {
+  it('never repeats a sample or splits a family', async () => {
     const label = fc.constantFrom('a', 'A', 'a-', 'b', 'le', '1');
     const tip = fc.record({
       labels: fc.tuple(fc.dictionary(label, fc.constantFrom('x', 'y')), fc.constantFrom('m', 'M', 'm.', 'm_total')),
       kind: fc.constantFrom('Counter' as const, 'Integer' as const),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(tip, { maxLength: 40 }), (all) => {
         const text = exposition(
           all.map(({ labels: [own, metric], kind }) => ({

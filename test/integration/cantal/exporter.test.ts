@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ofProcess } from '../../../src/cantal/export-routes.ts';
 import { inFormat } from '../../../src/cantal/other-formats.ts';
@@ -35,7 +35,7 @@ beforeAll(async () => {
   const kinds = fc.constantFrom('counter 8', 'level 8 signed', 'level 8 float', 'state 24');
   const lines: string[] = [];
   const values: Buffer[] = [];
-  for (const [[own, metric], kind, float, whole] of fc.sample(
+  for (const [[own, metric], kind, float, whole] of await fc.sample(
     fc.tuple(labels, kinds, doubles, fc.bigInt(0n, 2n ** 64n - 1n)),
     {
       numRuns: 4000,

@@ -5,7 +5,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { uncompress } from 'snappyjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -67,8 +67,8 @@ function partsOf(source: PusherOptions['source']): PusherOptions['part'] {
 }
 
 describe('a batch', () => {
-  it('has each sample after a time once, whole series by whole series, however small the requests', () => {
-    fc.assert(
+  it('has each sample after a time once, whole series by whole series, however small the requests', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.array(fc.option(fc.integer()), { minLength: 5, maxLength: 5 }), { minLength: 1, maxLength: 6 }),
         fc.nat({ max: 6 }),
@@ -180,7 +180,7 @@ describe('a remote-write request', () => {
   it('can be decoded to the same values, whatever the numbers and names', async () => {
     const anyNumber = fc.oneof(fc.double(), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 64n - 1n }));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(
           fc.record({
             labels: fc.dictionary(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'grapheme' }), {
@@ -337,11 +337,11 @@ describe('a pusher', () => {
     expect(pusher.status().sent).toBe(0);
   });
 
-  it('reads Retry-After as seconds or as a date', () => {
+  it('reads Retry-After as seconds or as a date', async () => {
     expect(retryAfterMs('3')).toBe(3000);
     expect(retryAfterMs('Thu, 01 Jan 1970 00:00:05 GMT', 1000)).toBe(4000);
     expect(retryAfterMs(null)).toBeNull();
-    fc.assert(fc.property(fc.string(), (text) => (retryAfterMs(text) ?? 0) >= 0));
+    await fc.assert(fc.property(fc.string(), (text) => (retryAfterMs(text) ?? 0) >= 0));
   });
 });
 
@@ -442,22 +442,22 @@ describe('an OTLP request', () => {
     });
   });
 
-  it('has names that OpenTelemetry allows, whatever the original names are', () => {
-    fc.assert(
+  it('has names that OpenTelemetry allows, whatever the original names are', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (name) => {
         expect(metricName(name)).toMatch(/^[a-zA-Z][\w.\-/]{0,254}$/);
       }),
     );
   });
 
-  it('counts partly refused samples, and accepts answers of any bytes', () => {
+  it('counts partly refused samples, and accepts answers of any bytes', async () => {
     const type = otlpProto.lookupType('Response');
     const body = type
       .encode(type.fromObject({ partialSuccess: { rejectedDataPoints: 3, errorMessage: 'too old' } }))
       .finish();
     expect(partialSuccess(body)).toEqual({ samples: 3, reason: 'too old' });
     expect(partialSuccess(new Uint8Array())).toBeNull();
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => void partialSuccess(bytes)));
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => void partialSuccess(bytes)));
   });
 });
 

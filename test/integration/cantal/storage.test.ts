@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { setImmediate as immediate, setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { startJournal } from '../../../src/cantal/journal.ts';
 import { restoreHistory, type StorageOptions, startStorage } from '../../../src/cantal/storage.ts';
@@ -159,8 +159,8 @@ it('a damaged, foreign or cut snapshot is set aside with a message, and the hist
   }
 });
 
-it('any bytes are refused with a reason', () => {
-  fc.assert(
+it('any bytes are refused with a reason', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, headed) => {
       const scanner = createScanner();
       const given = headed ? Buffer.concat([Buffer.from('STWHIST2'), bytes]) : Buffer.from(bytes);

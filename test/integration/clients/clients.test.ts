@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseMeta } from '../../../src/cantal/values-file.ts';
 import { readFileOrPid } from '../../../src/cantal/values-paths.ts';
@@ -169,9 +169,9 @@ describe.skipIf(!hasPython)('the Python client', () => {
         noNullPrototype: true,
       }),
     });
-    const cases = fc
-      .sample(fc.array(metric, { maxLength: 6 }), { numRuns: 300, seed: 3 })
-      .map((all) => all.map((each) => (each.type === 'state' ? each : { ...each, size: 8 })));
+    const cases = (await fc.sample(fc.array(metric, { maxLength: 6 }), { numRuns: 300, seed: 3 })).map((all) =>
+      all.map((each) => (each.type === 'state' ? each : { ...each, size: 8 })),
+    );
     const program = [
       'import sys, json; from stellwerk_cantal.layout import layout',
       'out = []',

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readConfig } from '../../../src/config/load.ts';
 import { formatProblem } from '../../../src/config/problem.ts';
@@ -36,14 +36,14 @@ function read(bytes: Uint8Array | string, by: Schema<unknown> = schema): readonl
 }
 
 describe('arbitrary input', () => {
-  it('random bytes give a value or problems', () => {
-    fc.assert(
+  it('random bytes give a value or problems', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void read(bytes)),
       { numRuns: 500 },
     );
   });
 
-  it('random pieces of YAML give a value or problems', () => {
+  it('random pieces of YAML give a value or problems', async () => {
     const pieces = [
       'name',
       'many',
@@ -79,7 +79,7 @@ describe('arbitrary input', () => {
       '%YAML 1.2\n',
     ];
     const odd = ['<<', '__proto__', '\t', '\r', '\u0000', '\u{1F600}', '>-\n', '@', '`', '0x', '9'.repeat(30), '\\'];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom(...pieces, ...more, ...odd), { maxLength: 60 }),
         (words) => void read(words.join('')),
@@ -88,16 +88,16 @@ describe('arbitrary input', () => {
     );
   });
 
-  it('random data of the right kind of nesting gives a value or problems', () => {
-    fc.assert(
+  it('random data of the right kind of nesting gives a value or problems', async () => {
+    await fc.assert(
       fc.property(fc.json({ maxDepth: 5 }), (json) => void read(`name: x\ninner: ${json}\n`)),
       { numRuns: 300 },
     );
   });
 
-  it('JSON round-trips', () => {
+  it('JSON round-trips', async () => {
     const names = fc.string({ unit: 'grapheme', minLength: 1 }).filter((name) => !/[\0\ud800-\udfff]/.test(name));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(names, names, { noNullPrototype: true }), (table) => {
         const loaded = readConfig('f', Buffer.from(JSON.stringify({ name: 'x', table })), schema);
         if (loaded.kind === 'refused') throw new Error(loaded.problems.map(formatProblem).join('\n'));

@@ -5,11 +5,10 @@ import { describe, expect, test } from 'vitest';
 import { backendTests as files } from '../../http/backend-tests.mjs';
 import { downloadEnv } from '../../support/node.ts';
 import { skipped } from '../../support/skipped.ts';
-import { isThorough } from '../../support/thorough.ts';
 
 const own = process.versions.node.split('.')[0];
-/** Node.js 24 is in the packages and uses uWebSockets.js. Node.js 20 uses node:http. */
-const versions = (isThorough ? ['20', '22', '24', '26'] : ['20', '24']).filter((version) => version !== own);
+/** Node.js 24 is in the packages, because it can use uWebSockets.js. */
+const versions = ['24'].filter((version) => version !== own);
 
 const tools = resolve('tools/node-versions');
 const nodeOf = (version: string): string => join(tools, 'node_modules', `node${version}-${process.arch}`, 'bin/node');
@@ -20,8 +19,7 @@ if (!haveAll()) {
 }
 const possible = haveAll();
 if (possible) {
-  const targets = ['127', '137'].map((abi) => `${process.arch}_${abi}`);
-  spawnSync(process.execPath, ['scripts/uws.mjs', ...targets], { stdio: 'inherit', env: downloadEnv });
+  spawnSync(process.execPath, ['scripts/uws.mjs', `${process.arch}_137`], { stdio: 'inherit', env: downloadEnv });
 }
 
 describe.skipIf(skipped(possible, 'HTTP on other versions of Node.js', 'npm cannot install tools/node-versions'))(

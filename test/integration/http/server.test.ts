@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ListenError } from '../../../src/http/listen-error.ts';
 import { type HttpRequest, json, type Route, type Stream } from '../../../src/http/route.ts';
@@ -503,7 +503,7 @@ describe('any input', () => {
       body: fc.oneof(fc.string(), fc.json(), fc.constant('{"rules":{')),
     });
     await fc.assert(
-      fc.asyncProperty(question, async ({ method, path, headers, body }) => {
+      fc.property(question, async ({ method, path, headers, body }) => {
         const reply = await ask({
           port,
           method,
@@ -527,7 +527,7 @@ describe('any input', () => {
         .map(([line, rest]) => Buffer.from(`${line} HTTP/1.1\r\nhost: localhost\r\n${rest}\r\n\r\n`)),
     );
     await fc.assert(
-      fc.asyncProperty(bytes, async (each) => void (await throwAt(port, each, 15))),
+      fc.property(bytes, async (each) => void (await throwAt(port, each, 15))),
       { numRuns: 150 },
     );
     expect((await ask({ port, path: '/v1/read' })).status).toBe(200);

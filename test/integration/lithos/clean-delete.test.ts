@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseDuration } from '../../../src/config/duration.ts';
 import { deleteImage, mountsBelow } from '../../../src/lithos/clean/unused.ts';
@@ -70,11 +70,11 @@ describe('deleting', () => {
     }
   });
 
-  it('recognises mounts with blanks in their names', () => {
+  it('recognises mounts with blanks in their names', async () => {
     const mountinfo = '1 0 0:1 / / rw - ext4 /dev/a rw\n2 1 0:2 / /i/a\\040b/c rw - tmpfs none rw\n';
     expect(mountsBelow(mountinfo, '/i/a b')).toEqual(['/i/a b/c']);
     expect(mountsBelow(mountinfo, '/i/a')).toEqual([]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         for (const mount of mountsBelow(text, '/i')) expect(mount.startsWith('/i')).toBe(true);
       }),
@@ -125,29 +125,24 @@ describe('any use of images', () => {
       versionsMax: fc.nat(3),
     });
     await fc.assert(
-      fc.asyncProperty(
-        name,
-        fc.array(fc.tuple(fc.nat(20), name), { maxLength: 6 }),
-        rule,
-        async (now, past, limits) => {
-          for (const each of ['v1', 'v2', 'v3', 'v4']) {
-            rmSync(join(dir, 'images', each), { recursive: true, force: true });
-            host.image(each);
-          }
-          host.processes('shop', { web: now });
-          host.log(
-            'shop',
-            past.sort(([a], [b]) => b - a).map(([days, web]) => [days, { web }]),
-          );
-          const before = host.left();
-          const { out: unused } = await host.run({ ...limits, mode: 'unused' });
-          const { out, code } = await host.run(limits);
-          expect(out).toEqual(unused);
-          expect(code).toBe(past.length === 0 ? 1 : 0);
-          expect(host.left()).toEqual(before.filter((each) => !out.includes(`/images/${each}`)));
-          expect(host.left()).toContain(now);
-        },
-      ),
+      fc.property(name, fc.array(fc.tuple(fc.nat(20), name), { maxLength: 6 }), rule, async (now, past, limits) => {
+        for (const each of ['v1', 'v2', 'v3', 'v4']) {
+          rmSync(join(dir, 'images', each), { recursive: true, force: true });
+          host.image(each);
+        }
+        host.processes('shop', { web: now });
+        host.log(
+          'shop',
+          past.sort(([a], [b]) => b - a).map(([days, web]) => [days, { web }]),
+        );
+        const before = host.left();
+        const { out: unused } = await host.run({ ...limits, mode: 'unused' });
+        const { out, code } = await host.run(limits);
+        expect(out).toEqual(unused);
+        expect(code).toBe(past.length === 0 ? 1 : 0);
+        expect(host.left()).toEqual(before.filter((each) => !out.includes(`/images/${each}`)));
+        expect(host.left()).toContain(now);
+      }),
       { numRuns: 60 },
     );
   });
@@ -165,11 +160,11 @@ describe('a duration', () => {
     expect(parseDuration(text)).toEqual({ problem: expect.any(String) });
   });
 
-  it('yields a safe integer of ms or a problem for any text', () => {
+  it('yields a safe integer of ms or a problem for any text', async () => {
     const likely = fc
       .array(fc.constantFrom('1', '20', 'd', 'h', 'm', 's', ' ', '9'.repeat(30)))
       .map((all) => all.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), likely), (text) => {
         const duration = parseDuration(text);
         if ('ms' in duration) expect(Number.isSafeInteger(duration.ms) && duration.ms >= 0).toBe(true);

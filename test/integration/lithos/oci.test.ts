@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Header, pack } from 'tar-stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { importInto } from '../../../src/lithos/oci/import.ts';
@@ -370,8 +370,8 @@ describe('an image that tries to escape', () => {
     expect(readlinkSync(join(root, 'tmp'))).toBe(target);
   });
 
-  it('cannot use any name to leave the root', () => {
-    fc.assert(
+  it('cannot use any name to leave the root', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('a', '.', '/', '\0', '..') }), (name) => {
         const parts = partsOf(name);
         expect(
@@ -406,7 +406,7 @@ describe('a damaged image', () => {
 
   it('with arbitrary bytes is refused with a reason', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 2000 }), fc.boolean(), async (bytes, gzipped) => {
+      fc.property(fc.uint8Array({ maxLength: 2000 }), fc.boolean(), async (bytes, gzipped) => {
         const archive = join(dir, 'fuzz');
         writeFileSync(archive, gzipped ? gzipSync(bytes) : bytes);
         expect((await refusal(archive)).length).toBeGreaterThan(0);
@@ -415,7 +415,7 @@ describe('a damaged image', () => {
     );
     const whole = await tarOf([file('index.json', '{"manifests":[{}]}'), file('manifest.json', '[]')]);
     await fc.assert(
-      fc.asyncProperty(fc.nat(whole.length - 1), fc.nat(255), async (at, byte) => {
+      fc.property(fc.nat(whole.length - 1), fc.nat(255), async (at, byte) => {
         const bytes = Buffer.from(whole);
         bytes[at] = byte;
         writeFileSync(join(dir, 'fuzz'), bytes);

@@ -64,7 +64,7 @@ describe.skipIf(
         containers.flatMap(({ name, pid, process }) => (process === 'sleeper' ? [[name, pid]] : [])),
       );
       const notOk = new Set<string>();
-      for (const end = Date.now() + 3_000; Date.now() < end; ) {
+      for (const end = Date.now() + 3_000; Date.now() < end;) {
         const { trees } = look(master);
         expect(trees.map(({ pid }) => pid)).toEqual([treePid()]);
         const children = trees[0]?.children ?? [];

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openSecret, parseWire, sealSecret } from '../../../src/lithos/secrets/secret.ts';
 import { parsePrivateKeys, readPrivateKeys } from '../../../src/ssh/private-key.ts';
@@ -55,8 +55,8 @@ describe('a secret', () => {
     expect(openSecret([fromLibsodium], keysOf(privateText), namespaces)).toEqual({ secret: 'pa55:wörd' });
   });
 
-  it('round-trips, with a different ciphertext each time', () => {
-    fc.assert(
+  it('round-trips, with a different ciphertext each time', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), fc.stringMatching(/^[a-zA-Z0-9_.-]{0,20}$/), (secret, namespace) => {
         fc.pre(!secret.includes('\0'));
         const wire = wireOf(namespace, secret);
@@ -92,8 +92,8 @@ describe('a secret', () => {
     expect(reasonsOf([])).toBe('no ciphertext');
   });
 
-  it('that was changed in any byte is refused, and never shown', () => {
-    fc.assert(
+  it('that was changed in any byte is refused, and never shown', async () => {
+    await fc.assert(
       fc.property(fc.nat(fromLibsodium.length - 1), fc.constantFrom('A', 'b', '7', ':'), (at, letter) => {
         const changed = fromLibsodium.slice(0, at) + letter + fromLibsodium.slice(at + 1);
         const told = reasonsOf([changed]);
@@ -105,9 +105,9 @@ describe('a secret', () => {
     );
   });
 
-  it('with arbitrary text is refused with a reason', () => {
-    fc.assert(fc.property(fc.string(), (text) => !reasonsOf([text]).startsWith('opened')));
-    fc.assert(fc.property(fc.string(), (text) => !reasonsOf([`v2:${text}`]).startsWith('opened')));
+  it('with arbitrary text is refused with a reason', async () => {
+    await fc.assert(fc.property(fc.string(), (text) => !reasonsOf([text]).startsWith('opened')));
+    await fc.assert(fc.property(fc.string(), (text) => !reasonsOf([`v2:${text}`]).startsWith('opened')));
   });
 });
 
@@ -170,11 +170,11 @@ describe('a private key', () => {
     },
   );
 
-  it('with arbitrary bytes is refused with a reason, without a crash', () => {
+  it('with arbitrary bytes is refused with a reason, without a crash', async () => {
     const wrap = (bytes: Uint8Array): string =>
       `-----BEGIN OPENSSH PRIVATE KEY-----\n${Buffer.from(bytes).toString('base64')}\n-----END OPENSSH PRIVATE KEY-----\n`;
     const whole = Buffer.from(privateText.split('\n').slice(1, -2).join(''), 'base64');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(whole.length - 1), fc.nat(255), fc.boolean(), (at, byte, cut) => {
         const bytes = Buffer.from(whole);
         bytes[at] = byte;
@@ -182,7 +182,7 @@ describe('a private key', () => {
         expect('keys' in parsed ? parsed.keys.length : parsed.problem.length).toBeGreaterThan(0);
       }),
     );
-    fc.assert(fc.property(fc.uint8Array(), (bytes) => 'problem' in parsePrivateKeys(wrap(bytes))));
-    fc.assert(fc.property(fc.string(), (text) => 'problem' in parsePublicKey(`ssh-ed25519 ${text}`)));
+    await fc.assert(fc.property(fc.uint8Array(), (bytes) => 'problem' in parsePrivateKeys(wrap(bytes))));
+    await fc.assert(fc.property(fc.string(), (text) => 'problem' in parsePublicKey(`ssh-ed25519 ${text}`)));
   });
 });

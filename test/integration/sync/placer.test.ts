@@ -18,7 +18,7 @@ import {
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { deflateSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { chunkBytes, digestOf } from '../../../src/native/sync.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
@@ -55,7 +55,7 @@ describe('placing', () => {
       mode: fc.constantFrom(0o755, 0o700, 0o1777),
     });
     await fc.assert(
-      fc.asyncProperty(fc.uniqueArray(entry, { selector: (each) => each.name, maxLength: 8 }), async (entries) => {
+      fc.property(fc.uniqueArray(entry, { selector: (each) => each.name, maxLength: 8 }), async (entries) => {
         const root = node.tree({});
         let folder = root;
         for (const { name, kind, size, mode } of entries) {
@@ -229,8 +229,8 @@ describe('an agent that was taken over', () => {
       fc.jsonValue(),
     );
     await fc.assert(
-      fc.asyncProperty(method, fields, async (name, more) => {
-        await node.call(name, { ...wrong, ...more }).catch(() => {});
+      fc.property(method, fields, async (name, more) => {
+        await node.call(name, { ...wrong, ...(more as object) }).catch(() => {});
         expect(describeTree(node.at('a'))).toEqual(describeTree(root));
       }),
     );

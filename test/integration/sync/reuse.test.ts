@@ -1,6 +1,6 @@
 import { createCipheriv } from 'node:crypto';
 import { statSync, writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { keyText } from '../../../src/ssh/public-key.ts';
@@ -110,7 +110,7 @@ describe('a changed large file', () => {
     await node.push(node.tree({ file: content }), '/s/0');
     const edit = fc.tuple(fc.nat(content.length), fc.nat(40_000), fc.nat(40_000));
     let version = 0;
-    for (const edits of fc.sample(fc.array(edit, { maxLength: 6 }), { seed: 1, numRuns: 6 })) {
+    for (const edits of await fc.sample(fc.array(edit, { maxLength: 6 }), { seed: 1, numRuns: 6 })) {
       for (const [at, removed, added] of edits) content = spliced(content, at, removed, noise(added, at % 256));
       expect((await transfer(node, { file: content, small: 'text' }, `/s/${++version}`)).isPlaced).toBe(true);
     }

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, readdirSync, readlinkSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { matchingFiles, pathPattern } from '../../../src/verwalter/render/path-pattern.ts';
 import { redactor } from '../../../src/verwalter/render/redact.ts';
@@ -57,10 +57,10 @@ describe('!SplitText', () => {
     expect(host.get('out/old.conf')).toBe('old');
   });
 
-  it('loses no line of any accepted text', () => {
+  it('loses no line of any accepted text', async () => {
     const name = fc.stringMatching(/^[a-z]{1,6}$/);
     const body = fc.array(fc.stringMatching(/^[^[\n]*$/), { maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.tuple(name, body), { selector: ([key]) => key }), (parts) => {
         const text = parts.map(([key, lines]) => [`[${key}]`, ...lines].map((line) => `${line}\n`).join('')).join('');
         expect(splitText(text, /^\[(.+)\]$/u, /./u)).toEqual(
@@ -68,7 +68,7 @@ describe('!SplitText', () => {
         );
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         const parts = splitText(text, /^#(.*)$/u, /^.*$/u);
         if (!('problem' in parts)) for (const part of parts) expect(part.name).toMatch(/^[^./\0][^/\0]*$/u);
@@ -122,9 +122,9 @@ describe('!CleanFiles', () => {
     expect(part('dir/(*)', '/dir/x')).toMatch(/not an absolute path/);
   });
 
-  it('never throws on a pattern, and finds only files below its base', () => {
+  it('never throws on a pattern, and finds only files below its base', async () => {
     const piece = fc.constantFrom('*', '**', '?', '/', 'a', '.', '[', '\\', '+', '|', '{', '$', '^', '-');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece), fc.array(piece), fc.string(), (before, inside, path) => {
         const compiled = pathPattern(`/x/${before.join('')}(${inside.join('')})`);
         if ('problem' in compiled) return;
@@ -269,8 +269,8 @@ describe('a render file', () => {
     expect(refusal('templates: {}\ncommands: []\nrollback: maybe\n')).toMatch(/:3: rollback: true or false/);
   });
 
-  it('with arbitrary bytes is parsed or rejected with its name', () => {
-    fc.assert(
+  it('with arbitrary bytes is parsed or rejected with its name', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.constantFrom('!Cmd', '!Copy', '!Condition', '!Atomic', '!SplitText'), (text, tag) => {
         for (const yaml of [text, `templates: {}\ncommands:\n- ${tag} ${text}\n`]) {
           const said = refusal(yaml);
@@ -330,7 +330,7 @@ describe('sandbox/*.yaml', () => {
     expect(error).toContain('password=<db.password>');
     expect(host.get('log/r/latest')).toContain('+password=<db.password>');
     expect(host.get('log/r/latest') + host.renderer().log('r').join()).not.toContain('hunter22');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ minLength: 4 }), fc.string(), fc.string(), (secret, before, after) => {
         expect(redactor({ a: { b: [secret] } }, ['a'])(`${before}${secret}${after}`)).toContain('<a>');
       }),

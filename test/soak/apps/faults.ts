@@ -100,7 +100,7 @@ async function holdStreams({ operator, host }: Strike): Promise<Mend> {
       socket.write(`GET /stream HTTP/1.1\r\nHost: ${domainOf(streamingApp)}\r\nAccept: text/event-stream\r\n\r\n`);
       sockets.push(socket);
     });
-  for (const endMs = Date.now() + 40_000; sockets.length < streams && Date.now() < endMs; )
+  for (const endMs = Date.now() + 40_000; sockets.length < streams && Date.now() < endMs;)
     await Promise.all(Array.from({ length: 50 }, open));
   operator.note({ streams: held, host: host.label });
   return async () => {

@@ -181,7 +181,7 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     const successor = await holder();
     await expect.poll(() => calls().at(-1)).toBe(`${successor.name} ${ip}`);
     await succeed(cluster.run(['hosts', 'undrain', drained.name]));
-    await expect.poll(listed).toEqual(ipsOf(cluster.hosts));
+    await expect.poll(() => listed()).toEqual(ipsOf(cluster.hosts));
     expect(holders()).toEqual([successor]);
   });
 
@@ -216,13 +216,13 @@ describe.skipIf(skipped(obstacle === null, 'ingress', obstacle ?? ''))('visitors
     await expect.poll(() => calls().at(-1)).toBe(`${successor.name} ${ip}`);
     await Promise.all(rest.map((host) => host.start('agent')));
     await cluster.leader();
-    await expect.poll(listed).toEqual(ipsOf(rest));
+    await expect.poll(() => listed()).toEqual(ipsOf(rest));
   });
 
   step('takes a returning host back into DNS, and leaves the address where it is', async () => {
     const host = await holder();
     await cluster.hosts.find(({ isOn }) => !isOn)?.switchOn();
-    await expect.poll(listed).toEqual(ipsOf(cluster.hosts));
+    await expect.poll(() => listed()).toEqual(ipsOf(cluster.hosts));
     expect(holders()).toEqual([host]);
   });
 

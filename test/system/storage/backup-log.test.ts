@@ -165,7 +165,7 @@ processes: {}
     step('causes no traffic while the database is idle', async () => {
       const position = () => sql('SELECT pg_current_wal_insert_lsn()');
       // PostgreSQL itself writes once more after the last transaction.
-      for (let isIdle = false; !isIdle; ) {
+      for (let isIdle = false; !isIdle;) {
         const before = await position();
         await sleep(2 * 60_000 * timeScale);
         const seen = [await task(), await catalog()];

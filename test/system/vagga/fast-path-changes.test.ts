@@ -1,6 +1,6 @@
 import { chmodSync, chownSync, existsSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { skipped } from '../../support/skipped.ts';
 import { missingForRootless, type Project, vaggaHost } from './host.ts';
@@ -77,7 +77,7 @@ describe.skipIf(noFastPath)('under random changes the fast path', () => {
     });
     const seed = Number(process.env.VAGGA_FAST_PATH_SEED ?? 1);
     let taken = 0;
-    for (const { change, text, still, env, inFolder } of fc.sample(one, { numRuns: changes, seed })) {
+    for (const { change, text, still, env, inFolder } of await fc.sample(one, { numRuns: changes, seed })) {
       all[change]?.(project, text);
       const options = { cwd: inFolder ? project.file('folder') : project.folder };
       const run = (more: Readonly<Record<string, string>>) =>

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { checkedData, gzipMembers, openIndex } from '../../../src/vagga/build/distro/alpine/apk-file.ts';
 import { knownPackages, parseApkIndex } from '../../../src/vagga/build/distro/alpine/apk-index.ts';
@@ -7,8 +7,8 @@ import { closure } from '../../../src/vagga/build/distro/closure.ts';
 import { type Made, makeIndex, makePackage, makeSigner, type Signer } from './alpine-packages.ts';
 
 describe('gzip members', () => {
-  it('are split at their boundaries, regardless of content', () => {
-    fc.assert(
+  it('are split at their boundaries, regardless of content', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 300 }), { minLength: 1, maxLength: 4 }),
         fc.nat(4),
@@ -33,9 +33,9 @@ describe('gzip members', () => {
     expect(gzipMembers(Buffer.concat([named, plain]), 2)).toEqual([named.length, plain.length]);
   });
 
-  it('are refused or stay within bounds if damaged', () => {
+  it('are refused or stay within bounds if damaged', async () => {
     const whole = Buffer.concat([gzipSync('one'), gzipSync('two')]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(whole.length), fc.nat(whole.length - 1), fc.integer({ min: 0, max: 255 }), (end, at, byte) => {
         const bytes = Buffer.from(whole.subarray(0, end));
         if (at < bytes.length) bytes[at] = byte;
@@ -79,9 +79,9 @@ describe('an index of Alpine', () => {
     expect(result.kind === 'closed' && result.packages.map(({ name }) => name)).toEqual(['a', 'y']);
   });
 
-  it('yields only safe names for arbitrary input', () => {
+  it('yields only safe names for arbitrary input', async () => {
     const part = fc.oneof(fc.constantFrom('P:', 'V:', 'C:Q1', 'D:', '\n', '\n\n', '../', 'a'), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part), (parts) => {
         for (const { url } of parseApkIndex(parts.join(''), 'http://m'))
           expect(url.slice('http://m/'.length)).not.toContain('/');
@@ -120,7 +120,7 @@ describe('a signed Alpine file', () => {
     const [signature = 0] = gzipMembers(index, 1);
     const at = fc.integer({ min: signature, max: index.length - 1 });
     await fc.assert(
-      fc.asyncProperty(at, fc.integer({ min: 1, max: 255 }), async (place, change) => {
+      fc.property(at, fc.integer({ min: 1, max: 255 }), async (place, change) => {
         const broken = Buffer.from(index);
         broken[place] = (broken[place] ?? 0) ^ change;
         await expect(openIndex(broken, keys(), 'index')).rejects.toThrow('is wrong');
@@ -128,7 +128,7 @@ describe('a signed Alpine file', () => {
     );
     const [first = 0] = gzipMembers(made.bytes, 1);
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: first, max: made.bytes.length - 1 }),
         fc.integer({ min: 1, max: 255 }),
         async (place, change) => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packageRoot } from '../../../src/native/load.ts';
 import { arMembers } from '../../../src/vagga/build/distro/apt/deb.ts';
@@ -19,9 +19,9 @@ const member = (name: string, content: Buffer): Buffer =>
   ]);
 
 describe('an ar archive', () => {
-  it('gives its members back', () => {
+  it('gives its members back', async () => {
     const name = fc.stringMatching(/^[a-z.]{1,15}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(name, fc.uint8Array({ maxLength: 9 }))), (list) => {
         const bytes = Buffer.concat([
           Buffer.from('!<arch>\n'),
@@ -36,13 +36,13 @@ describe('an ar archive', () => {
     );
   });
 
-  it('is refused without reading past its end if damaged', () => {
+  it('is refused without reading past its end if damaged', async () => {
     const whole = Buffer.concat([
       Buffer.from('!<arch>\n'),
       member('debian-binary', Buffer.from('2.0\n')),
       member('data.tar.xz', Buffer.from('12345')),
     ]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(whole.length - 1), fc.integer({ min: 0, max: 255 }), fc.nat(whole.length), (at, byte, end) => {
         const bytes = Buffer.from(whole.subarray(0, end));
         if (at < bytes.length) bytes[at] = byte;
@@ -74,8 +74,8 @@ describe('a public key', () => {
     expect(() => dearmored(Buffer.from('<html>not found</html>'))).toThrow('no public key in it');
   });
 
-  it('that is broken in any way is refused', () => {
-    fc.assert(
+  it('that is broken in any way is refused', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(ubuntu.length - 1), fc.integer({ min: 0, max: 255 }))),
         fc.nat(ubuntu.length),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   composerInstall,
@@ -96,15 +96,15 @@ describe('pip', () => {
     );
   });
 
-  it('needs compilers only if the report lists a source package or is unreadable', () => {
+  it('needs compilers only if the report lists a source package or is unreadable', async () => {
     const report = (...urls: readonly string[]): string =>
       JSON.stringify({ version: '1', install: urls.map((url) => ({ download_info: { url } })) });
     expect(hasSources(report('https://i/six-1-py3-none-any.whl', 'https://i/a.whl?x=y#sha256=00'))).toBe(false);
     expect(hasSources(report())).toBe(false);
     expect(hasSources(report('https://i/six-1-py3-none-any.whl', 'https://i/a-1.tar.gz'))).toBe(true);
     expect(hasSources(report('file:///work/lib'))).toBe(true);
-    fc.assert(fc.property(fc.string(), (text) => hasSources(text)));
-    fc.assert(fc.property(fc.jsonValue(), (value) => typeof hasSources(JSON.stringify(value)) === 'boolean'));
+    await fc.assert(fc.property(fc.string(), (text) => hasSources(text)));
+    await fc.assert(fc.property(fc.jsonValue(), (value) => typeof hasSources(JSON.stringify(value)) === 'boolean'));
   });
 
   it('keeps Python, and version control only while it builds', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { collectPolicy, everyLayer, layersToRemove } from '../../../src/vagga/build/layers/collect.ts';
 import type { KeptLayer } from '../../../src/vagga/build/layers/store.ts';
@@ -71,8 +71,8 @@ describe('for any layers and policy', () => {
     maxBytes: fc.option(fc.nat(600)),
   });
 
-  it('all layers below a kept layer are kept', () => {
-    fc.assert(
+  it('all layers below a kept layer are kept', async () => {
+    await fc.assert(
       fc.property(layers, policy, ({ layers: all, inUse }, wanted) => {
         const gone = new Set(layersToRemove(all, inUse, wanted, 1000));
         const needed = neededBy(all, inUse);
@@ -85,8 +85,8 @@ describe('for any layers and policy', () => {
     );
   });
 
-  it('layers in use and those below them are kept', () => {
-    fc.assert(
+  it('layers in use and those below them are kept', async () => {
+    await fc.assert(
       fc.property(layers, policy, ({ layers: all, inUse }, wanted) => {
         const gone = new Set(layersToRemove(all, inUse, wanted, 1000));
         expect([...neededBy(all, inUse)].filter((name) => gone.has(name))).toEqual([]);
@@ -95,8 +95,8 @@ describe('for any layers and policy', () => {
     );
   });
 
-  it('the rest fits, unless builds use it', () => {
-    fc.assert(
+  it('the rest fits, unless builds use it', async () => {
+    await fc.assert(
       fc.property(layers, fc.nat(600), ({ layers: all, inUse }, maxBytes) => {
         const gone = new Set(layersToRemove(all, inUse, { unusedForMs: null, maxBytes }, 1000));
         const left = all.filter(({ name }) => !gone.has(name));

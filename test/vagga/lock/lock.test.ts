@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { changeText, lockProblems, nextLock } from '../../../src/vagga/built-ins/lock/change.ts';
 import { lockablesOf } from '../../../src/vagga/built-ins/lock/lockables.ts';
@@ -50,7 +50,7 @@ describe('vagga.lock', () => {
     ]);
   });
 
-  it('round-trips with arbitrary names', () => {
+  it('round-trips with arbitrary names', async () => {
     const digit = fc.constantFrom(...'0123456789abcdef');
     const hex = (digits: number) => fc.string({ unit: digit, minLength: digits, maxLength: digits });
     const word = fc.string({ minLength: 1, unit: 'grapheme' }).filter((text) => !/[\s\0]/.test(text));
@@ -71,7 +71,7 @@ describe('vagga.lock', () => {
         .array(fc.tuple(word, fc.constantFrom(null, 'linux/arm64'), hex(64)))
         .map((list) => new Map(list.map(([name, platform, digest]) => [imageKey(name, platform), { digest }]))),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(lock, (given) => {
         const text = formatLock(given);
         const read = parseLock('vagga.lock', Buffer.from(text));
@@ -82,8 +82,8 @@ describe('vagga.lock', () => {
     );
   });
 
-  it('is parsed or refused for arbitrary text', () => {
-    fc.assert(
+  it('is parsed or refused for arbitrary text', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),

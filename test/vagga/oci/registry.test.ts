@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { findDigest, findImage } from '../../../src/oci/layout.ts';
 import { anyOf, machinePlatform } from '../../../src/oci/platform.ts';
@@ -358,9 +358,9 @@ describe('a challenge', () => {
     }
   });
 
-  it('is parsed or rejected quickly for arbitrary text', () => {
+  it('is parsed or rejected quickly for arbitrary text', async () => {
     const words = fc.constantFrom('Bearer ', 'realm', '=', '"', ',', ' ', '\\', 'https://a', 'é');
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isFailure } from '../../../src/native/container.ts';
 import {
@@ -66,8 +66,8 @@ describe('an index', () => {
     }),
   );
 
-  it('round-trips with arbitrary names', () => {
-    fc.assert(
+  it('round-trips with arbitrary names', async () => {
+    await fc.assert(
       fc.property(fc.array(entry), (entries) => {
         expect(parseIndex(formatIndex(entries))).toEqual(entries);
       }),
@@ -75,8 +75,8 @@ describe('an index', () => {
     );
   });
 
-  it('that was cut or changed is refused', () => {
-    fc.assert(
+  it('that was cut or changed is refused', async () => {
+    await fc.assert(
       fc.property(fc.array(entry), fc.nat(), fc.nat(255), (entries, at, byte) => {
         const whole = formatIndex(entries);
         const place = at % whole.length;
@@ -88,8 +88,8 @@ describe('an index', () => {
     );
   });
 
-  it('yields a problem instead of an exception for invalid input', () => {
-    fc.assert(
+  it('yields a problem instead of an exception for invalid input', async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         expect(parseIndex(text)).toHaveProperty('problem');
       }),

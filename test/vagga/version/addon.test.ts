@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isFailure } from '../../../src/native/container.ts';
 import { hashAddon } from '../../../src/native/hash.ts';
@@ -7,8 +7,8 @@ import { hashAddon } from '../../../src/native/hash.ts';
 const addon = hashAddon();
 
 describe('the hash addon', () => {
-  it('agrees with OpenSSL on any bytes in any pieces', () => {
-    fc.assert(
+  it('agrees with OpenSSL on any bytes in any pieces', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 400 }), { maxLength: 8 }), (pieces) => {
         const state = pieces.reduce((before, piece) => addon.update(before, Buffer.from(piece)), addon.initial(64));
         const expected = createHash('blake2b512').update(Buffer.concat(pieces)).digest();

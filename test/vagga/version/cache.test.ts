@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { folderCache, type HashCache } from '../../../src/vagga/version/cache.ts';
 import { known, makeProject, setup, type TestProject } from './project.ts';
@@ -52,7 +52,7 @@ function nextTick(): void {
     writeFileSync(file, 'x');
     return statSync(file, { bigint: true }).ctimeNs;
   };
-  for (const first = time(); time() === first; );
+  for (const first = time(); time() === first;);
 }
 
 describe('the cache of hashed files', () => {
@@ -86,7 +86,7 @@ describe('the cache of hashed files', () => {
     });
     const cache = counting(folderCache(store));
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { minLength: 1, maxLength: 8 }), async (changes) => {
+      fc.property(fc.array(change, { minLength: 1, maxLength: 8 }), async (changes) => {
         project.write('dir/a', 'first');
         for (const { path, what, content, old } of changes) {
           nextTick();

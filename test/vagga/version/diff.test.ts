@@ -1,6 +1,6 @@
 import { chmodSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { explainDifference } from '../../../src/vagga/version/diff.ts';
 import { type Field, formatField } from '../../../src/vagga/version/field.ts';
@@ -116,7 +116,7 @@ describe('what differs between two versions', () => {
   it('reports a difference exactly if the hashes differ', async () => {
     const setups = fc.array(step, { minLength: 1, maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(setups, setups, async (a, b) => {
+      fc.property(setups, setups, async (a, b) => {
         const [before, after] = [known(await project.version(setup(...a))), known(await project.version(setup(...b)))];
         const lines = explainDifference(before.fields, after.fields);
         expect(lines.length > 0).toBe(before.hash !== after.hash);

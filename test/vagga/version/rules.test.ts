@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defaultRules } from '../../../src/vagga/version/glob-rules.ts';
 import { compileRules, compileSelection, type Judge, type Selection } from '../../../src/vagga/version/rules.ts';
@@ -163,8 +163,8 @@ const rule = fc
 const path = fc.array(fc.constantFrom('a', 'b', 'ab', 'bb', 'a~', '.git'), { minLength: 1, maxLength: 4 });
 
 describe('rules as regexes', () => {
-  it('select the same files as a naive model', () => {
-    fc.assert(
+  it('select the same files as a naive model', async () => {
+    await fc.assert(
       fc.property(
         fc.array(rule, { minLength: 1, maxLength: 5 }),
         path,
@@ -180,8 +180,8 @@ describe('rules as regexes', () => {
     );
   });
 
-  it('prune only folders in which nothing is taken', () => {
-    fc.assert(
+  it('prune only folders in which nothing is taken', async () => {
+    await fc.assert(
       fc.property(
         fc.array(rule, { minLength: 1, maxLength: 5 }),
         path,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compileRustRegex } from '../../../src/vagga/version/rust-regex.ts';
 
@@ -123,8 +123,8 @@ describe('regexes in the syntax of Rust', () => {
     .array(fc.constantFrom('a', 'b', '/', '.', '~', 'ä', '\n'), { maxLength: 6 })
     .map((parts) => parts.join(''));
 
-  it('any text gives a regex or a message', () => {
-    fc.assert(
+  it('any text gives a regex or a message', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string({ maxLength: 30 }), pattern), (source) => {
         const compiled = compileRustRegex(source);
         if (compiled.kind === 'invalid') expect(compiled.message).not.toBe('');
@@ -134,8 +134,8 @@ describe('regexes in the syntax of Rust', () => {
     );
   });
 
-  it('a prefix accepted by matchesWhateverFollows matches with any suffix', () => {
-    fc.assert(
+  it('a prefix accepted by matchesWhateverFollows matches with any suffix', async () => {
+    await fc.assert(
       fc.property(pattern, text, text, (source, start, rest) => {
         const compiled = compileRustRegex(source);
         if (compiled.kind === 'invalid' || !compiled.regex.matchesWhateverFollows(start)) return;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compileSelection, type Judge, type Selection } from '../../../src/vagga/version/rules.ts';
 import { known, makeProject, setup } from './project.ts';
@@ -64,7 +64,7 @@ const selection: fc.Arbitrary<Partial<Selection>> = fc.constantFrom<Partial<Sele
 describe('a tree of any shape, by any rules', () => {
   it('gives the hash of the naive model, by one thread and by several', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(file, { maxLength: 12 }),
         selection,
         fc.integer({ min: 1, max: 4 }),

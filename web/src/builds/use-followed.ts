@@ -40,7 +40,7 @@ export function useFollowed({ host, id }: BuildName): Followed {
 
 async function follow(build: BuildName, left: AbortSignal, tell: (followed: Followed) => void): Promise<void> {
   let { view, log } = nothing;
-  for (let failures = 0; !left.aborted; ) {
+  for (let failures = 0; !left.aborted;) {
     // After a failure, an answer that waits for a change would prolong the warning.
     const seen = view === null || failures > 0 ? -1 : view.version;
     const answer = await ask(`${buildPath(build)}?from=${view?.next ?? 0}&seen=${seen}`);

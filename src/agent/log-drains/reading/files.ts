@@ -73,14 +73,14 @@ function idOf(file: OpenLog): string | null {
 }
 
 function endOfOld(file: OpenLog, isOld: (line: string) => boolean): number {
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const bytes = read(file, from, blockBytes);
     const end = bytes.lastIndexOf(newline) + 1;
     if (end === 0) return from;
     const lastStart = end < 2 ? 0 : bytes.lastIndexOf(newline, end - 2) + 1;
     // Most blocks are old as a whole.
     if (!isOld(bytes.toString('utf8', lastStart, end - 1))) {
-      for (let start = 0; ; ) {
+      for (let start = 0; ;) {
         const next = bytes.indexOf(newline, start) + 1;
         if (!isOld(bytes.toString('utf8', start, next - 1))) return from + start;
         start = next;

@@ -172,7 +172,7 @@ function scan({ path, parse, textOf }: Source, matches: Matches): void {
 /** Each block has whole lines, and is valid until the next one is read. */
 function* blocksFromEnd({ fd, size }: OpenLog): Generator<Buffer> {
   const buffer = Buffer.allocUnsafeSlow(Math.min(size, longestLineBytes));
-  for (let end = size, length = blockBytes; end > 0; ) {
+  for (let end = size, length = blockBytes; end > 0;) {
     const start = Math.max(0, end - length);
     const block = buffer.subarray(0, readSync(fd, buffer, 0, end - start, start));
     const first = start === 0 ? 0 : block.subarray(0, -1).indexOf(0x0a) + 1;

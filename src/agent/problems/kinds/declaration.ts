@@ -32,16 +32,7 @@ export interface Exception<Details> {
 
 /** pages.ts has their addresses. A host that is lost or cut off cannot show `host`, so its problems use `peers`. */
 export type PageName =
-  | 'app'
-  | 'host'
-  | 'instance-log'
-  | 'render-log'
-  | 'peers'
-  | 'election'
-  | 'why'
-  | 'roles'
-  | 'alerts'
-  | 'datacenters';
+  'app' | 'host' | 'instance-log' | 'render-log' | 'peers' | 'election' | 'why' | 'roles' | 'alerts' | 'datacenters';
 
 /** How a kind relates to others. A lost host also explains each problem on it, and each that has it in `lostHosts`. */
 export interface Causes {

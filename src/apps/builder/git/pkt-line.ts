@@ -28,7 +28,7 @@ export function onBand(band: 1 | 2, data: Buffer): Buffer {
 /** The lines up to the first flush packet, and the bytes after it. Null: that packet is still missing. */
 export function readSection(bytes: Buffer): { readonly lines: readonly string[]; readonly rest: Buffer } | null {
   const lines: string[] = [];
-  for (let at = 0; at + headBytes <= bytes.length; ) {
+  for (let at = 0; at + headBytes <= bytes.length;) {
     const head = bytes.toString('latin1', at, at + headBytes);
     if (head === '0000') return { lines, rest: bytes.subarray(at + headBytes) };
     const length = /^[0-9a-f]{4}$/i.test(head) ? Number.parseInt(head, 16) : 0;

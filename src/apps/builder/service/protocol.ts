@@ -60,7 +60,7 @@ export function readLines(stream: Readable, maxBytes: number, reader: LineReader
     reader.line(line);
   };
   stream.on('data', (chunk: Buffer) => {
-    for (let start = 0; start < chunk.length && bytes <= maxBytes; ) {
+    for (let start = 0; start < chunk.length && bytes <= maxBytes;) {
       const feed = chunk.indexOf(0x0a, start);
       const end = feed < 0 ? chunk.length : feed;
       parts.push(chunk.subarray(start, end));

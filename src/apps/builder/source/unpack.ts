@@ -62,7 +62,7 @@ async function write(folder: string, entry: Entry, reader: Reader): Promise<void
   else {
     const fd = fs.openSync(place, 'w');
     try {
-      for (let left = entry.size; left > 0; ) {
+      for (let left = entry.size; left > 0;) {
         const chunk = await reader.atMost(left);
         fs.writeFileSync(fd, chunk);
         left -= chunk.length;

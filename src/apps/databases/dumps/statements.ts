@@ -38,7 +38,7 @@ function after(text: string, end: string, from: number): number {
 }
 
 function afterEscaped(text: string, quote: string, from: number): number {
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const end = text.indexOf(quote, at);
     if (end === -1) return -1;
     let slashes = 0;
@@ -103,7 +103,7 @@ export class Splitter {
     if (gap !== null) return ['gap', at + gap[0].length];
     if (matchAt(commands[this.#dialect], text, at)) return ['command', after(text, '\n', at)];
     if (matchAt(comments[this.#dialect], text, at)) return ['gap', this.#afterMark(text, '/*', at + 2)];
-    for (let from = at; from !== -1; ) {
+    for (let from = at; from !== -1;) {
       const mark = matchAt(this.#marks, text, from);
       if (mark === null) break;
       from = mark.index + mark[0].length;
@@ -132,7 +132,7 @@ export class Splitter {
 
 function afterNested(text: string, from: number): number {
   let at = from;
-  for (let depth = 1; depth > 0; ) {
+  for (let depth = 1; depth > 0;) {
     const mark = matchAt(/\/\*|\*\//g, text, at);
     if (mark === null) return -1;
     depth += mark[0] === '/*' ? 1 : -1;

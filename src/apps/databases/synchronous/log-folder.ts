@@ -85,7 +85,7 @@ export class LogFolder {
 
   /** In the form of wal/pieces.ts. */
   async *pieces(log: LogIdentity, from: number, to: number): AsyncGenerator<Buffer> {
-    for (let position = from; position < to; ) {
+    for (let position = from; position < to;) {
       const number = segmentAt(position, log);
       const first = number * log.segmentBytes;
       const bytes = (await readFile(this.segmentFile(number, log))).subarray(position - first, to - first);

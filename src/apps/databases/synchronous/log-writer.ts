@@ -80,7 +80,7 @@ export class LogWriter {
 
   write(position: number, bytes: Buffer): void {
     if (position !== this.written) throw new LogFailure('gap');
-    for (let rest = bytes; rest.length > 0; ) {
+    for (let rest = bytes; rest.length > 0;) {
       const offset = this.written % this.log.segmentBytes;
       const part = rest.subarray(0, this.log.segmentBytes - offset);
       // The rest of the page must not pass for records of the file's former use.
@@ -154,7 +154,7 @@ export class LogWriter {
     const fd = openSync(file, 'r+');
     this.#segment = { number, fd };
     // Without a spare file, this one gets its blocks now.
-    for (let at = fstatSync(fd).size; at < this.log.segmentBytes; )
+    for (let at = fstatSync(fd).size; at < this.log.segmentBytes;)
       at += writeSync(fd, zeros, 0, zeros.length - (at % zeros.length), at);
     syncFolder(this.#folder.path);
     if (this.#spares.length === 0 && this.#hasRoom()) this.#preparing ??= this.#prepare(number);

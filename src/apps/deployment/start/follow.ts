@@ -114,7 +114,7 @@ export async function follow(wish: Following, expected: Expected): Promise<numbe
   const printer = new UpdatePrinter(client, app, report, wish.codeOf);
   const kills = new KillWatch();
   let last = { state: '', changedMs: clock.nowMs(), checkedMs: clock.nowMs(), isConfirmed: false };
-  for (let tag = ''; ; ) {
+  for (let tag = ''; ;) {
     const view = await appView(client, app, tag);
     const isNews = view?.tag !== undefined && view.tag !== tag;
     tag = view?.tag ?? '';

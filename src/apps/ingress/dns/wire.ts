@@ -94,7 +94,7 @@ export function signedMessage(
 }
 
 function endOfName(bytes: Buffer, start: number): number {
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     const length = bytes.readUInt8(at);
     // A pointer to an earlier name ends this one.
     if (length >= 0xc0) return at + 2;

@@ -31,8 +31,7 @@ export interface FileItem extends Attributed {
 }
 
 export type Item =
-  | FileItem
-  | (Attributed & ({ readonly kind: 'folder' } | { readonly kind: 'link'; readonly target: string }));
+  FileItem | (Attributed & ({ readonly kind: 'folder' } | { readonly kind: 'link'; readonly target: string }));
 
 /** By absolute path. As in the index of an image, each character of a path or link target is one byte. */
 export type Items = readonly (readonly [path: string, item: Item])[];

@@ -8,8 +8,7 @@ import { isHub, parseReference, type RegistryReference } from '../../../oci/refe
  * versions of Docker describes both alike; `isFresh` then says that the image got its name right after it was built.
  */
 export type ImageOrigin =
-  | { readonly kind: 'own' | 'pulled' }
-  | { readonly kind: 'unrecorded'; readonly isFresh: boolean };
+  { readonly kind: 'own' | 'pulled' } | { readonly kind: 'unrecorded'; readonly isFresh: boolean };
 
 /** The export of a large image takes a while, but a push and a pull usually take longer. */
 const freshMs = 60_000;

@@ -13,7 +13,7 @@ function* headers(): Generator<readonly [skipped: number, needed: number], void,
   const dictionaryBytes = [0, 1, 2, 4][flags & 3] as number;
   const sizeBytes = [Number(isSingleSegment), 2, 4, 8][flags >> 6] as number;
   let skipped = Number(!isSingleSegment) + dictionaryBytes + sizeBytes;
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const block = (yield [skipped, 3]).readUIntLE(0, 3);
     isLast = (block & 1) === 1;
     skipped = ((block >> 1) & 3) === repeatedByte ? 1 : block >> 3;

@@ -100,7 +100,7 @@ export function refuse(reason: string): never {
 
 function decode(command: Buffer): Map<number, Buffer> {
   const values = new Map<number, Buffer>();
-  for (let at = headerBytes; at < command.length; ) {
+  for (let at = headerBytes; at < command.length;) {
     const end = at + 4 > command.length ? Number.POSITIVE_INFINITY : at + 4 + command.readUInt16LE(at + 2);
     if (end > command.length || values.has(command.readUInt16LE(at))) refuse('a command is malformed');
     values.set(command.readUInt16LE(at), command.subarray(at + 4, end));

@@ -44,7 +44,7 @@ export class ChunkReader {
     if (this.#end?.error) throw this.#end.error;
     const count = Math.min(max, this.#bytes);
     const taken: Buffer[] = [];
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const piece = this.#pieces.shift() as Buffer;
       if (piece.length > left) this.#pieces.unshift(piece.subarray(left));
       taken.push(piece.subarray(0, left));

@@ -11,7 +11,7 @@ const lookMs = 200;
 const stopMarginMs = 5_000;
 
 async function waitWhile(isWaiting: (waitedMs: number) => boolean | Promise<boolean>): Promise<void> {
-  for (const startMs = performance.now(); await isWaiting(performance.now() - startMs); ) await sleep(lookMs);
+  for (const startMs = performance.now(); await isWaiting(performance.now() - startMs);) await sleep(lookMs);
 }
 
 export interface Shutdown {

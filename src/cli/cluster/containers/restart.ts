@@ -89,7 +89,7 @@ async function restartOne(client: AgentClient, target: Target): Promise<boolean>
   }
   const { before, withinMs } = begun.value as RestartBegun;
   let watched: Watched = { before, untilMs: startMs + withinMs, running: null };
-  for (let unanswered = 0; ; ) {
+  for (let unanswered = 0; ;) {
     await sleep(lookMs);
     const reply = await client.get(path).catch((error: Error) => error);
     if (reply instanceof Error || reply.status !== 200) {

@@ -60,8 +60,7 @@ function node(): Finding {
 
 /** Only for information, because the addons report whether the version is sufficient. */
 function glibc(): Finding {
-  // The network part of the report resolves host names, which can be slow. The option exists in Node.js 20, but not in
-  // its types.
+  // The network part of the report resolves host names, which can be slow.
   Object.assign(process.report, { excludeNetwork: true });
   const { header } = process.report.getReport() as unknown as { readonly header: { glibcVersionRuntime?: string } };
   const { glibcVersionRuntime: its } = header;

@@ -39,7 +39,7 @@ export async function startReboot({ shell }: Host): Promise<void> {
 /** Returns the host with a shell of its next boot. */
 export async function untilBooted(host: Host, boot: string, logIn: LogIn, deadlineMs: number): Promise<Host> {
   const startMs = realTime.nowMs();
-  for (let tried = host; ; ) {
+  for (let tried = host; ;) {
     await realTime.sleep(lookEveryMs);
     let reason = 'it has not shut down';
     try {

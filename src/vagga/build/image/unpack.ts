@@ -100,7 +100,7 @@ async function decompressed(from: Readable, to: NodeJS.WritableStream): Promise<
 async function peeked(from: Readable): Promise<{ readonly start: Buffer; readonly whole: Readable }> {
   const parts: Buffer[] = [];
   const iterator = from[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
-  for (let length = 0; length < startBytes; ) {
+  for (let length = 0; length < startBytes;) {
     const next = await iterator.next();
     if (next.done === true) break;
     parts.push(Buffer.from(next.value));

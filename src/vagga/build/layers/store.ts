@@ -156,7 +156,7 @@ export function isWhole(folder: string, { fingerprint }: Layer): boolean {
 /** The layer followed by those below it; null if one is missing. */
 export function chainOf(store: LayerStore, name: string): readonly string[] | null {
   const chain: string[] = [];
-  for (let at: string | null = name; at !== null; ) {
+  for (let at: string | null = name; at !== null;) {
     const layer = readLayer(store, at);
     if (layer === null || chain.includes(at)) return null;
     chain.push(at);

@@ -9,8 +9,7 @@ export const listingFile = 'listing-1.json';
 
 /** `content` is relative to the folder of the layer, and empty for the file itself. */
 export type LayerEntry =
-  | (ImageEntry & { readonly isOpaque?: true })
-  | { readonly kind: 'removed'; readonly path: string };
+  (ImageEntry & { readonly isOpaque?: true }) | { readonly kind: 'removed'; readonly path: string };
 
 /** Each character of `content` is one byte, too. */
 export function listImage({ layers }: Pick<BuiltImage, 'layers'>): readonly ImageEntry[] {

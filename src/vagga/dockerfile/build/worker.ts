@@ -83,7 +83,7 @@ const handlers: Handlers = {
 
 function send(reply: Reply): void {
   const bytes = Buffer.from(`${JSON.stringify(reply)}\n`);
-  for (let at = 0; at < bytes.length; ) at += writeSync(replyFd, bytes, at);
+  for (let at = 0; at < bytes.length;) at += writeSync(replyFd, bytes, at);
 }
 
 process.umask(0o022);

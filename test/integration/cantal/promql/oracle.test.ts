@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { instant } from '../../../../src/cantal/promql/answer.ts';
 import { catalogs } from '../../../../src/cantal/promql/catalog.ts';
@@ -225,8 +225,8 @@ function ours(scanner: ReturnType<typeof memoryScanner>, text: string, seconds: 
 test.skipIf(skipped(promtool, 'PromQL beside Prometheus', 'prometheus is missing (apt-get install prometheus)'))(
   'each expression is worth what Prometheus says, for any series',
   { timeout: 120_000 },
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(
         data,
         fc.array(fc.integer({ min: 2, max: 130 }), { minLength: 3, maxLength: 3 }),

@@ -1,6 +1,6 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { parsePromql } from '../../../../src/cantal/promql/parse.ts';
 import { promqlRoutes } from '../../../../src/cantal/promql/routes.ts';
@@ -128,7 +128,7 @@ test('a range gives the same values as single queries at each step', async () =>
     'topk(1, cantal_requests_total)',
   ];
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom(...expressions),
       fc.integer({ min: 990, max: 1200 }),
       fc.integer({ min: 1, max: 40 }),
@@ -278,7 +278,7 @@ describe('literals', () => {
   });
 });
 
-test('any text is an expression or gives an error', () => {
+test('any text is an expression or gives an error', async () => {
   const words = [
     'sum',
     'by',
@@ -317,7 +317,7 @@ test('any text is an expression or gives an error', () => {
     fc.string({ unit: 'binary' }),
     fc.array(fc.constantFrom(...words), { maxLength: 25 }).map((each) => each.join(' ')),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, (written) => {
       const parsed = parsePromql(written);
       if (parsed.kind === 'bad') expect(parsed.reason).not.toBe('');

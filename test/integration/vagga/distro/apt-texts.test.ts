@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type DebPackage,
@@ -83,10 +83,10 @@ deb [ trusted=yes ] file:/srv/repo ./
     expect(hostArchive(parseSourcesList('deb cdrom:[Debian]/ bookworm main'), 'bookworm')).toBeNull();
   });
 
-  it('round-trip through both formats', () => {
+  it('round-trip through both formats', async () => {
     const word = fc.stringMatching(/^[a-z][a-z0-9./-]{0,8}$/);
     const some = fc.array(word, { minLength: 1, maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(word, some, word, (suite, components, host) => {
         const uri = `http://${host}`;
         const expected = [{ uris: [uri], suites: [suite], components, options: new Map() }];
@@ -97,7 +97,7 @@ deb [ trusted=yes ] file:/srv/repo ./
     );
   });
 
-  it('skip invalid entries in arbitrary input', () => {
+  it('skip invalid entries in arbitrary input', async () => {
     const line = fc.constantFrom(
       'deb ',
       'deb [',
@@ -111,7 +111,7 @@ deb [ trusted=yes ] file:/srv/repo ./
       ':',
       '=',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.oneof(line, fc.string())), (parts) => {
         const text = parts.join('');
         for (const source of [...parseSourcesList(text), ...parseSourcesFile(text)]) {
@@ -169,7 +169,7 @@ describe('versions of packages', () => {
   });
 
   const noDpkg = skipped(spawnSync('dpkg', ['--version']).status === 0, 'versions against dpkg', 'no dpkg here');
-  it.skipIf(noDpkg)('have the order that dpkg gives them', () => {
+  it.skipIf(noDpkg)('have the order that dpkg gives them', async () => {
     const version = fc
       .tuple(
         fc.constantFrom('', '', '0:', '1:', '12:'),
@@ -177,7 +177,7 @@ describe('versions of packages', () => {
         fc.constantFrom('', '-1', '-0', '-1~b', '-a+1'),
       )
       .map((parts) => parts.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(version, version, (a, b) => {
         const order = compareVersions(a, b);
         const word = order < 0 ? 'lt' : order > 0 ? 'gt' : 'eq';
@@ -236,9 +236,9 @@ describe('an index of packages', () => {
     expect(closure(known, ['a'])).toEqual({ kind: 'missing', needed: ['x', 'y'], by: 'a' });
   });
 
-  it('sorts dependencies first and tolerates cycles', () => {
+  it('sorts dependencies first and tolerates cycles', async () => {
     const name = fc.constantFrom('a', 'b', 'c', 'd', 'e');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.tuple(name, fc.array(name)), { selector: ([first]) => first }), (list) => {
         const known = index(
           ...list.map(([each, needs]) => paragraph(each, needs.length > 0 ? `Depends: ${needs.join(', ')}\n` : '')),

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { VersionOptions } from '../../../../src/vagga/version/options.ts';
 import { missingPrograms, skipped } from '../../../support/skipped.ts';
@@ -616,7 +616,7 @@ describe('for arbitrary content of a project file', () => {
       '!ComposerDependencies {}',
     ];
     await fc.assert(
-      fc.asyncProperty(text, text, async (one, other) => {
+      fc.property(text, text, async (one, other) => {
         project.write('f', one);
         for (const name of ['package.json', 'composer.json', 'a.txt']) project.write(name, one);
         for (const name of ['yarn.lock', 'composer.lock', 'Gemfile.lock']) project.write(name, other);

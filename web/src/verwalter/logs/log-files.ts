@@ -22,8 +22,7 @@ export function readFiles(value: unknown): readonly LogFile[] {
 }
 
 export type Fetched =
-  | { readonly kind: 'piece'; readonly piece: Piece }
-  | { readonly kind: 'problem'; readonly problem: string };
+  { readonly kind: 'piece'; readonly piece: Piece } | { readonly kind: 'problem'; readonly problem: string };
 
 const timeoutMs = 10_000;
 

@@ -141,7 +141,7 @@ async function addFile(
 
 /** Yields exactly the size recorded in the archive, even if the file has grown. */
 async function* chunksOf(file: FileHandle, size: number, place: string, hash: ReturnType<typeof createHash>) {
-  for (let at = 0; at < size; ) {
+  for (let at = 0; at < size;) {
     const { bytesRead, buffer } = await file.read(Buffer.alloc(Math.min(1 << 20, size - at)), 0, null, at);
     if (bytesRead === 0) throw new Error(`${place} became shorter while it was read: try again`);
     at += bytesRead;

@@ -61,7 +61,7 @@ async function cut(open: OpenLog, end: number): Promise<void> {
 /** Splits the pieces at the ends of segments. */
 async function* bySegment({ log }: OpenLog, pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
   for await (const piece of pieces) {
-    for (let { position, bytes } = piece; bytes.length > 0; ) {
+    for (let { position, bytes } = piece; bytes.length > 0;) {
       const part = bytes.subarray(0, log.segmentBytes - (position % log.segmentBytes));
       yield { position, bytes: part };
       [position, bytes] = [position + part.length, bytes.subarray(part.length)];

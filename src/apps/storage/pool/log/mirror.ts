@@ -131,6 +131,6 @@ async function patch(target: FileHandle, at: number, wanted: Buffer, { requireRo
 
 /** On a full disk, a write may store only a part without an error. */
 export async function writeAll(file: FileHandle, bytes: Buffer, position: number): Promise<void> {
-  for (let done = 0; done < bytes.length; )
+  for (let done = 0; done < bytes.length;)
     done += (await file.write(bytes, done, bytes.length - done, position + done)).bytesWritten;
 }

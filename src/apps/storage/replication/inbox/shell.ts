@@ -256,7 +256,7 @@ export class Inbox {
   }
 
   async *#chunks(addr: string, first: ChunkRequest, signal: AbortSignal): AsyncGenerator<Buffer> {
-    for (let { offset } = first, isLast = false; !isLast; ) {
+    for (let { offset } = first, isLast = false; !isLast;) {
       signal.throwIfAborted();
       const chunk = await this.#options.channel.postForBytes(
         addr,

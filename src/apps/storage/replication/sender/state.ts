@@ -89,8 +89,7 @@ export type SenderEvent =
     };
 
 export type SenderEffect =
-  | { readonly kind: 'send'; readonly attempt: Attempt }
-  | { readonly kind: 'abort'; readonly id: number };
+  { readonly kind: 'send'; readonly attempt: Attempt } | { readonly kind: 'abort'; readonly id: number };
 
 const behindMs = 60_000;
 

@@ -12,7 +12,7 @@ const maxInflatedBytes = 256 * 1024 * 1024;
 /** Returns the lengths of up to `count` leading gzip members (RFC 1952). Throws on invalid data. */
 export function gzipMembers(bytes: Buffer, count: number): readonly number[] {
   const lengths: number[] = [];
-  for (let at = 0; at < bytes.length && lengths.length < count; ) {
+  for (let at = 0; at < bytes.length && lengths.length < count;) {
     const start = at + gzipHeader(bytes, at);
     let used: number;
     try {

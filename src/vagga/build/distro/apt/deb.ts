@@ -17,7 +17,7 @@ const headerBytes = 60;
 export function arMembers(length: number, at: (offset: number, size: number) => Buffer): readonly ArMember[] {
   if (length < magic.length || at(0, magic.length).toString('latin1') !== magic) throw new Error('not an ar archive');
   const members: ArMember[] = [];
-  for (let offset = magic.length; offset < length; ) {
+  for (let offset = magic.length; offset < length;) {
     if (offset + headerBytes > length) throw new Error('an ar header is cut off');
     const header = at(offset, headerBytes).toString('latin1');
     const size = /^\d+$/.exec(header.slice(48, 58).trim())?.[0];

@@ -30,7 +30,7 @@ interface Packet {
 
 function packets(bytes: Buffer): readonly Packet[] {
   const found: Packet[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const head = bytes[at] ?? 0;
     if (head < 0x80) throw new Error(`no OpenPGP packet at byte ${at}`);
     const { tag, length, start } = head & 0x40 ? newFormat(bytes, at) : oldFormat(bytes, at);

@@ -1,7 +1,7 @@
 // The expected results come from Compose 5.5. See scripts/compare-compose.mjs for recording them again.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { loadCompose } from '../../../../../src/apps/project/compose/load/load.ts';
 import { readCases } from './cases.ts';
@@ -21,7 +21,7 @@ describe('like docker compose config, the loader', () => {
   });
 });
 
-it('never throws for a damaged project', () => {
+it('never throws for a damaged project', async () => {
   const accepted = [...cases].filter(([name]) => !name.startsWith('refuses')).map(([, project]) => project);
   const values = [
     '',
@@ -41,7 +41,7 @@ it('never throws for a damaged project', () => {
     '"',
   ];
   const damage = fc.tuple(fc.nat(), fc.constantFrom(...values));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...accepted), fc.array(damage, { minLength: 1, maxLength: 3 }), (project, damages) => {
       const replaceValue = (text: string, [choice, value]: readonly [number, string]): string => {
         const places = [...text.matchAll(/(?<=: )(?=(\[[^[\]]*\]|\{[^{}]*\}|[^,\]}\n]+))/g)];

@@ -1,5 +1,5 @@
 import { Ajv } from 'ajv';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { readDocuments } from '../../../../../src/apps/project/compose/load/documents.ts';
 import { Report } from '../../../../../src/apps/project/compose/load/report.ts';
@@ -34,7 +34,7 @@ it('the type of a value selects one alternative of the schema', () => {
   }
 });
 
-it('the loader and ajv agree on a value at any key of the schema', () => {
+it('the loader and ajv agree on a value at any key of the schema', async () => {
   const { $schema: _, ...schema } = composeSchema as Schema & { $schema: string };
   const isValid = new Ajv({ strict: false, code: { optimize: false } }).removeKeyword('id').compile(schema);
   const values = [
@@ -63,7 +63,7 @@ it('the loader and ajv agree on a value at any key of the schema', () => {
     ]),
   ];
   const candidates = documents(composeSchema, (value) => value).slice(values.length);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(candidates.length - 1), (index) => {
       const report = new Report();
       const text = JSON.stringify(candidates[index]);
