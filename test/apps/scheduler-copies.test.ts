@@ -44,6 +44,35 @@ async function until(cluster: PoolCluster, isDone: () => unknown) {
   }
 }
 
+describe('after the return to a schedule from before a move', () => {
+  async function returned() {
+    const { cluster, home, copy, third } = await clusterWith();
+    const earlier = cluster.schedule;
+    await move(cluster, { host: third.name });
+    await cluster.settle();
+    const written = [...writes(cluster)];
+    cluster.schedule = earlier;
+    await cluster.settle();
+    return { cluster, home, copy, third, written };
+  }
+
+  it('the volume continues with the folder that has moved, and not with an older copy', async () => {
+    const { cluster, third, written } = await returned();
+    expect(identity(cluster)).toMatchObject({ lost: 'newer', rival: third.name });
+    await move(cluster);
+    await cluster.settle();
+    expect(cluster.home('data')).toBe(third);
+    expect(writes(cluster).slice(0, written.length)).toEqual(written);
+  });
+
+  it('an older copy needs consent', async () => {
+    const { cluster, copy, third } = await returned();
+    expect(await move(cluster, { host: copy.name })).toMatchObject([
+      { code: 'needs-consent', error: expect.stringContaining(`${third.name} has newer data`) },
+    ]);
+  });
+});
+
 describe('copies', () => {
   it('of volumes that belong together are on one host, in another zone', async () => {
     const { cluster, home, copy } = await clusterWith(['data', 'store'], {}, ({ machines }) => {

@@ -301,6 +301,15 @@ function move.apply(round, app, button)
   if is_lost and button.data ~= 'empty' and damage.awaits_copies(round, app, names) then
     return { code = 'busy', error = 'The hosts are reading their copies.', retry = true }
   end
+  for _, name in ipairs(is_lost and not button.data and names or {}) do
+    local rival = volumes.rival(round, app, name)
+    host = host or rival and round:host(rival)
+    if rival and host and host.name ~= rival then
+      local text = '%s has newer data of the volume "%s" than %s. Name that host. To give its data up, add --use-copy or --empty.'
+      return { code = 'needs-consent', error = text:format(rival, name, host.name) }
+    end
+  end
+  local is_named = host ~= nil
   if not host then
     local refusal
     host, refusal = choose_host(round, app, program, names, is_lost)
@@ -318,7 +327,7 @@ function move.apply(round, app, button)
     or not (host.facts and host.facts.volumes) and 'it does not report its volumes'
   if obstacle then return { code = 'no-place', error = ('%s cannot take it: %s.'):format(host.name, obstacle) } end
 
-  if button.data ~= 'empty' and stored.keeper(host) and not (button.host and has_folders(round, app, affected, host, button)) then
+  if button.data ~= 'empty' and stored.keeper(host) and not (is_named and has_folders(round, app, affected, host, button)) then
     if is_lost then
       answer = from_copies(round, app, program, affected, host, button)
     elseif (button.careful or not button.host) and not button.data and host.name ~= home and not transfer.obstacle(round, app, names) then
@@ -330,7 +339,7 @@ function move.apply(round, app, button)
       return answer
     end
   end
-  if not button.host then return { code = 'invalid', error = 'This option needs the name of a host.' } end
+  if not is_named then return { code = 'invalid', error = 'This option needs the name of a host.' } end
 
   local claims, notes = {}, {}
   for _, name in ipairs(#affected > 0 and affected or names) do

@@ -43,6 +43,17 @@ local function newest(round, app, name, id)
   return generation, where
 end
 
+--- The host whose folder has a later generation than the state knows, as after the return to an earlier schedule.
+---@param round Round
+---@param app AppState
+---@param name string
+---@return string?
+function volumes.rival(round, app, name)
+  local identity = app.identities[name]
+  local generation, where = newest(round, app, name, identity.id)
+  return generation > identity.generation and where ~= identity.host and where or nil
+end
+
 ---@param round Round
 ---@return string
 function volumes.new_id(round) return ('%x-%08x'):format(round.now // 1, math.random(0, 0xffffffff)) end
@@ -154,6 +165,9 @@ local function judge(round, app, name, identity)
   identity.lost, identity.rival = not identity.claim and loss_of(identity, copy) or nil, nil
   local since = identity.awaited or round.now
   identity.awaited = nil
+  -- A move leaves no folder behind, so a missing one must not hide its successor.
+  identity.rival = identity.lost and volumes.rival(round, app, name)
+  if identity.rival then identity.lost = 'newer' end
   if identity.claim or identity.lost or not copy then return end
   -- A machine that replaces a host may report its folders before its pool. The volume would then lose its copies, and
   -- start without asking whether they are ahead.
@@ -163,9 +177,9 @@ local function judge(round, app, name, identity)
     return
   end
   identity.generation, identity.used, identity.host_id = copy.generation or 0, copy.used, host.id
-  local generation, rival = newest(round, app, name, identity.id)
-  if generation > identity.generation then
-    identity.lost, identity.rival = 'newer', rival
+  identity.rival = volumes.rival(round, app, name)
+  if identity.rival then
+    identity.lost = 'newer'
   elseif copy.state == 'restored' then
     volumes.assign(round, app, name, host, 'keep')
     volumes.note_gap(round, app, name, identity)

@@ -23,6 +23,7 @@
 // |           | its host reports the record                         | ready                        | volumes.lua   |
 // |           | the log of a failover turns out to lack commits     | claimed `keep` on the source | durability.lua |
 // | ready     | its folder is missing, doubtful or outdated         | lost                         | volumes.lua   |
+// |           | another host has a later generation                 | lost                         | volumes.lua   |
 // |           | after a boot, a copy is ahead of its folder         | lost                         | volumes.lua   |
 // |           | its folder is from a backup                         | claimed `keep`               | volumes.lua   |
 // |           | `move` with the data                                | copying                      | move.lua      |
