@@ -34,3 +34,7 @@ export function versionMismatch(command: string, host: string | undefined): stri
 export function isBefore(version: string, minor: string): boolean {
   return compareVersions(minorOf(version) ?? minor, minor) < 0;
 }
+
+export function newest(versions: readonly string[]): string | undefined {
+  return versions.toSorted(compareVersions).at(-1);
+}

@@ -1,6 +1,6 @@
 // The rule for hosts and commands that differ in version: apps keep running, and changes are refused.
 import { isObject, type JsonObject, objectOf } from '../base/json.ts';
-import { compareVersions, minorOf } from '../base/versions.ts';
+import { compareVersions, minorOf, newest } from '../base/versions.ts';
 
 /** The code of the refusal. */
 export const versionsDiffer = 'versions-differ';
@@ -45,32 +45,22 @@ export function isChange(path: string, body: unknown): boolean {
   return !allowedPaths.some((pattern) => pattern.test(path));
 }
 
-/** The hosts that have an older version than another one. */
-function outdatedAmong(hosts: readonly HostVersion[]): readonly HostVersion[] {
-  const known = hosts.filter(({ version }) => minorOf(version) !== undefined);
-  const newest = newestOf(known);
-  return known.filter(({ version }) => compareVersions(version, newest) < 0);
-}
-
-function newestOf(hosts: readonly HostVersion[]): string {
-  return hosts.reduce(
-    (best, { version }) => (minorOf(version) && compareVersions(version, best) > 0 ? version : best),
-    '0',
-  );
-}
-
 /** Why the cluster accepts no change. Null: its hosts have one version. */
 export function upgradeRefusal(hosts: readonly HostVersion[]): string | null {
-  const outdated = outdatedAmong(hosts).toSorted((a, b) => (a.hostname < b.hostname ? -1 : 1));
+  const known = hosts.filter(({ version }) => minorOf(version) !== undefined);
+  const target = newest(known.map(({ version }) => version)) ?? '';
+  const outdated = known
+    .filter(({ version }) => compareVersions(version, target) < 0)
+    .toSorted((a, b) => (a.hostname < b.hostname ? -1 : 1));
   if (outdated.length === 0) return null;
   const silent = outdated.flatMap(({ hostname, isSilent }) => (isSilent ? hostname : []));
   const list = outdated.map(({ hostname, version }) => `${hostname} (${version})`).join(', ');
   const logins = outdated.map(({ hostname }) => `root@${hostname}`).join(' ');
   return [
-    `the cluster accepts no changes while its hosts differ in version. Upgrade ${list} to ${newestOf(hosts)}:  stellwerk hosts upgrade ${logins}`,
+    `the cluster accepts no changes while its hosts differ in version. Upgrade ${list} to ${target}:  stellwerk hosts upgrade ${logins}`,
     ...silent.map(
       (name) =>
-        `${name} does not answer, and stops counting after ${lostAfterMs / 60_000} minutes. If it is lost:  stellwerk hosts remove ${name}`,
+        `${name} does not answer, and stops counting after ${lostAfterMs / 60_000} minutes. The others can then no longer go back. If it is lost:  stellwerk hosts remove ${name}`,
     ),
   ].join('\n');
 }

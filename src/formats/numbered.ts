@@ -32,5 +32,5 @@ export function refuseNewerFile(format: FormatName, path: string, field: 'format
     return;
   }
   const newer = isObject(stored) ? newerFormat(format, stored[field]) : null;
-  if (newer !== null) throw Object.assign(newer, { message: `${path}: ${newer.message}` });
+  if (newer !== null) throw newer.at(path);
 }

@@ -20,7 +20,7 @@ export function readStoredFile<T>(path: string, parse: (bytes: Buffer) => T, rep
   try {
     return parse(readFileSync(path));
   } catch (error) {
-    if (error instanceof NewerFormat) throw Object.assign(error, { message: `${path}: ${error.message}` });
+    if (error instanceof NewerFormat) throw error.at(path);
     const { code, message } = error as NodeJS.ErrnoException;
     if (code !== 'ENOENT' && code !== 'ENOTDIR') report(`${path} cannot be used: ${message}; ${moveAside(path)}`);
     return null;

@@ -51,6 +51,12 @@ export class NewerFormat extends Error {
     );
     this.format = format;
   }
+
+  /** Adds the file to the message. */
+  at(path: string): this {
+    this.message = `${path}: ${this.message}`;
+    return this;
+  }
 }
 
 /** Returns the number that stored data names, or 1 if it names none. Throws `NewerFormat`, or an `Error` for damage. */

@@ -38,17 +38,14 @@ export function startUpgrade(node: AgentNode, schedule: () => Schedule | null, {
     });
   }
 
-  let keptHash: string | undefined;
-  function keepUnconverted(): void {
-    const current = schedule();
-    if (current === null || current.hash === keptHash || isConverted(current.data)) return;
-    keptHash = current.hash;
+  function keep(unconverted: Schedule | null): void {
     try {
-      keepBeforeConversion(options.storageDir, convertingVersion, current);
+      if (unconverted !== null) keepBeforeConversion(options.storageDir, convertingVersion, unconverted);
     } catch (error) {
       warn(`the schedule from before the conversion cannot be kept: ${errorText(error)}`);
     }
   }
+  const unconverted = (): Schedule | null => (isConverted(schedule()?.data) ? null : schedule());
 
   // An older scheduler would drop what it does not know.
   cluster.barCandidates((other) => isBefore(other, readableFrom(schedule()?.data)));
@@ -58,8 +55,16 @@ export function startUpgrade(node: AgentNode, schedule: () => Schedule | null, {
     outdated: () => earlierReleases(hosts(), version),
     readableFrom: () => readableFrom(schedule()?.data),
     follow(verwalter) {
-      keepUnconverted();
-      stops.push(verwalter.onChange(keepUnconverted));
+      let last = unconverted();
+      // Also now, because the agent may end between the conversion and the write below.
+      keep(last);
+      stops.push(
+        verwalter.onChange(() => {
+          const now = unconverted();
+          if (now === null) keep(last);
+          last = now;
+        }),
+      );
     },
   };
 }

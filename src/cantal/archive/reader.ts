@@ -60,7 +60,7 @@ export function refuseNewerFiles(folder: string): void {
       refuseNewerMagic('archive', start);
     } catch (error) {
       // Whoever needs the content reports a file that cannot be read.
-      if (error instanceof NewerFormat) throw Object.assign(error, { message: `${path}: ${error.message}` });
+      if (error instanceof NewerFormat) throw error.at(path);
     } finally {
       if (fd !== null) closeSync(fd);
     }

@@ -132,7 +132,10 @@ export async function installationOn({ shell }: Host): Promise<Installation | nu
 }
 
 /** The cluster as this host sees it, or why its agent does not tell. */
-export async function statusOn({ shell }: Host): Promise<ClusterStatus | string> {
-  const { output } = await shell.run('stellwerk status --json');
+export async function statusOn({ shell, hostname }: Host): Promise<ClusterStatus | string> {
+  // A command that works on one host asks the others too.
+  const { output } = await shell.run('stellwerk status --json').catch((error: Error) => {
+    throw Object.assign(error, { message: `the connection to ${hostname} is lost: ${error.message}` });
+  });
   return readStatus(output) ?? output.trim().split('\n')[0] ?? '';
 }

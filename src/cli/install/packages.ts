@@ -2,7 +2,6 @@
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { compareVersions } from '../../base/versions.ts';
 import { UsageError } from '../../client/exits.ts';
 import type { Facts, PackageFormat } from './facts.ts';
 
@@ -49,10 +48,6 @@ function packagesIn(place: string): readonly PackageFile[] {
   throw new UsageError(
     `--package ${place}: expected a file with its original name, stellwerk_VERSION-1_ARCH.deb or stellwerk-VERSION-1.ARCH.rpm`,
   );
-}
-
-export function newest(versions: readonly string[]): string | undefined {
-  return [...versions].sort(compareVersions).at(-1);
 }
 
 type System = Pick<Facts, 'format' | 'architecture'>;

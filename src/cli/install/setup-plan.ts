@@ -2,11 +2,11 @@
 
 import { isIP } from 'node:net';
 import { splitAddr } from '../../base/address.ts';
-import { compareVersions } from '../../base/versions.ts';
+import { compareVersions, newest } from '../../base/versions.ts';
 import { isPrivate } from '../host/setup/addresses.ts';
 import { firstAddress, joinAddress, type Paths, sharedAddress } from './addresses.ts';
 import { type Dependency, missingDependencies } from './dependencies.ts';
-import { missingPackageText, newest, type PackageFile, type Packages, packageFor } from './packages.ts';
+import { missingPackageText, type PackageFile, type Packages, packageFor } from './packages.ts';
 import { isMember, type NamedHost, NothingChanged, refuseIfAny } from './refusals.ts';
 import { quoted } from './shell.ts';
 import type { ClusterStatus } from './status.ts';

@@ -1,8 +1,9 @@
 // Decides which hosts `stellwerk hosts upgrade` changes, and in which order.
 
-import { compareVersions, isBefore } from '../../base/versions.ts';
+import { version as ownVersion } from '../../base/version.ts';
+import { compareVersions, isBefore, newest } from '../../base/versions.ts';
 import { precedingVersion } from '../../formats/preceding.ts';
-import { missingPackageText, newest, type PackageFile, type Packages, packageFor } from './packages.ts';
+import { missingPackageText, type PackageFile, type Packages, packageFor } from './packages.ts';
 import { type NamedHost, NothingChanged, refuseIfAny } from './refusals.ts';
 import type { Seen } from './setup-plan.ts';
 
@@ -29,7 +30,9 @@ export function planUpgrade<Host extends NamedHost>(
 ): UpgradePlan<Host> {
   const version = newest(packages.files.map((file) => file.version));
   if (version === undefined)
-    throw new NothingChanged(all.map(({ host }) => `${host.target}: ${missingPackageText(host, 'VERSION', packages)}`));
+    throw new NothingChanged(
+      all.map(({ host }) => `${host.target}: ${missingPackageText(host, ownVersion, packages)}`),
+    );
   const results = all.map((seen) => stepOf(seen, { version, readableFrom }, packages, mayDowngrade));
   refuseIfAny(
     results.flatMap((result, index) => (typeof result === 'string' ? `${all[index]?.host.target}: ${result}` : [])),
@@ -84,6 +87,8 @@ export function stopLines({ version, changed, left, readableFrom = precedingVers
     `To go on, correct the problem and run the same command again.${details}`,
     ...(back[0] === undefined
       ? []
-      : [`To go back: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_${back[0].from} ${targets}`]),
+      : [
+          `To go back, while a host with the former version answers: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_${back[0].from} ${targets}`,
+        ]),
   ];
 }

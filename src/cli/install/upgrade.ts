@@ -1,5 +1,6 @@
 import { errorText } from '../../base/error-text.ts';
 import { type Json, objectOf } from '../../base/json.ts';
+import { newest } from '../../base/versions.ts';
 import { exits } from '../../client/exits.ts';
 import { readableFrom } from '../../formats/apps-state.ts';
 import { precedingVersion } from '../../formats/preceding.ts';
@@ -8,7 +9,6 @@ import { installPackage, sendPackage } from './installer.ts';
 import { type Host, installationOn, statusOn, withHosts } from './login.ts';
 import { optionalLines } from './optional.ts';
 import type { PackageOption } from './package-option.ts';
-import { newest } from './packages.ts';
 import { hostProblems, isMember, NothingChanged, refuseIfAny } from './refusals.ts';
 import { print, type Say, sayer } from './report.ts';
 import type { Seen } from './setup-plan.ts';
@@ -39,17 +39,19 @@ export async function runUpgrade(targets: readonly string[], options: UpgradeOpt
     for (const host of hosts.filter((each) => !steps.some((step) => step.host === each)))
       sayer(host, hosts)(`has ${version} already`);
     const cluster = seen.find(({ host, status }) => isMember(host) && status !== null)?.status;
-    // A build or download can take minutes, so the check of the cluster follows it.
-    const contents = await readPackages(source, steps);
-    const turns = await beginTurns({
-      what: 'upgrade',
-      hosts,
-      // Going back is the cure for errors, and so is the completion of a host.
-      options: { ...options, force: options.force || options.downgrade },
-      isUnfinished: steps.some(({ isUnfinished }) => isUnfinished),
-      onLeader: (leader) => print(`The leader is ${leader}.`),
-    });
-    await upgradeAll(turns, steps, version, contents);
+    if (steps.length > 0) {
+      // A build or download can take minutes, so the check of the cluster follows it.
+      const contents = await readPackages(source, steps);
+      const turns = await beginTurns({
+        what: 'upgrade',
+        hosts,
+        // Going back is the cure for errors, and so is the completion of a host.
+        options: { ...options, force: options.force || options.downgrade },
+        isUnfinished: steps.some(({ isUnfinished }) => isUnfinished),
+        onLeader: (leader) => print(`The leader is ${leader}.`),
+      });
+      await upgradeAll(turns, steps, version, contents);
+    }
     const names = hosts.map(({ hostname }) => hostname);
     const others = cluster ? otherMembers(cluster, names) : [];
     const list = others.map((node) => `${node.hostname} (${node.version ?? 'does not answer'})`).join(', ');

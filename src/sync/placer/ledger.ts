@@ -56,7 +56,7 @@ export class Ledger {
     try {
       if (existsSync(file)) this.#load(JSON.parse(readFileSync(file, 'utf8')));
     } catch (error) {
-      if (error instanceof NewerFormat) throw Object.assign(error, { message: `${file}: ${error.message}` });
+      if (error instanceof NewerFormat) throw error.at(file);
       throw new Error(`${file}: ${(error as Error).message}; remove the file to get the tickets from the other hosts`);
     }
     this.#written = this.#text();

@@ -86,7 +86,7 @@ describe('an upgrade', () => {
       'Changed to 0.6.0: web2.',
       'Not changed: web1 (0.5.0).',
       expect.stringContaining('same command'),
-      'To go back: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_0.5.0 root@web2',
+      'To go back, while a host with the former version answers: stellwerk hosts upgrade --downgrade --package PACKAGE_OF_0.5.0 root@web2',
     ]);
   });
 });

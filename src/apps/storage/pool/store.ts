@@ -72,7 +72,7 @@ function readJson<T>(format: FormatName, file: string): T | null {
   try {
     return withoutNumber(format, JSON.parse(readFileSync(file, 'utf8'))) as T;
   } catch (error) {
-    if (error instanceof NewerFormat) throw Object.assign(error, { message: `${file}: ${error.message}` });
+    if (error instanceof NewerFormat) throw error.at(file);
     return null;
   }
 }

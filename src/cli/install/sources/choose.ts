@@ -1,10 +1,12 @@
 // Chooses between package files, the build of a checkout, and the download of a release.
+
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { newest } from '../../../base/versions.ts';
 import { packageRoot } from '../../../native/load.ts';
 import type { PackageOption } from '../package-option.ts';
-import { findPackages, newest, type Packages } from '../packages.ts';
+import { findPackages, type Packages } from '../packages.ts';
 import { print, type Say } from '../report.ts';
 import { checkoutSource, isCheckout } from './checkout.ts';
 import { readDownloaded } from './downloaded.ts';

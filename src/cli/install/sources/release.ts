@@ -2,9 +2,9 @@
 
 import { basename } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
-import { compareVersions } from '../../../base/versions.ts';
+import { compareVersions, newest } from '../../../base/versions.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
-import { newest, type PackageFile, packageAt, packagesOfVersion } from '../packages.ts';
+import { type PackageFile, packageAt, packagesOfVersion } from '../packages.ts';
 import { NothingChanged } from '../refusals.ts';
 import type { Say } from '../report.ts';
 import { type Checksums, matching, verifiedChecksums } from './checksums.ts';
