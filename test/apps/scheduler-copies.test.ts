@@ -49,10 +49,10 @@ describe('after the return to a schedule from before a move', () => {
     const { cluster, home, copy, third } = await clusterWith();
     const earlier = cluster.schedule;
     await move(cluster, { host: third.name });
-    await cluster.settle();
+    await cluster.pass(25);
     const written = [...writes(cluster)];
     cluster.schedule = earlier;
-    await cluster.settle();
+    await cluster.pass(25);
     return { cluster, home, copy, third, written };
   }
 
@@ -60,16 +60,17 @@ describe('after the return to a schedule from before a move', () => {
     const { cluster, third, written } = await returned();
     expect(identity(cluster)).toMatchObject({ lost: 'newer', rival: third.name });
     await move(cluster);
-    await cluster.settle();
+    await cluster.pass(25);
     expect(cluster.home('data')).toBe(third);
     expect(writes(cluster).slice(0, written.length)).toEqual(written);
   });
 
   it('an older copy needs consent', async () => {
     const { cluster, copy, third } = await returned();
-    expect(await move(cluster, { host: copy.name })).toMatchObject([
-      { code: 'needs-consent', error: expect.stringContaining(`${third.name} has newer data`) },
-    ]);
+    expect(await move(cluster, { host: copy.name })).toMatchObject({
+      code: 'needs-consent',
+      error: expect.stringContaining(`${third.name} has newer data`),
+    });
   });
 });
 

@@ -104,7 +104,7 @@ describe('the monitor', () => {
       keys.write(key);
       await running;
       expect(keys.raw).toBe(false);
-      const drawn = String(output.read());
+      const drawn = String(output.read(output.readableLength));
       expect(drawn.startsWith('\x1b[?25l\x1b[?7l')).toBe(true);
       expect(drawn.endsWith('\x1b[?7h\x1b[?25h')).toBe(true);
       expect(drawn.split('\x1b[H').length).toBeGreaterThan(3);
@@ -116,7 +116,7 @@ describe('the monitor', () => {
     const { output, ended, running } = shell(true, 4);
     ended.abort();
     await running;
-    const [frame = ''] = String(output.read()).split('\x1b[H').slice(2);
+    const [frame = ''] = String(output.read(output.readableLength)).split('\x1b[H').slice(2);
     expect(frame.split('\n').slice(0, -1)).toEqual([
       'tree 10  /etc/a.yaml\x1b[K',
       'PID  NAME       CPU  THR  PRC      MEM\x1b[K',
@@ -129,7 +129,7 @@ describe('the monitor', () => {
     await until(() => looks() >= 2);
     ended.abort();
     await running;
-    const blocks = String(output.read()).split('\n\n').slice(0, -1);
+    const blocks = String(output.read(output.readableLength)).split('\n\n').slice(0, -1);
     expect(blocks.length).toBe(looks());
     expect(blocks.join('').replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
   });
@@ -157,6 +157,6 @@ describe('the monitor', () => {
     });
     await expect(failed).rejects.toThrow('no /proc');
     expect(keys.raw).toBe(false);
-    expect(String(output.read()).endsWith('\x1b[?25h')).toBe(true);
+    expect(String(output.read(output.readableLength)).endsWith('\x1b[?25h')).toBe(true);
   });
 });

@@ -184,7 +184,11 @@ describe('invalid operations', () => {
     ['an unknown field', { query: '{ status { nothing } }' }, /Cannot query field/],
     ['several operations', { query: 'query a { status { id } } query b { status { id } }' }, /operationName/],
     ['another name', { query: 'query a { status { id } }', operationName: 'b' }, /no operation b/],
-    ['a missing variable', { query: 'query ($c: Json!) { metrics(condition: $c) { kind } }' }, /was not provided/],
+    [
+      'a missing variable',
+      { query: 'query ($c: Json!) { metrics(condition: $c) { kind } }' },
+      /"Json!" to be provided/,
+    ],
     ['a subscription', { query: 'subscription { status { id } }' }, /WebSocket/],
     ['a fragment in itself', { query: '{ ...f } fragment f on Query { ...f }' }, /Cannot spread fragment/],
     ['only a fragment', { query: 'fragment f on Query { status { id } }' }, /operation/],
