@@ -3,10 +3,11 @@ import { describe, expect, it } from 'vitest';
 import type { Release } from '../../src/apps/model/release.ts';
 import type { RouterOptions } from '../../src/apps/model/router-options.ts';
 import type { RouterRole } from '../../src/apps/model/sites.ts';
+import { stateKey } from '../../src/apps/model/state.ts';
 import { blocksOf } from '../../src/apps/router/blocks.ts';
 import { locationsOf, routingOf } from '../../src/apps/router/routing.ts';
-import type { JsonObject } from '../../src/base/json.ts';
-import { processOf, releaseOf } from '../support/model-cluster.ts';
+import { type JsonObject, objectOf } from '../../src/base/json.ts';
+import { inFirstFormat, processOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 
 const stage = 'shop_pr-1';
@@ -66,6 +67,27 @@ class Copies extends Shop {
     return this.sites[`${label}.apps.test`]?.locations['/']?.router;
   }
 }
+
+describe('a stage without a record of its data', () => {
+  const dayMs = 86_400_000;
+
+  it.each([
+    ['is closed at the conversion if its volume is old', 7, 1, true, closed],
+    ['is closed at the conversion if its volume has moved', 1, 2, true, closed],
+    ['stays open if its host can still tell', 1, 1, true, undefined],
+    ['stays open if this version has created it', 7, 2, false, undefined],
+  ])('%s', async (_, days, generation, isFormer, options) => {
+    const cluster = await Copies.create();
+    const stored = inFirstFormat(cluster.parents[0]!, ['copied']);
+    const state = objectOf(objectOf(stored.state)[stateKey]);
+    const rows = { id: 'a', generation, since: cluster.nowMs - days * dayMs, host: 'h1' };
+    Object.assign(objectOf(objectOf(state.apps)[stage]), { volumes: { rows: 'h1' }, identities: { rows } });
+    if (!isFormer) Object.assign(state, { format: 2 });
+    cluster.parents = [stored];
+    await cluster.round();
+    expect([cluster.options(), cluster.options('shop')]).toEqual([options, undefined]);
+  });
+});
 
 describe('a stage with the data of a public app', () => {
   it('admits nobody until it has a password, which no later request replaces', async () => {

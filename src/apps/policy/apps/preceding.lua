@@ -1,13 +1,30 @@
 --- Serves the hosts that still have the preceding release; see src/formats/preceding.ts. Until the last one is upgraded,
 -- any of them may become the leader, so the state does not get the number of its format.
 local constants = require 'stellwerk/apps/constants'
+local copied = require 'stellwerk/apps/copied'
+local domains = require 'stellwerk/apps/domains'
 local releases = require 'stellwerk/apps/releases'
 local preceding = {}
+
+--- For how long the first snapshot of a volume certainly tells its host whether the data was copied; see src/formats/former-copies.ts.
+local evidence_ms = 6 * 86400000
+
+--- The preceding release has not recorded which stages have copied data. One that cannot show the opposite counts as such a stage.
+---@param round Round
+local function close_doubtful_stages(round)
+  for name, app in pairs(round.apps) do
+    local production = not app.copied and domains.production_of(name)
+    for _, identity in pairs(production and app.identities or {}) do
+      if production and (identity.generation > 1 or identity.since < round.now - evidence_ms) then copied.add(round, app, production) end
+    end
+  end
+end
 
 --- Sets `format` of the state when no host is outdated. After that, it marks the hosts that return too late.
 ---@param round Round
 function preceding.begin(round)
   local outdated = round.input.outdated
+  if not round.state.format and not outdated then close_doubtful_stages(round) end
   round.state.format = (round.state.format or not outdated) and constants.state_format or nil
   for name, version in pairs(round.state.format and outdated or {}) do round:host(name).outdated = version end
 end
