@@ -14,8 +14,7 @@
       ["_type==\"loadable_module\"", {
         "defines": ["NAPI_VERSION=8", "NODE_ADDON_API_DISABLE_CPP_EXCEPTIONS", "NODE_ADDON_API_DISABLE_DEPRECATED", "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS"],
         "include_dirs": ["<!@(node -p \"require('node-addon-api').include_dir\")"],
-        # Hosts have an older libstdc++ than the compiler. The copy stays private, because Node.js loads that of the host.
-        "ldflags": ["-static-libstdc++", "-static-libgcc", "-Wl,--exclude-libs,ALL", "-Wl,--gc-sections"]
+        "ldflags": ["-Wl,--gc-sections"]
       }],
       # Static programs need no libraries of the host, and map none for each container.
       ["_type==\"executable\"", {

@@ -41,6 +41,9 @@ const ffiProducts = {
   'ffi-napi.node': { package: 'ffi-napi', file: 'ffi_bindings.node' },
 };
 
+/** Hosts have an older libstdc++ than the compiler. The copy in an addon is private, because Node.js loads that of the host. */
+export const ownLibraries = '-static-libstdc++ -static-libgcc -Wl,--exclude-libs,ALL';
+
 /** Debian's names of the cross compilers. */
 const compilers = { x64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' };
 
@@ -63,7 +66,7 @@ async function buildParts(group, parts, { arch = process.arch, lock } = {}) {
   const folder = `prebuilds/linux-${arch}`;
   await makeIfStale(`${group}-${arch}`, {
     what: `${Object.keys(parts).join(', ')} (C++${arch === process.arch ? '' : `, ${arch}`})`,
-    inputs: ['native', 'binding.gyp', 'bindings.gyp', 'scripts/batches.mjs'],
+    inputs: ['native', 'binding.gyp', 'bindings.gyp', 'scripts/batches.mjs', 'scripts/build-native.mjs'],
     outputs: Object.values(parts).map(({ name }) => `${folder}/${name}`),
     async make() {
       const built = await gyp(arch === process.arch ? root : besideFor(arch), arch, lock, Object.keys(parts));
@@ -77,7 +80,10 @@ async function buildFfi(arch, lock) {
   const folder = `prebuilds/linux-${arch}`;
   await makeIfStale(`ffi-${arch}`, {
     what: `ffi-napi${arch === process.arch ? '' : ` (${arch})`}`,
-    inputs: Object.values(ffiProducts).map((from) => `node_modules/${from.package}/package.json`),
+    inputs: [
+      'scripts/build-native.mjs',
+      ...Object.values(ffiProducts).map((from) => `node_modules/${from.package}/package.json`),
+    ],
     outputs: Object.keys(ffiProducts).map((name) => `${folder}/${name}`),
     async make() {
       for (const [name, from] of Object.entries(ffiProducts)) {
@@ -110,7 +116,12 @@ async function gyp(folder, arch, lock, targets = []) {
   const flags = `${process.env.CXXFLAGS ?? ''} -ffile-prefix-map=${root}=.`;
   const options = {
     cwd: folder,
-    env: { ...process.env, ...(targets.length > 0 ? {} : { CXXFLAGS: flags }), ...compilersFor(arch) },
+    env: {
+      ...process.env,
+      LDFLAGS: `${process.env.LDFLAGS ?? ''} ${ownLibraries}`,
+      ...(targets.length > 0 ? {} : { CXXFLAGS: flags }),
+      ...compilersFor(arch),
+    },
     inherit: lock === undefined ? [] : [lock.fd],
   };
   const words = [program, 'configure', `--arch=${arch}`, '--loglevel=error', ...nodeHeaders()];

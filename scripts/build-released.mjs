@@ -6,6 +6,7 @@ import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync,
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
+import { ownLibraries } from './build-native.mjs';
 import { ownArchitecture } from './package/architectures.mjs';
 import { bundledNodeVersion } from './package/node.mjs';
 import { fail, root, runQuietly, succeeds } from './run.mjs';
@@ -25,7 +26,7 @@ const inputs = ['scripts/build-released.mjs'];
 
 // The release knew an earlier compiler, whose headers included more and whose library the hosts have.
 process.env.CXXFLAGS = `${process.env.CXXFLAGS ?? ''} -include unistd.h -Wno-error`;
-process.env.LDFLAGS = `${process.env.LDFLAGS ?? ''} -static-libstdc++ -static-libgcc -Wl,--exclude-libs,ALL`;
+process.env.LDFLAGS = `${process.env.LDFLAGS ?? ''} ${ownLibraries}`;
 
 if (values.deb) {
   const file = resolve(given, 'stellwerk.deb');
