@@ -7,8 +7,9 @@ import type { AppHost } from '../../test/support/cluster/app-host.ts';
 import type { DeployCluster } from '../../test/support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../test/support/cluster/host.ts';
 import { serveImages } from '../../test/support/cluster/registry.ts';
+import { withLibraries } from '../../test/support/libraries.ts';
 import { succeed } from '../../test/support/running.ts';
-import { busyboxImage, postgresImage, upgradeTools, withLibraries } from '../../test/support/stack-images.ts';
+import { busyboxImage, postgresImage, upgradeTools } from '../../test/support/stack-images.ts';
 
 export interface Shop {
   /** That of the database. */

@@ -1,5 +1,3 @@
-// The outside services that the guides name. They all run on the laptop, because the machines have no internet.
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findProgram } from '../../src/base/find-program.ts';
@@ -7,6 +5,7 @@ import { sha256 } from '../../src/oci/source.ts';
 import type { Booted } from '../packages/booted.ts';
 import { hubName } from '../packages/docker-hub.ts';
 import { configFileOf, type OneLayerImage } from '../support/cluster/registry.ts';
+import { copyLibraries } from '../support/libraries.ts';
 
 export const serviceNames = [hubName, 'ntfy.example.com', 'uptime.example.com', 'backup.example.com'];
 
@@ -65,7 +64,6 @@ export function publishImage(laptop: Booted, image: OneLayerImage): void {
 /** Replaces `apt-get install`: copies a program of this host, and those of its libraries that the machine lacks. */
 export function copyProgram(machine: Booted, name: string): void {
   const program = findProgram(name) ?? name;
-  const libraries = execFileSync('ldd', [program], { encoding: 'utf8' }).match(/(?<==> )\/\S+/g) ?? [];
-  const copy = 'for file; do [ -e "$0$file" ] || install -D "$file" "$0$file"; done';
-  execFileSync('sh', ['-ec', copy, machine.root, program, ...libraries]);
+  machine.copyIn(program, program);
+  copyLibraries([program], machine.root);
 }

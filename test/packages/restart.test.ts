@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { copyLibraries } from '../support/libraries.ts';
 import { skipped } from '../support/skipped.ts';
 import { cannotBoot } from './booted.ts';
 import { bootInstalled } from './installed.ts';
@@ -52,6 +53,7 @@ describe.skipIf(skipped(reason === null, 'restart of the agent', reason ?? ''))(
         if (backend === 'node:http') {
           // As with the npm package, on a Node.js for which there is no binary of uWebSockets.js.
           machine.copyIn(process.execPath, '/usr/lib/stellwerk/bin/node');
+          copyLibraries([process.execPath], machine.root);
           await machine.must('rm /usr/lib/stellwerk/prebuilds/*/uws_*');
         }
         await machine.must('systemctl start cantal-agent');

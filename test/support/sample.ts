@@ -1,8 +1,8 @@
-import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findProgram } from '../../src/base/find-program.ts';
 import { compiled } from './compiled.ts';
+import { copyLibraries } from './libraries.ts';
 
 /**
  * The behaviour of /bin/server. A variable with the name in capitals overrides a setting.
@@ -62,6 +62,5 @@ function writeImage(folder: string): void {
   if (busybox === null) return;
   cpSync(realpathSync(busybox), join(folder, 'bin', 'busybox'));
   for (const name of applets) symlinkSync('busybox', join(folder, 'bin', name));
-  const libraries = spawnSync('ldd', [busybox], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
-  for (const library of libraries) cpSync(realpathSync(library), join(folder, library));
+  copyLibraries([busybox], folder);
 }

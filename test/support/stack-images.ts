@@ -1,11 +1,12 @@
 // Images of this machine's programs that start as the official ones of the same names do.
-import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { findProgram } from '../../src/base/find-program.ts';
 import type { ImageConfig } from '../../src/oci/layout.ts';
 import { type TarEntry, tarOf } from '../apps/project/oci-archive.ts';
 import type { OneLayerImage } from './cluster/registry.ts';
+import { copyOf, withLibraries } from './libraries.ts';
 
 const accounts: readonly TarEntry[] = [
   {
@@ -46,15 +47,6 @@ const createDatabase = `if [ ! -e "$PGDATA/PG_VERSION" ]; then
   [ -z "\${POSTGRES_DB:-}" ] || echo "CREATE DATABASE $POSTGRES_DB" | env \${wrapped:-} postgres --single -F template1 > /dev/null
   printf '%s\\n' 'host all all 127.0.0.1/32 trust' 'host all all all scram-sha-256' > "$PGDATA/pg_hba.conf"
 fi`;
-
-function copyOf(path: string, name = path): TarEntry {
-  return { name: name.slice(1), mode: 0o755, content: readFileSync(path) };
-}
-
-export function withLibraries(files: readonly string[], nameOf = (path: string) => path): readonly TarEntry[] {
-  const libraries = spawnSync('ldd', files, { encoding: 'utf8' }).stdout.match(/\/\S+(?= \()/g) ?? [];
-  return [...files.map((path) => copyOf(path, nameOf(path))), ...libraries.map((path) => copyOf(path))];
-}
 
 /** `programs`: names or paths. They go into /usr/local/bin, beside the programs of BusyBox in /bin. */
 async function image(

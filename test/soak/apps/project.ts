@@ -1,9 +1,8 @@
-// An image with a CGI program that stores numbers in this machine's PostgreSQL.
-import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
+import { copyLibraries } from '../../support/libraries.ts';
 
 const installations = '/usr/lib/postgresql';
 
@@ -45,9 +44,8 @@ export function writeImage(folder: string, version: string): void {
   const programs = ['postgres', 'initdb', 'psql'].map((name) => join(home, 'bin', name));
   const modules = ['plpgsql.so', 'dict_snowball.so'].map((name) => join(home, 'lib', name));
   const busybox = findProgram('busybox') ?? 'busybox';
-  const linked = spawnSync('ldd', [...programs, ...modules, busybox], { encoding: 'utf8' }).stdout;
-  const libraries = linked.match(/\/\S+(?= \()/g) ?? [];
-  for (const path of new Set([...programs, ...modules, ...libraries, `/usr/share/postgresql/${version}`]))
+  copyLibraries([...programs, ...modules, busybox], folder);
+  for (const path of [...programs, ...modules, `/usr/share/postgresql/${version}`])
     cpSync(path, join(folder, path), { recursive: true, dereference: true });
   for (const name of ['bin', 'data', 'dev', 'log', 'proc', 'sys', 'tmp', 'usr/share/zoneinfo'])
     mkdirSync(join(folder, name), { recursive: true });

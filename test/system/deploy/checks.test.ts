@@ -1,5 +1,4 @@
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { checkSender } from '../../../src/lithos/instance/check-sender.ts';
@@ -7,6 +6,7 @@ import { treeClient } from '../../../src/lithos/tree/client.ts';
 import type { ImageConfig } from '../../../src/oci/layout.ts';
 import { writeArchive } from '../../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { withLibraries } from '../../support/libraries.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
 import { patiently } from './deployed-shop.ts';
@@ -26,10 +26,9 @@ describe.skipIf(skipped(obstacle === null, 'checks and hints', obstacle ?? ''))(
   async function project(name: string, script: string, keys: string, config: ImageConfig = {}) {
     const cwd = join(cluster.home, name);
     mkdirSync(cwd, { recursive: true });
-    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
     const Cmd = ['sh', '-c', `trap exit TERM; ${script}`];
     await writeArchive(join(cwd, 'image.tar'), { Cmd, User: '1000:1000', ...config }, [
-      ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
+      ...withLibraries(['/bin/busybox']),
       ...['sh', 'sleep'].map((name) => ({ name: `bin/${name}`, type: 'link', linkname: 'bin/busybox' }) as const),
       { name: 'tmp', type: 'directory', mode: 0o1777 },
     ]);

@@ -8,9 +8,10 @@ import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-clu
 import { stellwerk } from '../../support/cluster/host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { serveImages } from '../../support/cluster/registry.ts';
+import { withLibraries } from '../../support/libraries.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
-import { nssWrapper, postgresImage, upgradeTools, withLibraries } from '../../support/stack-images.ts';
+import { nssWrapper, postgresImage, upgradeTools } from '../../support/stack-images.ts';
 import { story } from '../../support/story.ts';
 
 const postgres = postgresVersion();

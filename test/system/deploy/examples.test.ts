@@ -16,6 +16,7 @@ import { packageRoot } from '../../../src/native/load.ts';
 import { writeArchive } from '../../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
+import { withLibraries } from '../../support/libraries.ts';
 import { downloadEnv } from '../../support/node.ts';
 import { follow, type Running, succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -372,9 +373,8 @@ commands: { run: !Supervise { children: { web: !Command { container: app, run: s
       const app = 'oci';
       await copy(app);
       // An archive with this machine's BusyBox replaces the image from the public registry.
-      const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
       await writeArchive(path(app, 'busybox.tar'), { Cmd: ['sh'] }, [
-        ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
+        ...withLibraries(['/bin/busybox']),
         { name: 'bin/httpd', type: 'link', linkname: 'bin/busybox' },
       ]);
       const options = ['--image', 'busybox.tar'];

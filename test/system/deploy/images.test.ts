@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +7,7 @@ import { tarOf, writeArchive } from '../../apps/project/oci-archive.ts';
 import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { push, serveImages } from '../../support/cluster/registry.ts';
+import { withLibraries } from '../../support/libraries.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
 import { story } from '../../support/story.ts';
@@ -42,9 +42,8 @@ environ: {WEB_HOST: files.example.com}\nupdate: {watch: 0s, drain: 0s}\n${more}`
   }
 
   function busybox(...names: readonly string[]) {
-    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
     return [
-      ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
+      ...withLibraries(['/bin/busybox']),
       ...names.map((name) => ({ name: `bin/${name}`, type: 'link', linkname: 'bin/busybox' }) as const),
     ];
   }

@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { findProgram } from '../../../src/base/find-program.ts';
 import { writeArchive } from '../../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { withLibraries } from '../../support/libraries.ts';
 import { succeed } from '../../support/running.ts';
 import { skipped } from '../../support/skipped.ts';
 import { story } from '../../support/story.ts';
@@ -85,9 +86,8 @@ describe.skipIf(skipped(obstacle === null, 'names on two hosts', obstacle ?? '')
         writeFileSync(host.path('hosts'), '127.0.0.1 localhost\n127.0.1.1 db.example.com db\n');
       },
     });
-    const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
     await writeArchive(join(cluster.home, 'image.tar'), { Cmd: ['/glibc', 'serve', '80'] }, [
-      ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
+      ...withLibraries(['/bin/busybox']),
       compile('glibc', 'gcc', '-static', '-s'),
       ...(hasMusl ? [compile('musl', 'musl-gcc', '-static')] : []),
       ...(hasGo ? [compile('go', 'go', 'build')] : []),

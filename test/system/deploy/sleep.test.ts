@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
@@ -10,6 +9,7 @@ import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
+import { copyLibraries } from '../../support/libraries.ts';
 import { succeed } from '../../support/running.ts';
 import type { SampleOptions } from '../../support/sample.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -224,8 +224,7 @@ end`,
         const cwd = cluster.sample('calls', {
           manifest: manifestOf('run: /bin/node /calls.js\n').replace('/health', 'tcp').replace('tls: off\n', ''),
         });
-        const libraries = spawnSync('ldd', [process.execPath], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
-        for (const library of libraries) cpSync(realpathSync(library), join(cwd, library));
+        copyLibraries([process.execPath], cwd);
         cpSync(realpathSync(process.execPath), join(cwd, 'bin/node'));
         writeFileSync(
           join(cwd, 'calls.js'),

@@ -7,9 +7,9 @@ import type { DiscardedFiles } from '../../../src/apps/storage/model/written.ts'
 import { writeArchive } from '../../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster, type RunOptions } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
+import { withLibraries } from '../../support/libraries.ts';
 import { sampleServer } from '../../support/sample.ts';
 import { skipped } from '../../support/skipped.ts';
-import { withLibraries } from '../../support/stack-images.ts';
 import { story } from '../../support/story.ts';
 import { patiently } from './deployed-shop.ts';
 

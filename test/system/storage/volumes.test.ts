@@ -1,10 +1,11 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { writeArchive } from '../../apps/project/oci-archive.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { type Host, stellwerk } from '../../support/cluster/host.ts';
+import { withLibraries } from '../../support/libraries.ts';
 import { skipped } from '../../support/skipped.ts';
 import { story } from '../../support/story.ts';
 import { patiently } from '../deploy/deployed-shop.ts';
@@ -195,12 +196,11 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
         .split('\n');
 
     async function writeProject(uid: number, pages: number, more = ''): Promise<void> {
-      const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
       const own = { uid, gid: uid };
       const config = { Cmd: ['/data/note', 'web', 'httpd', '-f', '-p', '8080', '-h', '/data'], User: `${uid}:${uid}` };
       writeFileSync(join(cwd, 'stellwerk.yaml'), manifest + more);
       await writeArchive(join(cwd, 'image.tar'), config, [
-        ...['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) })),
+        ...withLibraries(['/bin/busybox']),
         ...['sh', 'httpd', 'id'].map(
           (name) => ({ name: `bin/${name}`, type: 'symlink', linkname: 'busybox' }) as const,
         ),
@@ -293,8 +293,7 @@ trap exit TERM; echo $1 as $(id -u) >> /data/log; shift; "$@" & wait $!`;
     step('follows the name of a Compose volume, and warns of an image that moves its data', async () => {
       const cwd = join(cluster.home, 'stack');
       mkdirSync(cwd);
-      const libraries = spawnSync('ldd', ['/bin/busybox'], { encoding: 'utf8' }).stdout.match(/\/\S+/g) ?? [];
-      const files = ['/bin/busybox', ...libraries].map((name) => ({ name, mode: 0o755, content: readFileSync(name) }));
+      const files = withLibraries(['/bin/busybox']);
       const writeImage = (declared: string, data: string) =>
         writeArchive(
           join(cwd, 'image.tar'),

@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { copyLibraries } from '../../support/libraries.ts';
 
 // A root with package managers of programming languages. It is made of this machine's files, so no mirror is needed.
 
@@ -59,6 +60,7 @@ export function packLanguageBase(file: string): void {
     const npm = realpathSync(output(['sh', '-c', 'command -v npm']));
     spawnSync('cp', ['-a', join(npm, '../..'), join(extra, 'usr/local/lib/node_modules/npm')]);
     spawnSync('cp', [process.execPath, join(extra, 'usr/local/bin/node')]);
+    copyLibraries([process.execPath], extra);
     symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', join(extra, 'usr/local/bin/npm'));
     writeFileSync(join(extra, 'etc/passwd'), 'root:x:0:0:root:/root:/bin/sh\n');
     writeFileSync(join(extra, 'etc/group'), 'root:x:0:\n');

@@ -1,5 +1,3 @@
-// Two apps that store numbers, each in a volume named `data`: one with PostgreSQL, one with SQLite.
-import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
@@ -9,6 +7,7 @@ import { findProgram } from '../../../../src/base/find-program.ts';
 import type { DeployCluster } from '../../../support/cluster/deploy-cluster.ts';
 import { type Host, stellwerk } from '../../../support/cluster/host.ts';
 import { poolsObstacle } from '../../../support/cluster/pool.ts';
+import { copyLibraries } from '../../../support/libraries.ts';
 import { succeed } from '../../../support/running.ts';
 import { postgresVersion, writeImage } from '../project.ts';
 
@@ -51,8 +50,7 @@ fi
 
 export function writeSqliteImage(folder: string): void {
   const programs = { busybox: findProgram('busybox') ?? '', sqlite3: findProgram('sqlite3') ?? '' };
-  const linked = spawnSync('ldd', Object.values(programs), { encoding: 'utf8' }).stdout;
-  for (const path of new Set(linked.match(/\/\S+(?= \()/g))) cpSync(realpathSync(path), join(folder, path));
+  copyLibraries(Object.values(programs), folder);
   for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp']) mkdirSync(join(folder, name), { recursive: true });
   for (const [name, path] of Object.entries(programs)) cpSync(realpathSync(path), join(folder, 'bin', name));
   for (const name of ['sh', 'httpd']) symlinkSync('busybox', join(folder, 'bin', name));

@@ -1,5 +1,5 @@
 // Two apps with a volume each. `notes` takes the commits, and `site` takes the deployments.
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
@@ -7,6 +7,7 @@ import { sandboxOf } from '../../../../src/apps/model/names.ts';
 import { ensureText } from '../../../../src/apps/setup/files.ts';
 import { findProgram } from '../../../../src/base/find-program.ts';
 import { type Answer, ask } from '../../../support/cluster/request.ts';
+import { copyLibraries } from '../../../support/libraries.ts';
 import { command, home, host } from './host.ts';
 
 type App = 'notes' | 'site';
@@ -21,8 +22,7 @@ function writeImage(folder: string, app: App): void {
   for (const name of ['bin', 'data', 'dev', 'proc', 'sys', 'tmp']) mkdirSync(join(folder, name), { recursive: true });
   const programs = names.map((name) => findProgram(name) ?? name);
   for (const [index, path] of programs.entries()) cpSync(realpathSync(path), join(folder, `bin/${names[index]}`));
-  const libraries = spawnSync('ldd', programs, { encoding: 'utf8' }).stdout.match(/\/\S+(?= \()/g);
-  for (const path of new Set(libraries)) cpSync(realpathSync(path), join(folder, path));
+  copyLibraries(programs, folder);
   for (const name of ['sh', 'httpd']) symlinkSync('busybox', join(folder, 'bin', name));
   ensureText(join(folder, 'www/cgi-bin/sql'), sqlScript, 0o755);
   const config = { executable: '/bin/httpd', arguments: ['-f', '-p', '8080', '-h', '/www'], environ: { PATH: '/bin' } };
