@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findProgram } from '../../src/base/find-program.ts';
 import { sha256 } from '../../src/oci/source.ts';
@@ -64,6 +64,6 @@ export function publishImage(laptop: Booted, image: OneLayerImage): void {
 /** Replaces `apt-get install`: copies a program of this host, and those of its libraries that the machine lacks. */
 export function copyProgram(machine: Booted, name: string): void {
   const program = findProgram(name) ?? name;
-  machine.copyIn(program, program);
+  machine.copyIn(realpathSync(program), program);
   copyLibraries([program], machine.root);
 }
