@@ -7,6 +7,8 @@ machine=$(uname -m)
 case $machine in x86_64) platform=linux-64 ;; *) platform=linux-$machine ;; esac
 
 micromamba create --yes --quiet --prefix "$folder" --override-channels --channel conda-forge "gxx_impl_$platform=16"
+# These specs would write the folder of the compiler into each program as its RPATH, and so into the packages.
+rm "$folder"/lib/gcc/*/*/specs
 mkdir -p "$prefix/bin"
 for name in gcc g++; do
   # The C library is that of the system, which therefore decides on which hosts the result runs.
