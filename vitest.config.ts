@@ -33,7 +33,7 @@ const env = {
 // cannot replace the files of another.
 const installed = shortHash(readFileSync(join(import.meta.dirname, 'node_modules/.package-lock.json')));
 // Each start of Vitest would otherwise transform the same sources again.
-const experimental = {
+const moduleCache = {
   // A test starts Vitest as a user who cannot write to the checkout.
   fsModuleCache: [0, statSync(import.meta.dirname).uid].includes(process.getuid?.() ?? 0),
   fsModuleCachePath: join(import.meta.dirname, 'build', `test-modules-${process.getuid?.()}-${installed}`),
@@ -44,7 +44,7 @@ type Project = TestProjectInlineConfiguration;
 function project(name: string, include: string[], options: Project['test'] = {}): Project {
   const usual = {
     env,
-    experimental,
+    ...moduleCache,
     setupFiles: [properties, ...['cpu-time', 'current-file', 'free-buffers'].map((each) => `test/support/${each}.ts`)],
     // More files than cores, because tests also wait.
     maxWorkers: Math.min(12, availableParallelism() + 2),
@@ -72,7 +72,7 @@ const shared = units.filter((file) => !changesProcess(file));
 // scripts/test.mjs chooses the files, and the order of their tiers.
 export default defineConfig({
   test: {
-    experimental,
+    ...moduleCache,
     projects: [
       // Unit tests share their processes, because loading the modules again takes a second or more for each file.
       project('shared', shared, { isolate: false }),
