@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { foldersMatching, levelsAbove, serverNames, withNeeded } from './compiled.ts';
 import { below, type Files, workspaceRoots } from './files.ts';
-import { stringsAt, stringsIn, tablesOf, withoutComments } from './toml.ts';
+import { entriesAt, hasTable, stringsAt, tablesAt, tomlOf, valuesAt } from './toml.ts';
 
 export interface Crate {
   /** Relative to the context of the build. */
@@ -23,7 +23,7 @@ export interface Place {
 /** The build begins at the root of the workspace, or as far above the project as its dependencies reach. */
 export function placeOf(project: Files): Place {
   const roots = workspaceRoots(project);
-  const isRoot = (files: Files): boolean => /^\s*\[workspace[\].]/m.test(files.text('Cargo.toml'));
+  const isRoot = (files: Files): boolean => hasTable(manifestOf(files, '.'), 'workspace');
   // Cargo asks only the nearest workspace.
   const nearest = isRoot(project) ? undefined : roots.find(({ files }) => isRoot(files));
   const top = nearest !== undefined && membersOf(nearest.files).includes(nearest.member) ? nearest.context : '.';
@@ -35,8 +35,8 @@ export function placeOf(project: Files): Place {
   return root ? { ...root, workspace: posix.join(root.member, top) } : { files: project, member: '.', workspace: '.' };
 }
 
-export function manifestOf(files: Files, folder: string): string {
-  return withoutComments(files.text(posix.join(folder, 'Cargo.toml')));
+export function manifestOf(files: Files, folder: string): unknown {
+  return tomlOf(files, posix.join(folder, 'Cargo.toml'));
 }
 
 export function withLocalDependencies(files: Files, folders: readonly string[]): readonly string[] {
@@ -48,7 +48,7 @@ export function cratesToBuild({ files, member, workspace }: Place, words: readon
   const own = crateOf(files, member);
   const folders = workspace === member ? membersOf(below(files, member)) : [];
   const members = folders.map((each) => crateOf(files, posix.join(member, each)));
-  const defaults = stringsAt(manifestOf(files, member), 'workspace', 'default-members');
+  const defaults = stringsAt(manifestOf(files, member), 'workspace.default-members');
   const apps =
     own.binaries.length > 0
       ? [own]
@@ -62,10 +62,10 @@ export function cratesToBuild({ files, member, workspace }: Place, words: readon
 }
 
 /** The names of all packages that these need. The lock file also has those of the other members. */
-export function lockedDependencies(lock: string, names: readonly string[]): readonly string[] {
+export function lockedDependencies(lock: unknown, names: readonly string[]): readonly string[] {
   const needs = new Map<string, readonly string[]>();
-  for (const body of tablesOf(lock, 'package')) {
-    const [name = '', ...others] = ['name', 'dependencies'].flatMap((key) => stringsIn(body, key));
+  for (const locked of tablesAt(lock, 'package')) {
+    const [name = '', ...others] = stringsAt(locked, 'name', 'dependencies');
     needs.set(name, [...(needs.get(name) ?? []), ...others.map((each) => each.replace(/ .*/, ''))]);
   }
   const found = new Set(names);
@@ -73,17 +73,19 @@ export function lockedDependencies(lock: string, names: readonly string[]): read
   return [...found];
 }
 
-/** The folders of local dependencies. The key `path` of a target names a file. */
-function pathsIn(manifest: string): readonly string[] {
-  return [...manifest.matchAll(/\bpath\s*=\s*["']([^"']+)["']/g)].flatMap(([, path = '']) =>
-    path.endsWith('.rs') ? [] : [path],
-  );
+/** The tables of the dependencies that a release build compiles. */
+const built = ['dependencies', 'build-dependencies'].flatMap((table) => [table, `target.*.${table}`]);
+
+/** The folders of local dependencies. Cargo also reads the manifests of those that it does not compile. */
+function pathsIn(manifest: unknown): readonly string[] {
+  const others = ['dev-dependencies', 'target.*.dev-dependencies', 'workspace.dependencies', 'patch.*', 'replace'];
+  return stringsAt(manifest, ...[...built, ...others].map((table) => `${table}.*.path`));
 }
 
 /** Local dependencies of members are members too. */
 function membersOf(files: Files): readonly string[] {
   const listed = (key: string) =>
-    stringsAt(files.text('Cargo.toml'), 'workspace', key).flatMap((each) => foldersMatching(files, each));
+    stringsAt(manifestOf(files, '.'), `workspace.${key}`).flatMap((each) => foldersMatching(files, each));
   const excluded = listed('exclude');
   return withLocalDependencies(files, ['.', ...listed('members')]).filter(
     (folder) => !folder.startsWith('..') && files.has(posix.join(folder, 'Cargo.toml')) && !excluded.includes(folder),
@@ -101,11 +103,11 @@ function appsAmong(members: readonly Crate[], defaults: readonly string[]): read
 }
 
 function crateOf(files: Files, folder: string): Crate {
-  const manifest = files.text(posix.join(folder, 'Cargo.toml'));
-  const [name] = stringsAt(manifest, 'package', 'name');
+  const manifest = manifestOf(files, folder);
+  const [name] = stringsAt(manifest, 'package.name');
   if (name === undefined) return { folder, binaries: [], main: undefined };
   const has = (path: string): boolean => files.has(posix.join(folder, path));
-  const declaredPaths = stringsAt(manifest, 'bin', 'path').map((each) => posix.normalize(each));
+  const declaredPaths = stringsAt(manifest, 'bin.path').map((each) => posix.normalize(each));
   const isFound = (path: string): boolean => has(path) && !declaredPaths.includes(path);
   const found = [
     ...(isFound('src/main.rs') ? [name] : []),
@@ -117,9 +119,11 @@ function crateOf(files: Files, folder: string): Crate {
           : [],
       ),
   ];
-  const declared = stringsAt(manifest, 'bin', 'name');
-  const binaries = [...new Set([...declared, ...(/^autobins\s*=\s*false/m.test(manifest) ? [] : found)])];
-  const preferred = [...stringsAt(manifest, 'package', 'default-run'), name, ...serverNames];
+  const declared = stringsAt(manifest, 'bin.name');
+  const binaries = [
+    ...new Set([...declared, ...(valuesAt(manifest, 'package.autobins').includes(false) ? [] : found)]),
+  ];
+  const preferred = [...stringsAt(manifest, 'package.default-run'), name, ...serverNames];
   return {
     folder,
     binaries,
@@ -127,14 +131,10 @@ function crateOf(files: Files, folder: string): Crate {
   };
 }
 
-/** Also lists the features of Diesel, such as `diesel/postgres`, which decide on its libraries. */
-export function dependenciesIn(manifests: string): readonly string[] {
-  const names = [...manifests.matchAll(/^(?:\[[\w.-]*dependencies\.)?([\w-]+)(?:\]|(?:\.\w+)?\s*=)/gm)].map(
-    ([, name = '']) => name,
-  );
-  const diesel = manifests.match(/^(?:\[[\w.]*\.)?diesel\b[^}]*?features\s*=\s*\[[^\]]*/gm)?.join() ?? '';
-  return [
-    ...names,
-    ...['postgres', 'mysql', 'sqlite'].filter((each) => diesel.includes(`"${each}"`)).map((each) => `diesel/${each}`),
-  ];
+/** Lists each package, and each of its features in the form `diesel/postgres`, because these decide on its libraries. */
+export function dependenciesIn(manifests: unknown, tables: readonly string[] = built): readonly string[] {
+  return entriesAt(manifests, ...tables).flatMap(([key, dependency]) => {
+    const [name = key] = stringsAt(dependency, 'package');
+    return [name, ...stringsAt(dependency, 'features').map((feature) => `${name}/${feature}`)];
+  });
 }

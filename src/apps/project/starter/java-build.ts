@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import { type Files, sourcesIn } from './files.ts';
 import type { Lines } from './recipe.ts';
+import { toolVersions } from './versions.ts';
 
 /**
  * - `jar`: the build makes an executable archive.
@@ -59,9 +60,10 @@ export function releaseIn(version: string | undefined): number | undefined {
 
 /** The version in the files of Heroku, jenv, SDKMAN!, asdf or mise. It may follow the name of a vendor. */
 export function pinnedRelease(files: Files): number | undefined {
-  const text = ['system.properties', '.sdkmanrc', '.tool-versions', 'mise.toml', '.mise.toml'].map(files.text);
+  const text = ['system.properties', '.sdkmanrc'].map(files.text);
+  const tools = toolVersions(files, 'java').map((version) => `java=${version}`);
   const line = /^java(?:\.runtime\.version)?[ =]+["']?(?:[a-z-]+(?:64)?-)?(\d[\d.]*)/m;
-  return releaseIn(line.exec([`java=${files.text('.java-version')}`, ...text].join('\n'))?.[1]);
+  return releaseIn(line.exec([`java=${files.text('.java-version')}`, ...text, ...tools].join('\n'))?.[1]);
 }
 
 export interface MainClass {

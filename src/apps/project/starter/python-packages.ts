@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { codeOf, existing, type Files } from './files.ts';
 import { cachedRun, type Lines } from './recipe.ts';
-import { stringsAt, tablesOf } from './toml.ts';
+import { entriesAt, hasTable, stringsAt, tomlOf, valuesAt } from './toml.ts';
 
 export interface Installer {
   readonly name: string;
@@ -33,16 +33,15 @@ const dependenciesOfProject = [
 ];
 
 export function installerOf(files: Files): Installer | null {
-  const project = codeOf(files, 'pyproject.toml');
-  const isPackage = project.includes('[build-system]');
-  const declared = ['project.scripts', 'tool.poetry.scripts']
-    .flatMap((table) => tablesOf(project, table))
-    .flatMap((body) => body.match(/(?<=^"?)[\w.-]+(?="?\s*=)/gm) ?? []);
-  const scripts = isPackage ? declared : [];
+  const project = tomlOf(files, 'pyproject.toml');
+  const isPackage = hasTable(project, 'build-system');
+  const isProject = hasTable(project, 'project');
+  const scripts = isPackage ? entriesAt(project, 'project.scripts', 'tool.poetry.scripts').map(([name]) => name) : [];
+  const dependencies = dependenciesIn(project);
   const inVenv = (name: string, inputs: readonly string[], environ: string, command: string) => ({
     name,
     usesVenv: true,
-    packages: withoutGroups(project),
+    packages: dependencies,
     scripts,
     install: [
       // The newest releases of its own dependencies can break PDM.
@@ -52,7 +51,7 @@ export function installerOf(files: Files): Installer | null {
       cached(command),
     ],
   });
-  const lockedNames = (lock: string): string => stringsAt(files.text(lock), 'package', 'name').join('\n');
+  const lockedNames = (lock: string): string => stringsAt(tomlOf(files, lock), 'package.name').join('\n');
   if (files.has('uv.lock')) {
     const environ = 'UV_COMPILE_BYTECODE=1 UV_LINK_MODE=copy UV_PYTHON_DOWNLOADS=never';
     return {
@@ -62,13 +61,15 @@ export function installerOf(files: Files): Installer | null {
     };
   }
   const [list] = existing(files, ['requirements.txt', 'requirements/production.txt', 'requirements/prod.txt']);
-  const hasLocal = /\bpath\s*=|@ *file:/.test(project);
+  const localPaths = stringsAt(project, ...sourceTables.map((table) => `${table}.*.path`));
+  const hasLocal = localPaths.length > 0 || /@ *file:/.test(dependencies);
   if (
     files.has('poetry.lock') ||
-    (list === undefined && project.includes('[tool.poetry.dependencies]') && !files.has('Pipfile.lock'))
+    (list === undefined && hasTable(project, 'tool.poetry.dependencies') && !files.has('Pipfile.lock'))
   ) {
     const command = 'poetry install --only main';
-    const hasRoot = (files.has('src') || scripts.length > 0) && !/^package-mode\s*=\s*false/m.test(project);
+    const hasRoot =
+      (files.has('src') || scripts.length > 0) && !valuesAt(project, 'tool.poetry.package-mode').includes(false);
     const poetry = inVenv(
       'Poetry',
       ['pyproject.toml', 'poetry.lock'],
@@ -76,7 +77,7 @@ export function installerOf(files: Files): Installer | null {
       `${command} --no-root${hasLocal ? ' --no-directory' : ''}`,
     );
     // Without a lock file, Poetry reads the local packages to find their dependencies.
-    const local = files.has('poetry.lock') ? [] : (project.match(/(?<=\bpath\s*=\s*["'])(?:\.\/)?\w[\w./-]*/g) ?? []);
+    const local = files.has('poetry.lock') ? [] : localPaths.filter((path) => /^(?:\.\/)?\w[\w./-]*$/.test(path));
     return {
       ...poetry,
       install: [...poetry.install.slice(0, -1), ...local.map((path) => `COPY ${path} ${path}`), poetry.install.at(-1)],
@@ -86,15 +87,15 @@ export function installerOf(files: Files): Installer | null {
         : hasRoot && 'RUN poetry install --only-root',
     };
   }
-  if (files.has('Pipfile.lock') || (list === undefined && files.has('Pipfile') && !project.includes('[project]'))) {
+  if (files.has('Pipfile.lock') || (list === undefined && files.has('Pipfile') && !isProject)) {
     const command = `pipenv install${files.has('Pipfile.lock') ? ' --deploy' : ''}`;
     const pipenv = inVenv('Pipenv', ['Pipfile', 'Pipfile.lock'], 'PIPENV_VENV_IN_PROJECT=1', command);
-    const packages = withoutGroups(codeOf(files, 'Pipfile'));
+    const pipfile = tomlOf(files, 'Pipfile');
     // Pipenv cannot leave out local packages.
-    const needsSources = /\b(?:path|file)\s*=\s*["']\./.test(packages);
+    const needsSources = stringsAt(pipfile, 'packages.*.path', 'packages.*.file').some((path) => path.startsWith('.'));
     return {
       ...pipenv,
-      packages,
+      packages: entriesAt(pipfile, 'packages').map(requirementOf).join('\n'),
       scripts: [],
       ...(needsSources && {
         install: [...pipenv.install.slice(0, 2), 'RUN python -m venv .venv'],
@@ -103,9 +104,8 @@ export function installerOf(files: Files): Installer | null {
     };
   }
   // The dependencies of such a project are known only to its build.
-  const isStatic =
-    project.includes('[project]') && !hasLocal && !stringsAt(project, 'project', 'dynamic').includes('dependencies');
-  if (list !== undefined) return requirements(files, list, isStatic ? withoutGroups(project) : undefined);
+  const isStatic = isProject && !hasLocal && !stringsAt(project, 'project.dynamic').includes('dependencies');
+  if (list !== undefined) return requirements(files, list, isStatic ? dependencies : undefined);
   if (files.has('pdm.lock') && !hasLocal) {
     const command = 'pdm sync --prod --no-editable';
     return {
@@ -119,27 +119,42 @@ export function installerOf(files: Files): Installer | null {
       finish: isPackage && cached(command),
     };
   }
-  const plain = { name: 'pip', packages: withoutGroups(project) + codeOf(files, 'setup.py'), usesVenv: false, scripts };
+  const plain = { name: 'pip', packages: `${dependencies}\n${codeOf(files, 'setup.py')}`, usesVenv: false, scripts };
   if (isStatic) return { ...plain, install: dependenciesOfProject, finish: isPackage && pip('install --no-deps .') };
-  if (project.includes('[project]') || files.has('setup.py'))
+  if (isProject || files.has('setup.py'))
     return { ...plain, install: [pip('install uv')], finish: cached('uv pip install --system --link-mode copy .') };
   return null;
 }
 
-function withoutGroups(toml: string): string {
-  return toml
-    .split(/^(?=\[)/m)
-    .filter(
-      (table) =>
-        !/^\[(?:dependency-groups|dev-packages|.*optional-dependencies|tool\.poetry\.(?:group|dev))/.test(table),
-    )
-    .join('');
+/** The tables of a pyproject.toml that can say where a package comes from. */
+const sourceTables = [
+  'tool.poetry.dependencies',
+  'tool.poetry.dev-dependencies',
+  'tool.poetry.group.*.dependencies',
+  'tool.uv.sources',
+];
+
+/** The packages of a pyproject.toml without those for development, as the lines of a requirements.txt. */
+function dependenciesIn(project: unknown): string {
+  return [
+    ...stringsAt(project, 'project.dependencies', 'build-system.requires', 'tool.flit.metadata.requires'),
+    ...entriesAt(project, 'tool.poetry.dependencies', 'tool.poetry.group.main.dependencies').map(requirementOf),
+    ...stringsAt(project, 'tool.uv.sources.*.git').map((url) => `git+${url}`),
+  ].join('\n');
+}
+
+/** Poetry and Pipenv describe a package by its version, or by a table. */
+function requirementOf([name, wanted]: readonly [string, unknown]): string {
+  const extras = stringsAt(wanted, 'extras').join();
+  const [version = ''] = typeof wanted === 'string' ? [wanted] : stringsAt(wanted, 'version');
+  const [url] = stringsAt(wanted, 'git');
+  return `${name}${extras && `[${extras}]`} ${url === undefined ? version : `@ git+${url}`}`;
 }
 
 /** A line of a list that names a folder or an archive in the project. Also `grep -E` understands this pattern. */
 const localLine = '^(-e +|--editable[ =]+)?[.]|file:';
 
-/** `project` is the text of a pyproject.toml that lists its dependencies. */
+/** `project` has the dependencies of a pyproject.toml that lists them. */
 function requirements(files: Files, list: string, project: string | undefined): Installer {
   const lists = new Set([list]);
   for (const each of lists) {

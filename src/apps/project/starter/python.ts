@@ -8,6 +8,7 @@ import { mainCommand, type Procfile } from './procfile.ts';
 import { installerOf, pip } from './python-packages.ts';
 import { entryFiles, programOf, usualProgramOf } from './python-start.ts';
 import { addUser, aptInstall, cmd, type Gap, present, type Recipe, storageNotes, writeRun } from './recipe.ts';
+import { stringsAt, tomlOf } from './toml.ts';
 import { hasOldDebian, pinnedVersion, seriesIn, wantsLatest } from './versions.ts';
 
 /** The default is first. It is not the newest, because pinned packages have no wheels for versions that came later. */
@@ -75,7 +76,7 @@ export function python(files: Files, procfile: Procfile): Recipe | Gap | null {
   const toCompile = present([
     ...compiled.map(([name, packages]) => names(all, name) && packages),
     names(all, 'psycopg') && !/psycopg(?:\[[^\]]*|-)binary/.test(all) && 'libpq5',
-    /git\+|\bgit = /.test(all) && 'git',
+    all.includes('git+') && 'git',
   ]);
   const isFull = toCompile.length > 0 && hasOldDebian(version, firstOnDebian12);
   const path = installer.usesVenv ? ' PATH=/app/.venv/bin:$PATH' : '';
@@ -123,11 +124,14 @@ export function python(files: Files, procfile: Procfile): Recipe | Gap | null {
 }
 
 function versionOf(files: Files, packages: string): string {
-  const settings = files.text('pyproject.toml') + files.text('Pipfile');
-  const range = settings.match(/^(?:requires-python|python|python_version)\s*=\s*["'](.*)["']/m)?.[1];
+  const pipfile = tomlOf(files, 'Pipfile');
+  const [range] = [
+    ...stringsAt(tomlOf(files, 'pyproject.toml'), 'project.requires-python', 'tool.poetry.dependencies.python'),
+    ...stringsAt(pipfile, 'requires.python_version'),
+  ];
   return (
     // Pipenv refuses any other version.
-    settings.match(/^python_full_version\s*=\s*["']([\d.]+)["']/m)?.[1] ??
+    stringsAt(pipfile, 'requires.python_full_version').find((version) => /^[\d.]+$/.test(version)) ??
     pinnedVersion(files, ['.python-version', 'runtime.txt'], 'python') ??
     seriesIn(
       range ?? rangeOfDjango(packages),

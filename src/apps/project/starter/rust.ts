@@ -23,7 +23,7 @@ import {
   workspaceGap,
   writeRun,
 } from './recipe.ts';
-import { stringsAt } from './toml.ts';
+import { hasTable, stringsAt, tablesAt, tomlOf } from './toml.ts';
 import { pinnedVersion } from './versions.ts';
 
 /** Crates with the Debian packages that they need in addition to the image rust, and at run time. */
@@ -37,12 +37,18 @@ const libraries = [
   [/^(?:bindgen|rocksdb)$/, 'libclang-dev', false],
 ] as const;
 
-/** `cargo build` alone does not make a server from these. */
-const otherTools = [
-  [/^\[+(?:package|workspace)\.metadata\.leptos/m, 'cargo leptos build --release'],
-  [/^dioxus\b/m, 'dx bundle --release'],
-  [/^yew\b(?!.*ssr)|\bdata-trunk\b/m, 'trunk build --release'],
-] as const;
+/** `cargo build` alone does not make a server from the apps of these frameworks. */
+function otherTool(manifests: unknown, page: string): string | undefined {
+  const names = dependenciesIn(manifests);
+  if (['package', 'workspace'].some((table) => hasTable(manifests, `${table}.metadata.leptos`)))
+    return 'cargo leptos build --release';
+  if (names.includes('dioxus')) return 'dx bundle --release';
+  const needsTrunk = (names.includes('yew') && !names.includes('yew/ssr')) || /\bdata-trunk\b/.test(page);
+  return needsTrunk ? 'trunk build --release' : undefined;
+}
+
+/** Rust 1.64 has changed the layout of socket addresses, on which the network crates of that time relied. */
+const outdatedCrate = /^socket2 0\.3\.(?:\d|1[0-5])$|^net2 0\.2\.3[0-5]$/;
 
 /** The images of earlier releases link to OpenSSL 1, which Debian no longer has. */
 const firstMinorWithOpenSsl3 = 72;
@@ -73,11 +79,11 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
     files,
     crates.map(({ folder }) => folder),
   );
-  const own = crates.map(({ folder }) => manifestOf(files, folder)).join('\n');
-  const tool = otherTools.find(([sign]) => sign.test(`${own}\n${project.text('index.html')}`))?.[1];
+  const own = crates.map(({ folder }) => manifestOf(files, folder));
+  const tool = otherTool(own, project.text('index.html'));
   if (tool !== undefined)
     return { gap: `This app needs more than Cargo. Write a Dockerfile with the step "RUN ${tool}".` };
-  const direct = dependenciesIn(used.map((folder) => manifestOf(files, folder)).join('\n'));
+  const direct = dependenciesIn(used.map((folder) => manifestOf(files, folder)));
   const uses = (name: string): boolean => direct.includes(name);
   if (uses('shuttle-runtime'))
     return {
@@ -85,8 +91,12 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
       gap: 'This app starts only on Shuttle. Replace #[shuttle_runtime::main] with a main function that listens on 0.0.0.0.',
     };
   const lock = posix.join(workspace, 'Cargo.lock');
-  const inherited = dependenciesIn(manifestOf(files, workspace)).filter((name) => uses(posix.dirname(name)));
-  const names = lockedDependencies(files.text(lock), [...stringsAt(own, 'package', 'name'), ...direct, ...inherited]);
+  const locked = tomlOf(files, lock);
+  const inherited = dependenciesIn(manifestOf(files, workspace), ['workspace.dependencies']).filter((name) =>
+    uses(posix.dirname(name)),
+  );
+  const names = lockedDependencies(locked, [...stringsAt(own, 'package.name'), ...direct, ...inherited]);
+  const drivers = [...dependenciesIn(own), ...inherited, ...stringsAt(own, 'features.*')].join();
   const needed = libraries.filter(([crate]) => names.some((name) => crate.test(name)));
   const sources = crates.flatMap(({ folder }) =>
     sourcesIn(project, posix.relative(`/${member}`, `/${folder}/src`), /\.rs$/),
@@ -145,17 +155,15 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
     ignore: [...new Set([workspace, ...used])].map((each) => posix.join(each, 'target')),
     notes: [
       !files.has(lock) && 'There is no lock file, so builds may get different packages. Run "cargo generate-lockfile".',
-      // Rust 1.64 has changed the layout of socket addresses, on which the network crates of that time relied.
-      /^name = "socket2"\nversion = "0\.3\.(?:\d|1[0-5])"|^name = "net2"\nversion = "0\.2\.3[0-5]"/m.test(
-        files.text(lock),
-      ) && 'Cargo.lock has network crates that do not work with Rust 1.64 or later. Run "cargo update".',
+      tablesAt(locked, 'package').some((each) => outdatedCrate.test(stringsAt(each, 'name', 'version').join(' '))) &&
+        'Cargo.lock has network crates that do not work with Rust 1.64 or later. Run "cargo update".',
       loopbackNote(
         project,
         sources,
         /(?:bind|SocketAddr|\.run\(|addr\w* *=).*(?:"(?:127\.0\.0\.1|localhost)|[[(]127, ?0, ?0, ?1[)\]]|::LOCALHOST)/,
       ),
-      ...storageNotes({ sqlite: /sqlite/.test(own), uploads: false, postgres: /postgres/.test(own) }),
-      /sqlite/.test(own) && sqliteFileNote(project, sources),
+      ...storageNotes({ sqlite: /sqlite/.test(drivers), uploads: false, postgres: /postgres/.test(drivers) }),
+      /sqlite/.test(drivers) && sqliteFileNote(project, sources),
     ],
   };
 }
@@ -163,11 +171,10 @@ export function rust(project: Files, procfile: Procfile): Recipe | Gap | null {
 /** The variable overrides a toolchain file, for which rustup would download the same release again in each build. */
 function toolchain(project: Files, root: Files): Lines {
   const [channel = 'stable'] = [project, root].flatMap((files) => {
-    const [file] = existing(files, ['rust-toolchain', 'rust-toolchain.toml']);
-    const text = file === undefined ? '' : files.text(file);
+    const [file = 'rust-toolchain'] = existing(files, ['rust-toolchain', 'rust-toolchain.toml']);
     return (
-      stringsAt(text, 'toolchain', 'channel')[0] ??
-      /^[\w.-]+$/.exec(text.trim())?.[0] ??
+      /^[\w.-]+$/.exec(files.text(file).trim())?.[0] ??
+      stringsAt(tomlOf(files, file), 'toolchain.channel')[0] ??
       pinnedVersion(files, [], 'rust') ??
       []
     );

@@ -1,27 +1,43 @@
-// Reads single values from the TOML files of package managers. The package manager itself reports mistakes in them.
+// Reads the TOML files of package managers. The package manager itself reports values of a wrong type.
+import { parse, TomlError } from 'smol-toml';
+import { isObject, type JsonObject } from '../../../base/json.ts';
+import { ManifestError } from '../failure.ts';
+import type { Files } from './files.ts';
 
-const text = String.raw`"(?:\\.|[^"\\\n])*"|'[^'\n]*'`;
-
-export function withoutComments(toml: string): string {
-  return toml.replace(new RegExp(`(${text})|#.*`, 'g'), '$1');
+/** An empty table if the file is missing. Throws a ManifestError. */
+export function tomlOf(files: Files, path: string): unknown {
+  try {
+    return parse(files.text(path), { integersAsBigInt: 'asNeeded' });
+  } catch (error) {
+    if (!(error instanceof TomlError)) throw error;
+    // The other lines quote the file, which may have the password of a package index.
+    throw new ManifestError(`${path}:${error.line}:${error.column}: ${error.message.split('\n')[0]}`);
+  }
 }
 
-/** The bodies of the tables with this name. An array of tables has several. */
-export function tablesOf(toml: string, name: string): readonly string[] {
-  return withoutComments(toml)
-    .split(/^(?=[ \t]*\[)/m)
-    .flatMap((table) => {
-      const [, header, body = ''] = /^\s*\[\[?\s*([^\]\n]*?)\s*\]\]?(.*)/s.exec(table) ?? [];
-      return header === name ? [body] : [];
-    });
+/** The values at a path of keys such as `target.*.dependencies`, in which `*` is any key. An array counts as its items. */
+export function valuesAt(root: unknown, path: string): readonly unknown[] {
+  let values = [root].flat();
+  for (const key of path.split('.'))
+    values = values
+      .filter(isObject)
+      .flatMap((table) => (key === '*' ? Object.values(table) : [table[key] ?? []]).flat());
+  return values;
 }
 
-/** The value of a key in the body of a table, as a list: the strings of an array, one string, or none. */
-export function stringsIn(body: string, key: string): readonly string[] {
-  const value = new RegExp(String.raw`^\s*${key}\s*=\s*(${text}|\[(?:${text}|[^\]"'])*\])`, 'm').exec(body)?.[1];
-  return (value?.match(new RegExp(text, 'g')) ?? []).map((each) => each.slice(1, -1));
+export function stringsAt(root: unknown, ...paths: readonly string[]): readonly string[] {
+  return paths.flatMap((path) => valuesAt(root, path)).filter((value) => typeof value === 'string');
 }
 
-export function stringsAt(toml: string, table: string, key: string): readonly string[] {
-  return tablesOf(toml, table).flatMap((body) => stringsIn(body, key));
+export function tablesAt(root: unknown, ...paths: readonly string[]): readonly JsonObject[] {
+  return paths.flatMap((path) => valuesAt(root, path)).filter(isObject);
+}
+
+/** The keys and values of the tables at the paths. */
+export function entriesAt(root: unknown, ...paths: readonly string[]): readonly (readonly [string, unknown])[] {
+  return tablesAt(root, ...paths).flatMap((table) => Object.entries(table));
+}
+
+export function hasTable(root: unknown, path: string): boolean {
+  return tablesAt(root, path).length > 0;
 }

@@ -1,22 +1,29 @@
 // Chooses the tag of a base image from version files and from the version ranges of package managers.
 import { codeOf, type Files } from './files.ts';
+import { stringsAt, tomlOf } from './toml.ts';
+
+/** What the files of asdf and mise ask for. `tool` may list several names, as in `nodejs|node`. */
+export function toolVersions(files: Files, tool: string): readonly string[] {
+  const paths = tool.split('|').flatMap((name) => [`tools.${name}`, `tools.${name}.version`]);
+  return [
+    ...(codeOf(files, '.tool-versions').match(new RegExp(`(?<=^(?:${tool})[ \\t]+)\\S+`, 'm')) ?? []),
+    ...['mise.toml', '.mise.toml'].flatMap((path) => stringsAt(tomlOf(files, path), ...paths).slice(0, 1)),
+  ];
+}
 
 /** The version in the first of these files that has one, or else the one of the tool in the files of asdf and mise. */
 export function pinnedVersion(files: Files, paths: readonly string[], tool: string): string | undefined {
-  const version = String.raw`(\d+(?:\.\d+){0,2})`;
-  return [
-    ...paths.map((path) => codeOf(files, path).match(`^\\s*(?:v|[a-z]+-)?${version}`)),
-    codeOf(files, '.tool-versions').match(new RegExp(`^(?:${tool})\\s+${version}`, 'm')),
-    ...['mise.toml', '.mise.toml'].map((path) =>
-      codeOf(files, path).match(new RegExp(`^(?:${tool})\\s*=\\s*["']${version}`, 'm')),
-    ),
-  ].find((match) => match !== null)?.[1];
+  const firstIn = (texts: readonly string[]): string | undefined =>
+    texts.map((text) => /^\s*(?:v|[a-z]+-)?(\d+(?:\.\d+){0,2})/.exec(text)?.[1]).find(Boolean);
+  return (
+    firstIn(paths.map((path) => codeOf(files, path))) ??
+    firstIn(toolVersions(files, tool).filter((version) => /^\d/.test(version)))
+  );
 }
 
 /** Whether the files ask for the newest version. */
 export function wantsLatest(files: Files, path: string, tool: string): boolean {
-  const tools = ['.tool-versions', 'mise.toml', '.mise.toml'].map((each) => codeOf(files, each));
-  return new RegExp(`^${tool}[ =]+["']?latest`, 'm').test([`${tool} ${codeOf(files, path)}`, ...tools].join('\n'));
+  return [codeOf(files, path), ...toolVersions(files, tool)].some((version) => version.startsWith('latest'));
 }
 
 /**

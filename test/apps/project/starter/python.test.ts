@@ -126,8 +126,8 @@ describe('the packages of a Python project', () => {
     [{ 'requirements.txt': 'pdf2image\npydub' }, /poppler-utils ffmpeg/],
     [{ 'requirements.txt': 'psycopg2', 'runtime.txt': 'python-3.9.1' }, /^FROM python:3.9.1\nRUN useradd/],
     [{ 'requirements.txt': 'psycopg2', 'runtime.txt': 'python-3.9' }, /^FROM python:3.9-slim\nRUN apt/],
-    [{ Pipfile: 'python_version = "3.13"\npython_full_version = "3.13.2"' }, /python:3.13.2-slim/],
-    [{ 'requirements.txt': '', 'mise.toml': 'python = "latest"' }, /python:3.14-slim/],
+    [{ Pipfile: '[requires]\npython_version = "3.13"\npython_full_version = "3.13.2"' }, /python:3.13.2-slim/],
+    [{ 'requirements.txt': '', 'mise.toml': '[tools]\npython = "latest"' }, /python:3.14-slim/],
   ])('of %j get their image and libraries', (files, lines) => {
     expect(starter({ ...flask, ...files }).dockerfile).toMatch(lines);
   });
