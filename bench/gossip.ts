@@ -33,7 +33,7 @@ const sampleEvery = 64;
 const memberlistLan: Partial<GossipConfig> = {
   maxProbesPerRound: 1,
   restAfterMs: null,
-  sightingsPerAck: 0,
+  observationsPerAck: 0,
   syncIntervalMs: 180 * second,
   deadProbeIntervalMs: 3_600 * second,
 };

@@ -166,7 +166,7 @@ export const subjects = [
     [
       'src/lithos/machine/',
       'src/lithos/tree/boot-wait',
-      'src/apps/storage/replication/standing',
+      'src/apps/storage/replication/boot-check',
       'src/agent/peers/other-keys',
     ],
     ['provider.'],

@@ -27,7 +27,7 @@ export interface NodeParts {
 export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'stop'> {
   const { policy, peers, shell, configuration, errors, log } = parts;
   const { renderer, queries, timeTravel } = parts.services;
-  const { state, dispatch, desk } = shell;
+  const { state, dispatch, tracker } = shell;
   const ownRound = () => (state().leadership.role === 'leader' ? shell.rounds.last() : null);
   return {
     policy,
@@ -41,7 +41,7 @@ export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'st
     pendingActions: () => state().actions,
     actionState(id) {
       if (shell.isUnderWay(id) || state().actions.some((action) => action.id === id)) return 'pending';
-      return desk.wasAccepted(id) ? 'done' : 'unknown';
+      return tracker.wasAccepted(id) ? 'done' : 'unknown';
     },
     act(request) {
       const { leadership } = state();
@@ -49,7 +49,7 @@ export function operationsOf(parts: NodeParts): Omit<Verwalter, 'onChange' | 'st
         const leader = peers.members().find((member) => member.id === leadership.leaderId);
         if (leader !== undefined) return Promise.resolve({ leader: leader.addr });
       }
-      return desk.act(request);
+      return tracker.act(request);
     },
     decideHeld(decision, hash) {
       const held = heldOf(state());

@@ -1,6 +1,6 @@
 import { earliestTimer } from '../base/earliest-timer.ts';
-import { type ActionDesk, actionDesk } from './actions/action-desk.ts';
 import { settledText } from './actions/action-text.ts';
+import { type ActionTracker, actionTracker } from './actions/action-tracker.ts';
 import type { Configuration } from './configuration/configuration.ts';
 import { defaultMaxShrink } from './decide/guard.ts';
 import { isStranded } from './decide/loss.ts';
@@ -33,7 +33,7 @@ export interface ShellParts {
 /** Runs step() and performs its effects. */
 export interface Shell {
   readonly rounds: Rounds;
-  readonly desk: ActionDesk;
+  readonly tracker: ActionTracker;
   state(): State;
   /** The schedule that this node announces. */
   stamp(): ScheduleStamp | null;
@@ -73,7 +73,7 @@ export function startShell(
     dispatch,
     log,
   });
-  const desk = actionDesk({
+  const tracker = actionTracker({
     dispatch,
     isUnderWay,
     onSettled: (settled) => renderer.noteChange(state.lastKnown?.hash ?? '', settledText(settled)),
@@ -168,7 +168,7 @@ export function startShell(
       case 'action-queued':
       case 'action-refused':
       case 'action-answered':
-        desk.perform(effect);
+        tracker.perform(effect);
         return;
       default:
         effect satisfies never;
@@ -196,7 +196,7 @@ export function startShell(
 
   return {
     rounds,
-    desk,
+    tracker,
     state: () => state,
     stamp: () => stamp,
     counts: () => counts,
@@ -206,7 +206,7 @@ export function startShell(
     stop() {
       isStopped = true;
       timer.close();
-      desk.close();
+      tracker.close();
     },
   };
 }

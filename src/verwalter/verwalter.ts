@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '../base/json.ts';
 import type { ExceededLimit } from '../formats/recording.ts';
-import type { ActionRequest, DeskReply } from './actions/action-desk.ts';
+import type { ActionRequest, TrackedReply } from './actions/action-tracker.ts';
 import type { Held } from './decide/guard.ts';
 import type { QueuedAction, State } from './decide/state.ts';
 import type { LogKeep } from './log/retention.ts';
@@ -107,7 +107,7 @@ export interface VerwalterCounts extends Counts {
 }
 
 /** `leader`: "ip:port" of the agent that takes actions. */
-export type ActionReply = DeskReply | { readonly leader: string };
+export type ActionReply = TrackedReply | { readonly leader: string };
 
 export interface Verwalter {
   readonly policy: Policy;

@@ -18,8 +18,8 @@ it('the result of a program arrives although input was sent after its end', asyn
   const posted: string[] = [];
   await new Promise((close) => {
     const request = { name: 'shop/web.0', principal: 'anna', address: '' };
-    const outlet = { post: (text: string) => void posted.push(text), close };
-    const session = hostSession({ exec: async () => socket } as never, request, outlet);
+    const sink = { post: (text: string) => void posted.push(text), close };
+    const session = hostSession({ exec: async () => socket } as never, request, sink);
     session.receive('{"stdin": ""}');
   });
   expect(posted).toEqual(['{"failed":"no such program"}']);

@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
 import { storageViews, storageWarnings } from '../../src/apps/storage/model/copy-view.ts';
 import { lostVolumes } from '../../src/apps/storage/model/volume-view.ts';
-import { dueOrders } from '../../src/apps/storage/replication/plan.ts';
 import {
   canAsk,
   mayStart,
   preparationMs,
   type Verdict,
   verdictMs,
-} from '../../src/apps/storage/replication/standing.ts';
+} from '../../src/apps/storage/replication/boot-check.ts';
+import { dueOrders } from '../../src/apps/storage/replication/plan.ts';
 import {
   awaitsCopies,
   awaitsHandover,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import { goneFindings } from '../../src/agent/problems/cluster.ts';
-import type { Sighting } from '../../src/apps/model/sighting.ts';
+import type { Observation } from '../../src/apps/model/presence.ts';
 import { appWarnings } from '../../src/apps/model/view.ts';
 import { mayWriteOn, placesOf } from '../../src/apps/storage/model/writers.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
@@ -21,9 +21,9 @@ async function shopWithWitnesses() {
   shop.leader = home === 'h1' ? 'h2' : 'h1';
   await shop.round();
   const other = [...shop.hosts.keys()].find((name) => name !== home && name !== shop.leader);
-  const see = async (sighting: Sighting | null, ofOther = sighting) => {
+  const see = async (observation: Observation | null, ofOther = observation) => {
     shop.host(home).isDead = true;
-    shop.host(shop.leader).more = { sightings: { [home]: sighting ?? {} } };
+    shop.host(shop.leader).more = { sightings: { [home]: observation ?? {} } };
     shop.host(other).more = { sightings: { [home]: ofOther ?? {} } };
     await shop.round();
   };

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { deadHosts, type Signs, sightingOf, type Watched, watchedAfter } from '../../src/apps/host/silence/decide.ts';
+import {
+  deadHosts,
+  observationOf,
+  type Signs,
+  type Watched,
+  watchedAfter,
+} from '../../src/apps/host/silence/decide.ts';
 import type { PathResult } from '../../src/lithos/paths/api.ts';
 
 const signs = (testDoor: PathResult, door?: PathResult, hasRouter = false): Signs => ({
@@ -9,16 +15,16 @@ const signs = (testDoor: PathResult, door?: PathResult, hasRouter = false): Sign
   isMember: true,
 });
 
-/** The sighting after each round. */
-function sightings(stepMs: number, ...rounds: readonly Signs[]) {
+/** The observation after each round. */
+function observations(stepMs: number, ...rounds: readonly Signs[]) {
   let watched: Watched | undefined;
   return rounds.map((each, index) => {
     watched = watchedAfter(watched, each, index * stepMs);
-    return watched && sightingOf(watched, index * stepMs);
+    return watched && observationOf(watched, index * stepMs);
   });
 }
 const presences = (stepMs: number, ...rounds: readonly Signs[]) =>
-  sightings(stepMs, ...rounds).map((each) => each?.presence);
+  observations(stepMs, ...rounds).map((each) => each?.presence);
 
 describe('the tests of a host whose agent is silent', () => {
   it.each([
@@ -56,7 +62,7 @@ describe('the tests of a host whose agent is silent', () => {
 
   it('report a door as shut only if its program does not start again', () => {
     const [open, shut] = [signs('open', 'open'), signs('open', 'refused')];
-    const found = sightings(8_000, open, shut, open, shut, shut, shut).map((each) => each?.doors?.[20_000]);
+    const found = observations(8_000, open, shut, open, shut, shut, shut).map((each) => each?.doors?.[20_000]);
     expect(found).toEqual([true, undefined, true, undefined, undefined, false]);
   });
 });

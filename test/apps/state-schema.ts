@@ -4,6 +4,7 @@
 import type { UpdateStep } from '../../src/apps/model/api.ts';
 import type { EndedRun, JobState, QueuedRun, RunOrigin } from '../../src/apps/model/job-state.ts';
 import type { Mark } from '../../src/apps/model/mark.ts';
+import type { Silence } from '../../src/apps/model/presence.ts';
 import type {
   EnvFileRecord,
   ImageOrigin,
@@ -16,7 +17,6 @@ import type {
   VariableRecord,
   VolumeStorage,
 } from '../../src/apps/model/release.ts';
-import type { Silence } from '../../src/apps/model/sighting.ts';
 import type {
   AppState,
   AppsState,

@@ -3,8 +3,8 @@ import { clusterOf } from '../../src/apps/project/stages/select.ts';
 import {
   afterContact,
   afterSetup,
+  membershipOf,
   nothingKnown,
-  standingOf,
   withCluster,
   withoutCluster,
 } from '../../src/cli/remote/clusters/known.ts';
@@ -63,12 +63,12 @@ describe('a host that answers', () => {
     ['doubtful if it is alone', view('2', ['2']), 'doubtful'],
     ['a stranger if it knows only strangers', view('2', ['2', '8']), 'stranger'],
     ['a stranger if it was reinstalled as a cluster of its own', view('9', ['9']), 'stranger'],
-  ])('is %s', (_, seen, standing) => {
-    expect(standingOf(prod, seen)).toBe(standing);
+  ])('is %s', (_, seen, membership) => {
+    expect(membershipOf(prod, seen)).toBe(membership);
   });
 
   it('is a member of a cluster that has grown from that host alone', () => {
-    expect(standingOf({ ...prod, members: ['1'] }, view('1', ['1', '2']))).toBe('member');
+    expect(membershipOf({ ...prod, members: ['1'] }, view('1', ['1', '2']))).toBe('member');
   });
 
   it('comes first from then on', () => {

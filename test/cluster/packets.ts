@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { joinAddr, splitAddr } from '../../src/base/address.ts';
 import type { ElectionMessage } from '../../src/cluster/election/message.ts';
-import type { DigestEntry, GossipMessage, Report, Sighting } from '../../src/cluster/gossip/message.ts';
+import type { DigestEntry, GossipMessage, Observation, Report } from '../../src/cluster/gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../../src/cluster/member.ts';
 import { maxOtherAddrs, maxTextBytes, roomForAddrs } from '../../src/cluster/wire/bounds.ts';
 import type { Envelope } from '../../src/cluster/wire/envelope.ts';
@@ -34,7 +34,7 @@ const stamp: fc.Arbitrary<ScheduleStamp | null> = fc.option(
 const none = 0xffff_ffff;
 const scanMs = fc.option(fc.nat({ max: none - 1 }).map((us) => us / 1_000));
 const report: fc.Arbitrary<Report> = fc.record({ peers: small, scanMs });
-const sighting: fc.Arbitrary<Sighting> = fc.record({
+const observation: fc.Arbitrary<Observation> = fc.record({
   id: anyId,
   ageMs: small,
   report,
@@ -107,7 +107,7 @@ const gossipWith = (maxNews: number, maxIds: number): fc.Arbitrary<GossipMessage
       seq: count,
       wallMs: time,
       news,
-      sightings: fc.array(sighting, { maxLength: 3 }),
+      observations: fc.array(observation, { maxLength: 3 }),
     }),
     fc.record({ kind: fc.constant('ping-request' as const), seq: count, target: anyId, targetAddr: addr, news }),
     fc.record({ kind: fc.constant('nack' as const), seq: count }),

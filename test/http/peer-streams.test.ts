@@ -6,7 +6,7 @@ import { WebSocket } from 'ws';
 import { proofHeaders, prove } from '../../src/http/access/cluster-auth.ts';
 import { macBytes, messageAuth } from '../../src/http/access/message-auth.ts';
 import { type Loss, openPeerSocket, type PeerSocket } from '../../src/http/peers/peer-socket.ts';
-import type { PeerOutlet, PeerStream } from '../../src/http/peers/peer-streams.ts';
+import type { PeerSink, PeerStream } from '../../src/http/peers/peer-streams.ts';
 import { type HttpServer, startHttp } from '../../src/http/server.ts';
 import { until } from '../support/until.ts';
 
@@ -20,24 +20,24 @@ afterEach(async () => {
 interface Served {
   readonly server: HttpServer;
   readonly received: string[];
-  readonly outlets: PeerOutlet[];
+  readonly sinks: PeerSink[];
   left: number;
 }
 
 /** Returns each message in upper case. */
 async function serve(keys: readonly Uint8Array[]): Promise<Served> {
   const received: string[] = [];
-  const outlets: PeerOutlet[] = [];
+  const sinks: PeerSink[] = [];
   const stream: PeerStream = {
     path,
     summary: 'an echo',
-    open(outlet) {
-      outlets.push(outlet);
+    open(sink) {
+      sinks.push(sink);
       return {
         receive(message) {
           const text = Buffer.from(message).toString();
           received.push(text);
-          outlet.send(Buffer.from(text.toUpperCase()));
+          sink.send(Buffer.from(text.toUpperCase()));
         },
         drained() {},
         leave() {
@@ -48,7 +48,7 @@ async function serve(keys: readonly Uint8Array[]): Promise<Served> {
   };
   const server = await startHttp({ host: '127.0.0.1', port: 0, routes: [], peerStreams: [stream], clusterKeys: keys });
   stops.push(() => server.stop(1));
-  const served: Served = { server, received, outlets, left: 0 };
+  const served: Served = { server, received, sinks, left: 0 };
   return served;
 }
 
@@ -93,7 +93,7 @@ describe('a stream between peers', () => {
   });
 
   test('compresses repeated content', async () => {
-    const { server, outlets } = await serve([key]);
+    const { server, sinks } = await serve([key]);
     const sockets: Socket[] = [];
     const seen = (message: unknown) => void sockets.push((message as { socket: Socket }).socket);
     subscribe('net.client.socket', seen);
@@ -101,7 +101,7 @@ describe('a stream between peers', () => {
     const asked = ask(server.port, [key]);
     await until(() => asked.opened);
     const text = Array.from({ length: 50 }, (_, n) => `word${n}`).join(' ');
-    for (let n = 0; n < 20; n++) outlets[0]?.send(Buffer.from(text));
+    for (let n = 0; n < 20; n++) sinks[0]?.send(Buffer.from(text));
     await until(() => asked.messages.length === 20);
     expect(asked.messages.every((message) => message === text)).toBe(true);
     const own = sockets.find(({ remotePort }) => remotePort === server.port);
@@ -109,13 +109,13 @@ describe('a stream between peers', () => {
   });
 
   test('is refused with another key or without one', async () => {
-    const { server, outlets } = await serve([key]);
+    const { server, sinks } = await serve([key]);
     for (const keys of [[Buffer.alloc(32, 9)], []]) {
       const asked = ask(server.port, keys);
       await until(() => asked.losses.length === 1);
       expect(asked.losses[0]).toEqual(['refused', '401 Unauthorized']);
     }
-    expect(outlets).toEqual([]);
+    expect(sinks).toEqual([]);
   });
 
   test('cannot be opened with a recorded request, nor at another host', async () => {
@@ -166,14 +166,14 @@ describe('a stream between peers', () => {
     const open = await serve([]);
     const asked = ask(open.server.port, [key]);
     await until(() => asked.opened);
-    open.outlets[0]?.send(Buffer.from('a message without a MAC'));
+    open.sinks[0]?.send(Buffer.from('a message without a MAC'));
     await until(() => asked.losses.length === 1);
     expect(asked.losses).toEqual([['refused', 'its messages are not signed with a key of this cluster']]);
 
     const long = await serve([key]);
     const other = ask(long.server.port, [key]);
     await until(() => other.opened);
-    long.outlets[0]?.send(Buffer.alloc(4096));
+    long.sinks[0]?.send(Buffer.alloc(4096));
     await until(() => other.losses.length === 1);
     expect(other.losses[0]?.[0]).toBe('reset');
   });
@@ -196,11 +196,11 @@ describe('a stream between peers', () => {
     const nowhere = { addr: 'no address', path, keys: [key], maxMessageBytes: 1024 };
     openPeerSocket(nowhere, { opened() {}, message() {}, lost: (why) => void losses.push(why) });
     await until(() => losses.length === 1);
-    const { server, outlets } = await serve([key]);
+    const { server, sinks } = await serve([key]);
     const asked = ask(server.port, [key]);
     await until(() => asked.opened);
     asked.socket.close();
-    await until(() => outlets[0]?.backlog() === 0);
+    await until(() => sinks[0]?.backlog() === 0);
     expect(asked.losses).toEqual([]);
   });
 });

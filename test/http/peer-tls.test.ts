@@ -46,7 +46,7 @@ async function serve(port: number, options: Partial<HttpOptions> = {}, isOff = f
       {
         path: '/v1/peer/stream',
         summary: '',
-        open: (outlet) => ({ receive: (message) => outlet.send(message), drained() {}, leave() {} }),
+        open: (sink) => ({ receive: (message) => sink.send(message), drained() {}, leave() {} }),
       },
     ],
     ...options,

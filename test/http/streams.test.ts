@@ -143,7 +143,7 @@ describe('a stream', () => {
 });
 
 describe('newest only', () => {
-  const outlet = () => {
+  const sink = () => {
     const sent: string[] = [];
     return {
       sent,
@@ -163,7 +163,7 @@ describe('newest only', () => {
   };
 
   test('intermediate messages are never sent', () => {
-    const slow = outlet();
+    const slow = sink();
     const newest = newestOnly(slow, 100);
     for (const text of ['1', '2', '3', '4']) newest.offer(() => text);
     expect(slow.sent).toEqual(['1']);
@@ -175,7 +175,7 @@ describe('newest only', () => {
   });
 
   test('a half drained reader still waits', () => {
-    const slow = outlet();
+    const slow = sink();
     const newest = newestOnly(slow, 100);
     newest.offer(() => '12');
     newest.offer(() => '3');
@@ -185,10 +185,10 @@ describe('newest only', () => {
   });
 
   test('a backlog above the limit closes', () => {
-    const slow = outlet();
+    const slow = sink();
     newestOnly(slow, 100).offer(() => 'x'.repeat(101));
     expect(slow.closed).not.toBe('');
-    const fine = outlet();
+    const fine = sink();
     newestOnly(fine, 100).offer(() => 'x'.repeat(100));
     expect(fine.closed).toBe('');
   });

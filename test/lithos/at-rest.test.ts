@@ -9,7 +9,7 @@ import { growingFiles } from '../../src/lithos/logs/growing-files.ts';
 describe('the sockets of a container whose counts are unchanged', () => {
   const wish = { door: { port: 20_000, target: null, drainMs: 0 } } as NetworkWish;
   const lease = { wish, isOpen: true, ports: ['80/tcp'] };
-  const run = { sightings: new Map([['80/tcp', 0]]), changedMs: 0, listedMs: 3_600_000 };
+  const run = { firstSeen: new Map([['80/tcp', 0]]), changedMs: 0, listedMs: 3_600_000 };
 
   it('are listed at pauses that double after a change, up to five minutes', () => {
     expect(isListingDue(lease, { ...run, listedMs: 4_000 }, 7_000)).toBe(false);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { DoorTable, Publication } from '../../src/lithos/doors/api.ts';
 import { freePlace, type Lease, noRun, shouldBeReady, shouldOpen } from '../../src/lithos/doors/lease.ts';
 import { hostsEntries, placeNames, reachOf, withHostsEntries } from '../../src/lithos/doors/names.ts';
-import { lastingPorts, parsePort, sightingsAfter } from '../../src/lithos/doors/ports.ts';
+import { firstSeenAfter, lastingPorts, parsePort } from '../../src/lithos/doors/ports.ts';
 import { allowedAfter, judgePublications } from '../../src/lithos/doors/publishing.ts';
 import { parseDoorTable } from '../../src/lithos/doors/requests.ts';
 import { routesOf } from '../../src/lithos/doors/routes.ts';
@@ -90,8 +90,8 @@ describe('a name', () => {
 
 describe('the ports of a container', () => {
   it('include an ephemeral one only if it stays', () => {
-    const first = sightingsAfter(new Map(), ['51820/udp', '40000/udp', '53/udp'].map(parsePort), 0);
-    const second = sightingsAfter(first, ['51820/udp', '40001/udp', '53/udp'].map(parsePort), 1_000);
+    const first = firstSeenAfter(new Map(), ['51820/udp', '40000/udp', '53/udp'].map(parsePort), 0);
+    const second = firstSeenAfter(first, ['51820/udp', '40001/udp', '53/udp'].map(parsePort), 1_000);
     expect([lastingPorts(first, 0), lastingPorts(second, 1_000)]).toEqual([['53/udp'], ['53/udp', '51820/udp']]);
   });
 

@@ -13,7 +13,7 @@ import { formatDuration } from '../../base/durations.ts';
 import { errorText } from '../../base/error-text.ts';
 import type { HostTree } from '../containers/tree.ts';
 import { NotStarted, programOver, type RemoteProgram } from '../exec/program.ts';
-import { type ExecOutlet, hostSession, remoteSession } from '../exec/session.ts';
+import { type ExecSink, hostSession, remoteSession } from '../exec/session.ts';
 
 type Options = Pick<StorageOptions, 'verwalter' | 'cluster' | 'keys' | 'connector'> & { readonly tree: HostTree };
 
@@ -130,11 +130,11 @@ function start(
   const addr = members.find(({ hostname }) => hostname === host)?.addr ?? '';
   return programOver(({ opened, received, lost }) => {
     const request = { name: container, ...sender, isBulk: true };
-    const outlet: ExecOutlet = { post: received, close: (_code, reason) => lost(new Error(reason)) };
+    const sink: ExecSink = { post: received, close: (_code, reason) => lost(new Error(reason)) };
     const session =
       host === cluster.self.hostname
-        ? hostSession(tree, request, outlet)
-        : remoteSession({ addr, host, keys, connector }, request, outlet);
+        ? hostSession(tree, request, sink)
+        : remoteSession({ addr, host, keys, connector }, request, sink);
     queueMicrotask(opened);
     return { send: session.receive, close: session.leave };
   }, argv);

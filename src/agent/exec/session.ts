@@ -9,7 +9,7 @@ import { Relay } from './relay.ts';
 import { windowBytes, windowGrants } from './window.ts';
 
 /** Where a session sends its messages. */
-export interface ExecOutlet {
+export interface ExecSink {
   post(packet: Packet): void;
   /** Codes of RFC 6455, section 7.4. */
   close(code: number, reason: string): void;
@@ -40,9 +40,9 @@ const refused = 1008;
 const broken = 1011;
 
 /** Ends a session whose program was not started. */
-export function fail(outlet: ExecOutlet, reason: string): void {
-  outlet.post(JSON.stringify({ failed: reason } satisfies ToClient));
-  outlet.close(refused, 'not started');
+export function fail(sink: ExecSink, reason: string): void {
+  sink.post(JSON.stringify({ failed: reason } satisfies ToClient));
+  sink.close(refused, 'not started');
 }
 
 /** Whether a message of the host is its last one. */
@@ -51,13 +51,13 @@ function isLast(packet: Packet): boolean {
 }
 
 /** Buffers the client's messages until the connection is open. */
-function waitingRoom(outlet: ExecOutlet) {
+function waitingRoom(sink: ExecSink) {
   let waiting: Packet[] = [];
   let bytes = 0;
   return {
     add(message: Packet): void {
       bytes += message.length;
-      if (bytes > 2 * windowBytes) outlet.close(refused, 'too much input');
+      if (bytes > 2 * windowBytes) sink.close(refused, 'too much input');
       else waiting.push(message);
     },
     empty(): readonly Packet[] {
@@ -71,21 +71,21 @@ function waitingRoom(outlet: ExecOutlet) {
 const grantWindow = windowGrants();
 
 /** A session in a container of this host. */
-export function hostSession(tree: HostTree, { name, principal, isBulk }: ExecRequest, outlet: ExecOutlet): ExecSession {
-  const room = waitingRoom(outlet);
+export function hostSession(tree: HostTree, { name, principal, isBulk }: ExecRequest, sink: ExecSink): ExecSession {
+  const room = waitingRoom(sink);
   const read = frameReader();
   const grant = isBulk === true ? grantWindow() : null;
   let socket: Socket | null = null;
   let isOver = false;
   const end = (code: number, reason: string): void => {
-    if (!isOver) outlet.close(code, reason);
+    if (!isOver) sink.close(code, reason);
     isOver = true;
     grant?.release();
   };
   const relay = new Relay(
     {
       toKnot: (frame) => (socket === null ? room.add(frame) : socket.write(frame)),
-      toClient: (packet) => isOver || outlet.post(packet),
+      toClient: (packet) => isOver || sink.post(packet),
       ended: () => end(normal, ''),
       flooded: () => end(refused, 'too much input'),
       nowMs: () => performance.now(),
@@ -105,7 +105,7 @@ export function hostSession(tree: HostTree, { name, principal, isBulk }: ExecReq
     opened.on('close', () => relay.isComplete || end(broken, 'the connection to the container was lost'));
   };
   tree.exec(name, principal).then(connected, (error: Error) => {
-    if (!isOver) fail(outlet, error.message);
+    if (!isOver) fail(sink, error.message);
     isOver = true;
     grant?.release();
   });
@@ -113,7 +113,7 @@ export function hostSession(tree: HostTree, { name, principal, isBulk }: ExecReq
   return {
     receive(packet) {
       const message = readPacket(packet);
-      if (typeof message === 'string') fail(outlet, message);
+      if (typeof message === 'string') fail(sink, message);
       else if (!isOver) relay.fromClient(message);
     },
     leave() {
@@ -146,9 +146,9 @@ export interface RemoteHost {
 export function remoteSession(
   { addr, host, keys, connector }: RemoteHost,
   request: ExecRequest,
-  outlet: ExecOutlet,
+  sink: ExecSink,
 ): ExecSession {
-  const room = waitingRoom(outlet);
+  const room = waitingRoom(sink);
   let isOpen = false;
   let isOver = false;
   let hasAnswered = false;
@@ -163,24 +163,24 @@ export function remoteSession(
       message(body) {
         const packet = packetOf(body);
         hasAnswered = true;
-        outlet.post(packet);
+        sink.post(packet);
         if (!isLast(packet)) return;
         isOver = true;
-        outlet.close(normal, '');
+        sink.close(normal, '');
         peer.close();
       },
       lost(_why, reason) {
         if (isOver) return;
         isOver = true;
-        if (hasAnswered) outlet.close(broken, `${host}: ${reason}`);
-        else fail(outlet, `${host}: ${reason}`);
+        if (hasAnswered) sink.close(broken, `${host}: ${reason}`);
+        else fail(sink, `${host}: ${reason}`);
       },
     },
   );
   return {
     receive(packet) {
       const message = readPacket(packet);
-      if (typeof message === 'string') return fail(outlet, message);
+      if (typeof message === 'string') return fail(sink, message);
       if (isOpen) peer.send(bytesOf(packet));
       else room.add(packet);
     },

@@ -11,9 +11,9 @@ import type { Overview } from '../overview/api.ts';
 import { bytesOf, type Packet, packetOf } from './messages.ts';
 import { readClientMessage } from './read-message.ts';
 import {
-  type ExecOutlet,
   type ExecRequest,
   type ExecSession,
+  type ExecSink,
   fail,
   hostSession,
   peerPath,
@@ -50,8 +50,8 @@ export function execStreams(options: ExecOptions): { readonly stream: Stream; re
         const { principal, remoteAddress: address } = socket;
         const name = subjectOf(`${path}*`, socket.path, query);
         const asked = { name, principal, address, isBulk: query.has('bulk') };
-        const session = audited(audit, asked, socket, (request, outlet) =>
-          found(options, request, query.get('host'), outlet),
+        const session = audited(audit, asked, socket, (request, sink) =>
+          found(options, request, query.get('host'), sink),
         );
         return { receive: (message: string | Uint8Array) => session.receive(packetOf(message)), leave: session.leave };
       },
@@ -62,7 +62,7 @@ export function execStreams(options: ExecOptions): { readonly stream: Stream; re
       summary: 'another agent runs a program in a container of this host',
       open(peer) {
         let session: ExecSession | null = null;
-        const outlet: ExecOutlet = {
+        const sink: ExecSink = {
           post: (packet) => peer.send(bytesOf(packet)),
           close: (_code, reason) => peer.close(reason),
         };
@@ -71,9 +71,9 @@ export function execStreams(options: ExecOptions): { readonly stream: Stream; re
             const packet = packetOf(bytes);
             if (session !== null) return session.receive(packet);
             // On a machine without a key anybody could claim to be an agent.
-            if (keys.length === 0) return fail(outlet, 'running a program for another agent requires a cluster key');
+            if (keys.length === 0) return fail(sink, 'running a program for another agent requires a cluster key');
             const request = JSON.parse(`${packet}`) as ExecRequest;
-            session = audited(audit, request, outlet, (asked, to) => hostSession(tree, asked, to));
+            session = audited(audit, request, sink, (asked, to) => hostSession(tree, asked, to));
           },
           drained() {},
           leave: () => session?.leave(),
@@ -88,7 +88,7 @@ function found(
   { peers, keys, connector, overview, tree }: ExecOptions,
   request: ExecRequest,
   host: string | null,
-  outlet: ExecOutlet,
+  sink: ExecSink,
 ): ExecSession {
   let session: ExecSession | null = null;
   let hasLeft = false;
@@ -97,21 +97,21 @@ function found(
     (now) => {
       if (hasLeft) return;
       const place = runningContainer(now, request.name, host);
-      if ('refusal' in place) return fail(outlet, place.refusal);
+      if ('refusal' in place) return fail(sink, place.refusal);
       const asked = { ...request, name: place.name };
       const { id, addr, hostname } = place.node;
       session =
         id === peers.self.id
-          ? hostSession(tree, asked, outlet)
-          : remoteSession({ addr, host: hostname, keys, connector }, asked, outlet);
+          ? hostSession(tree, asked, sink)
+          : remoteSession({ addr, host: hostname, keys, connector }, asked, sink);
       for (const packet of early) session.receive(packet);
     },
-    (error: Error) => fail(outlet, error.message),
+    (error: Error) => fail(sink, error.message),
   );
   return {
     receive(packet) {
       if (session !== null) session.receive(packet);
-      else if (early.push(packet) > maxEarly) outlet.close(1008, 'too much input');
+      else if (early.push(packet) > maxEarly) sink.close(1008, 'too much input');
     },
     leave() {
       hasLeft = true;
@@ -127,8 +127,8 @@ const maxEarly = 64;
 function audited(
   audit: Audit,
   request: ExecRequest,
-  outlet: ExecOutlet,
-  open: (request: ExecRequest, outlet: ExecOutlet) => ExecSession,
+  sink: ExecSink,
+  open: (request: ExecRequest, sink: ExecSink) => ExecSession,
 ): ExecSession {
   const { name, principal, address } = request;
   const startMs = performance.now();
@@ -149,9 +149,9 @@ function audited(
     post(packet) {
       if (typeof packet === 'string' && packet.startsWith('{"failed"'))
         note(403, String((JSON.parse(packet) as { failed: unknown }).failed));
-      outlet.post(packet);
+      sink.post(packet);
     },
-    close: (code, reason) => outlet.close(code, reason),
+    close: (code, reason) => sink.close(code, reason),
   });
   return {
     receive(packet) {

@@ -4,7 +4,7 @@
 import { newestOnly } from '../../http/answers/newest-only.ts';
 import { subjectOf } from '../../http/answers/streams.ts';
 import { openPeerSocket, type PeerSocketOptions } from '../../http/peers/peer-socket.ts';
-import type { PeerOutlet, PeerStream } from '../../http/peers/peer-streams.ts';
+import type { PeerSink, PeerStream } from '../../http/peers/peer-streams.ts';
 import { policyViolation, type Stream, type StreamClient } from '../../http/route.ts';
 import { relayedStreams, relayPrefix } from './paths.ts';
 import { type Hosts, targetOf } from './target.ts';
@@ -60,15 +60,15 @@ export function relayedStream(streams: readonly Stream[]): PeerStream {
   return {
     path: peerPath,
     summary: 'WebSocket between agents: a stream of the pages of this host',
-    open(outlet) {
+    open(sink) {
       let client: StreamClient | null = null;
       return {
         receive(message) {
           const text = Buffer.from(message).toString();
           if (client !== null) return client.receive(text);
           const stream = streams.find(({ path }) => path === text && relayedStreams.includes(path));
-          if (stream === undefined) outlet.close('no such stream');
-          else client = openFor(outlet, stream);
+          if (stream === undefined) sink.close('no such stream');
+          else client = openFor(sink, stream);
         },
         drained: () => client?.drained?.(),
         leave: () => client?.leave(),
@@ -77,9 +77,9 @@ export function relayedStream(streams: readonly Stream[]): PeerStream {
   };
 }
 
-function openFor(outlet: PeerOutlet, stream: Stream): StreamClient {
-  const post = (text: string): void => outlet.send(Buffer.from(text));
-  const newest = newestOnly({ ...outlet, send: post }, backlogLimitBytes);
+function openFor(sink: PeerSink, stream: Stream): StreamClient {
+  const post = (text: string): void => sink.send(Buffer.from(text));
+  const newest = newestOnly({ ...sink, send: post }, backlogLimitBytes);
   const send = (message: unknown): void =>
     newest.offer(() => {
       const made: unknown = typeof message === 'function' ? message() : message;
@@ -91,9 +91,9 @@ function openFor(outlet: PeerOutlet, stream: Stream): StreamClient {
     remoteAddress: peerPath,
     path: stream.path,
     principal: 'cluster',
-    backlog: outlet.backlog,
+    backlog: sink.backlog,
     post,
-    close: (_code, reason) => outlet.close(reason),
+    close: (_code, reason) => sink.close(reason),
   });
   const own: StreamClient = typeof opened === 'function' ? { receive() {}, leave: opened } : opened;
   return { ...own, drained: newest.drained };

@@ -2,14 +2,21 @@ import { noteStreamed } from '../../base/stream-buffers.ts';
 import { fromReply } from '../../http/answers/answer.ts';
 import type { Answer } from '../../http/answers/written-answer.ts';
 import type { OpenFile } from '../../http/files/open-file.ts';
-import type { PeerOutlet, PeerStream } from '../../http/peers/peer-streams.ts';
+import type { PeerSink, PeerStream } from '../../http/peers/peer-streams.ts';
 import { type HttpRequest, problem, type Route, type Stream, type StreamSocket } from '../../http/route.ts';
-import { type Desk, type DeskOptions, desk, type Question, type Rank, urgentParameter } from './desk.ts';
 import type { FromOwner, RouteFacts, StreamFacts, ToOwner } from './protocol.ts';
+import {
+  type Question,
+  type Rank,
+  type RequestQueue,
+  type RequestQueueOptions,
+  requestQueue,
+  urgentParameter,
+} from './request-queue.ts';
 import { sending, type Written } from './sending.ts';
 import { type Asked, type SharedAnswers, sharedAnswers } from './shared-answers.ts';
 
-export interface AskingOptions extends DeskOptions {
+export interface AskingOptions extends RequestQueueOptions {
   readonly post: (message: ToOwner) => void;
   /** Total size of the answers that are kept until something changes. */
   readonly maxKeptBytes: number;
@@ -56,7 +63,7 @@ interface Pending {
 
 type Client =
   | { readonly kind: 'reader'; readonly socket: StreamSocket; received: number; acknowledged: number }
-  | { readonly kind: 'peer'; readonly outlet: PeerOutlet; received: number; acknowledged: number };
+  | { readonly kind: 'peer'; readonly sink: PeerSink; received: number; acknowledged: number };
 
 /** From the list of WebSocket close codes at IANA. */
 const tryAgainLater = 1013;
@@ -65,8 +72,8 @@ const tryAgainLater = 1013;
  * changes.
  */
 const longestSharedMs = 2_000;
-export function asking({ post, maxKeptBytes, ...deskOptions }: AskingOptions): Asking {
-  const queue: Desk = desk(deskOptions);
+export function asking({ post, maxKeptBytes, ...queueOptions }: AskingOptions): Asking {
+  const queue: RequestQueue = requestQueue(queueOptions);
   const answers: SharedAnswers<Reply> = sharedAnswers({
     bytesOf: (reply) => ('file' in reply || reply.answer.status !== 200 ? null : lengthOf(reply.answer)),
     longestMs: longestSharedMs,
@@ -135,7 +142,7 @@ export function asking({ post, maxKeptBytes, ...deskOptions }: AskingOptions): A
 
   const taken = (id: number, client: Client): void => {
     if (client.received === client.acknowledged || !clients.has(id)) return;
-    const backlog = client.kind === 'reader' ? client.socket.backlog() : client.outlet.backlog();
+    const backlog = client.kind === 'reader' ? client.socket.backlog() : client.sink.backlog();
     if (backlog > 0) return;
     client.acknowledged = client.received;
     if (acknowledged.length === 0) queueMicrotask(acknowledge);
@@ -222,8 +229,8 @@ export function asking({ post, maxKeptBytes, ...deskOptions }: AskingOptions): A
     },
     peerStream: (facts, at) => ({
       ...facts,
-      open(outlet) {
-        const client: Client = { kind: 'peer', outlet, received: 0, acknowledged: 0 };
+      open(sink) {
+        const client: Client = { kind: 'peer', sink, received: 0, acknowledged: 0 };
         const id = join(client);
         post({ kind: 'openPeer', client: id, stream: at });
         return faceOf(id, client);
@@ -263,14 +270,14 @@ export function asking({ post, maxKeptBytes, ...deskOptions }: AskingOptions): A
             if (client === undefined) continue;
             client.received += 1;
             if (client.kind === 'reader') client.socket.post(message.message);
-            else client.outlet.send(message.message as Uint8Array);
+            else client.sink.send(message.message as Uint8Array);
             taken(id, client);
           }
           break;
         case 'end': {
           const client = clients.get(message.client);
           if (client?.kind === 'reader') client.socket.close(message.code, message.reason);
-          else client?.outlet.close(message.reason);
+          else client?.sink.close(message.reason);
           break;
         }
         default:
@@ -286,7 +293,7 @@ export function asking({ post, maxKeptBytes, ...deskOptions }: AskingOptions): A
       reads.clear();
       for (const client of [...clients.values()]) {
         if (client.kind === 'reader') client.socket.close(tryAgainLater, why);
-        else client.outlet.close(why);
+        else client.sink.close(why);
       }
       clients.clear();
       answers.changed();

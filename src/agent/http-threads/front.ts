@@ -8,12 +8,12 @@ import type { PeerTlsPort } from '../../http/peers/peer-tls.ts';
 import type { Route, Stream } from '../../http/route.ts';
 import type { HttpOptions, HttpServer } from '../../http/server.ts';
 import { threadProgram } from '../../native/thread-program.ts';
-import type { Rank } from './desk.ts';
 import type { ExportFacts } from './exports.ts';
 import { type Owner, owner } from './owner.ts';
 import { poster } from './poster.ts';
 import type { FromControl, FrontCounts, RouteFacts, StreamFacts, ToControl, Told, ToOwner } from './protocol.ts';
 import type { ReaderData, ReaderPlace } from './reader-thread.ts';
+import type { Rank } from './request-queue.ts';
 
 export interface FrontOptions extends HttpOptions {
   /** Paths for health checks, without parameters. This thread answers them from the last values it received. */

@@ -6,7 +6,7 @@ import { isSelected, type Log } from './reading/entry.ts';
 import { blockBytes } from './reading/files.ts';
 import type { Moment } from './reading/position.ts';
 import { readSaved, writeSaved } from './saved.ts';
-import { afterBatch, maxBatchLines, type Outlet, type Sending, withLoss } from './sending/step.ts';
+import { afterBatch, maxBatchLines, type Sending, type Sink, withLoss } from './sending/step.ts';
 import type { StoredDrain } from './stored.ts';
 
 export interface SenderOptions {
@@ -14,7 +14,7 @@ export interface SenderOptions {
   readonly folders: LogFolders;
   /** Has the position. */
   readonly file: string;
-  readonly outlet: Outlet;
+  readonly sink: Sink;
   readonly nowMs: () => number;
   /** A clock that is never set. */
   readonly uptimeMs: () => number;
@@ -35,7 +35,7 @@ export interface Sender {
 /** A killed agent repeats the lines of this time. */
 const saveMs = 5_000;
 
-export function openSender({ drain, folders, file, outlet, nowMs, uptimeMs, random, warn }: SenderOptions): Sender {
+export function openSender({ drain, folders, file, sink, nowMs, uptimeMs, random, warn }: SenderOptions): Sender {
   const { addedAt, selectedAt, apps, requests } = drain;
   const selection = { apps, requests };
   const saved = readSaved(file, addedAt, warn);
@@ -77,7 +77,7 @@ export function openSender({ drain, folders, file, outlet, nowMs, uptimeMs, rand
       state = { ...state, error: null };
       return false;
     }
-    const outcome = await outlet(batch.entries, stopped);
+    const outcome = await sink(batch.entries, stopped);
     const step = afterBatch(state, batch.entries.length, outcome, nowMs(), random());
     state = step.state;
     sendAtMs = uptimeMs() + step.pauseMs;

@@ -124,7 +124,7 @@ export function startLogDrains(node: AgentNode, { settings, appNames }: DrainsOp
       own,
       appNames,
       nowMs: Date.now,
-      test: async (target, by) => (await import('./sending/outlet.ts')).sendTestLine(target, hostname, by),
+      test: async (target, by) => (await import('./sending/sink.ts')).sendTestLine(target, hostname, by),
     }),
   };
 }

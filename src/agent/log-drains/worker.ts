@@ -5,8 +5,8 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { errorText } from '../../base/error-text.ts';
 import { yieldToOthers } from '../../base/nice.ts';
 import { openSender } from './sender.ts';
-import { outletTo } from './sending/outlet.ts';
-import type { Outlet } from './sending/step.ts';
+import { sinkTo } from './sending/sink.ts';
+import type { Sink } from './sending/step.ts';
 import type { StoredDrain } from './stored.ts';
 import { openTarget } from './target.ts';
 import type { DrainsJob, Report, Stop } from './thread.ts';
@@ -21,12 +21,12 @@ let stop: Stop | null = null;
 const report = (message: Report): void => parentPort?.postMessage(message);
 
 /** Opens the credentials when they are needed. So a host with a wrong key counts its losses, and uses a repaired key. */
-function outletOf({ sealed }: StoredDrain): Outlet {
-  let outlet: Outlet | undefined;
+function sinkOf({ sealed }: StoredDrain): Sink {
+  let sink: Sink | undefined;
   return async (entries, signal) => {
     try {
-      outlet ??= outletTo(openTarget(sealed, keyFile), hostname);
-      return await outlet(entries, signal);
+      sink ??= sinkTo(openTarget(sealed, keyFile), hostname);
+      return await sink(entries, signal);
     } catch (error) {
       return { kind: 'later', reason: errorText(error), afterMs: null };
     }
@@ -38,7 +38,7 @@ async function run(drain: StoredDrain): Promise<void> {
     drain,
     folders,
     file: join(positions, `${drain.name}.json`),
-    outlet: outletOf(drain),
+    sink: sinkOf(drain),
     nowMs: Date.now,
     uptimeMs: () => performance.now(),
     random: Math.random,

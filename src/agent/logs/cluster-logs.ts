@@ -3,7 +3,7 @@ import { appOfSandbox } from '../../apps/model/names.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { askHost, type Question } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import { urgentParameter } from '../http-threads/desk.ts';
+import { urgentParameter } from '../http-threads/request-queue.ts';
 import { holdBack } from './hold-back.ts';
 import { inOrder } from './line.ts';
 import { type LogName, nearestNames } from './name.ts';

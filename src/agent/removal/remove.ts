@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import type { Absence } from '../../apps/host/silence/decide.ts';
-import { mayRun, type Silence } from '../../apps/model/sighting.ts';
+import { mayRun, type Silence } from '../../apps/model/presence.ts';
 import { isObject } from '../../base/json.ts';
 import { quorum } from '../../cluster/election/quorum.ts';
 import type { Cluster } from '../../cluster/shell.ts';

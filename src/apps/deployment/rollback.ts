@@ -6,7 +6,7 @@ import { timeText } from '../../base/time-text.ts';
 import { exits } from '../../client/exits.ts';
 import type { AppAction, KeptPlan, KeptWish } from '../model/api.ts';
 import { endedRunsLines } from '../storage/model/restore-effects.ts';
-import type { Landmark } from '../storage/model/view.ts';
+import type { RollbackPoint } from '../storage/model/view.ts';
 import { storeSecrets } from './build/release-secrets.ts';
 import { candidateFindings, intentFindings } from './check/checks.ts';
 import { type CheckVerdict, decide, requireConsent } from './check/decide.ts';
@@ -36,7 +36,7 @@ export async function rollBack(session: Session, to: number | undefined, withSec
 /** Also returns the volumes to their snapshots. */
 export async function rollBackWithData(
   session: Session,
-  { release, atMs, volumes }: Landmark,
+  { release, atMs, volumes }: RollbackPoint,
   withSecrets = false,
 ): Promise<number> {
   const { app, cluster, report } = session;

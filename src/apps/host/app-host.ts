@@ -49,7 +49,7 @@ export interface AppHostOptions extends CleanerOptions, MeasurementOptions {
   readonly mayStart: (state: AppsState) => boolean;
   readonly startLog: LogStart;
   readonly sync: () => SyncView;
-  readonly witness: Pick<Witness, 'absences' | 'sightings'>;
+  readonly witness: Pick<Witness, 'absences' | 'observations'>;
 }
 
 /** Applies the apps' part of the schedule to this host, apart from rendering, and observes the result. */
@@ -143,7 +143,7 @@ export class AppHost {
     const facts: AppFacts = {
       ...this.#ownFacts(settings, status, hasDoors),
       problem,
-      sightings: this.#options.witness.sightings(),
+      sightings: this.#options.witness.observations(),
       applied: this.#applied,
       partlyRouted:
         hasDoors && withoutFiles.length > 0

@@ -4,7 +4,7 @@ import type { Cause, Misfit } from '../../base/codes.ts';
 import type { PublishingStatus } from '../../lithos/doors/api.ts';
 import type { VolumeCopy, VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { ComparisonFacts, RiseFacts } from '../model/feedback.ts';
-import type { Sighting } from '../model/sighting.ts';
+import type { Observation } from '../model/presence.ts';
 import type { StandbyFacts } from '../model/standby.ts';
 import type { WrittenContent } from '../model/state.ts';
 import type { LogFacts } from '../storage/model/durability.ts';
@@ -49,8 +49,8 @@ export interface AppFacts {
   readonly publishing?: Pick<PublishingStatus, 'allowed' | 'used'> | undefined;
   /** Absent: it is set up without a tunnel. */
   readonly tunnel?: TunnelFacts | undefined;
-  /** By the name of a host that gossip has lost. */
-  readonly sightings: Table<Sighting>;
+  /** By the name of a host that gossip has lost. Recorded rounds and the hosts of the preceding release have this key. */
+  readonly sightings: Table<Observation>;
   /** Why it cannot start apps. */
   readonly problem: string | undefined;
   /** The newest serial of the state that is in effect in the tree's doors, its process configs and the router. */

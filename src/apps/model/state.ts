@@ -14,8 +14,8 @@ import type { FeedbackState, RegressionState } from './feedback.ts';
 import type { ActiveRun, EndedRun, JobState } from './job-state.ts';
 import type { Mark } from './mark.ts';
 import { sandboxOf } from './names.ts';
+import type { Silence } from './presence.ts';
 import type { Occasion, Release, VolumeStorage } from './release.ts';
-import type { Silence } from './sighting.ts';
 import { type Expiry, labelOf } from './stages.ts';
 import type { EndedPair, StandbyState } from './standby.ts';
 

@@ -15,9 +15,9 @@ import type {
 import { jobRunViews, jobViews } from './job-view.ts';
 import { jobWarnings } from './job-warnings.ts';
 import { addressOf } from './moved.ts';
+import { mayRun } from './presence.ts';
 import type { Release } from './release.ts';
 import { scalingView } from './scaling-view.ts';
-import { mayRun } from './sighting.ts';
 import { sleepView } from './sleep-view.ts';
 import { stageOf } from './stages.ts';
 import {

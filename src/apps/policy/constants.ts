@@ -12,8 +12,8 @@ import { failedSnapshotOption } from '../model/snapshot-option.ts';
 import { expiryRangeMs } from '../model/stages.ts';
 import { stateKey } from '../model/state.ts';
 import { anyDomain } from '../router/names.ts';
+import { preparationMs } from '../storage/replication/boot-check.ts';
 import { leaseMs } from '../storage/replication/lease.ts';
-import { preparationMs } from '../storage/replication/standing.ts';
 import { limitsMs } from '../storage/shutdown/plan.ts';
 
 export const luaConstants: Readonly<Record<string, string | number>> = {

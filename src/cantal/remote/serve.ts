@@ -68,27 +68,27 @@ export function servePeers({ cantal, beacon }: ServeOptions): PeerService {
   const stream: PeerStream = {
     path: peerStreamPath,
     summary: 'WebSocket for other agents (schema/remote.fbs): subscriptions to series, a beacon each scan',
-    open(outlet) {
+    open(sink) {
       const subscribers = new Map<string, Subscriber>();
       let heard = -1;
 
       /** Sends as long as the connection accepts messages at once. */
       const pump = (): void => {
-        if (outlet.backlog() > 0) return;
+        if (sink.backlog() > 0) return;
         if (heard !== round) {
           heard = round;
-          outlet.send(beaconNow());
+          sink.send(beaconNow());
         }
         for (const [filter, subscriber] of subscribers) {
-          if (outlet.backlog() > 0) return;
+          if (sink.backlog() > 0) return;
           const feed = feeds.get(filter)?.feed;
           if (feed === undefined || subscriber.place === feed.place()) continue;
           const message = feed.next(subscriber.place, subscriber.samples, cantal.moment());
           if (message.kind === 'nothing') continue;
           subscriber.place = feed.place();
-          if (message.kind === 'body') outlet.send(message.body);
+          if (message.kind === 'body') sink.send(message.body);
           else {
-            outlet.send(encodeReply({ kind: 'refusal', filter, reason: message.reason }));
+            sink.send(encodeReply({ kind: 'refusal', filter, reason: message.reason }));
             subscribers.delete(filter);
             release(filter);
           }
@@ -100,7 +100,7 @@ export function servePeers({ cantal, beacon }: ServeOptions): PeerService {
       return {
         receive(bytes) {
           const decoded = decodeRequest(bytes);
-          if (decoded.kind === 'refused') return outlet.close(decoded.reason);
+          if (decoded.kind === 'refused') return sink.close(decoded.reason);
           const request = decoded.message;
           if (request.kind === 'unsubscribe') {
             if (subscribers.delete(request.filter)) release(request.filter);
@@ -108,9 +108,9 @@ export function servePeers({ cantal, beacon }: ServeOptions): PeerService {
           }
           const { filter, text, samples } = request;
           const rule = ruleOfFilter(text);
-          if (rule === null || filterId(text) !== filter) return outlet.close('a subscription to what is no filter');
+          if (rule === null || filterId(text) !== filter) return sink.close('a subscription to what is no filter');
           if (!subscribers.has(filter)) {
-            if (subscribers.size >= limits.maxFilters) return outlet.close('too many subscriptions');
+            if (subscribers.size >= limits.maxFilters) return sink.close('too many subscriptions');
             const known = feeds.get(filter) ?? { feed: createFeed(filter, rule), subscribers: 0 };
             if (known.subscribers === 0) known.feed.advance(cantal.moment());
             known.subscribers += 1;

@@ -7,10 +7,10 @@ import { lateLines, spreadAction } from '../../apps/deployment/cluster/spread-ac
 import { lostByShrinking, writtenOf } from '../../apps/deployment/cluster/written.ts';
 import { KillWatch } from '../../apps/deployment/start/kill-watch.ts';
 import type { AppView, InstanceView, ProcessView } from '../../apps/model/api.ts';
+import { mayRun } from '../../apps/model/presence.ts';
 import { shortfallLines } from '../../apps/model/process-notes.ts';
 import { countAfter, keptDatabaseLines, readyText } from '../../apps/model/process-text.ts';
 import { hasSettled, isAmong, isStuck, oldInstances, unstopped } from '../../apps/model/progress.ts';
-import { mayRun } from '../../apps/model/sighting.ts';
 import { placesOf } from '../../apps/storage/model/writers.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';

@@ -3,7 +3,7 @@ import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluste
 import { writtenOf } from '../../apps/deployment/cluster/written.ts';
 import type { MoveAction } from '../../apps/model/api.ts';
 import { continuingText, moveText, runsText, type StartedMove } from '../../apps/model/move-view.ts';
-import { mayRun } from '../../apps/model/sighting.ts';
+import { mayRun } from '../../apps/model/presence.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
 import { mayStillRunText } from '../../apps/storage/model/restore-effects.ts';
 import { groupOf } from '../../apps/storage/model/ways-out.ts';

@@ -7,7 +7,7 @@ import type { Observer } from '../../client/observer.ts';
 import { localAgent } from '../../client/target.ts';
 import { tell } from '../../terminal/tell.ts';
 import { changeKnown, clearTextTargets } from './clusters/file.ts';
-import { afterContact, type KnownCluster, standingOf, type View } from './clusters/known.ts';
+import { afterContact, type KnownCluster, membershipOf, type View } from './clusters/known.ts';
 import { inSteps, sayOnInterrupt } from './interrupt.ts';
 import type { Destination } from './targets.ts';
 
@@ -58,9 +58,9 @@ function judgeOf(known: KnownCluster, { written }: Destination): Judge {
     // The command meets the same refusal, and explains it.
     if (status !== 200) return true;
     const view = value as View;
-    const standing = standingOf(known, view);
-    if (standing === 'member') remember(known.name, target, view);
-    if (standing !== 'stranger') return standing === 'member';
+    const membership = membershipOf(known, view);
+    if (membership === 'member') remember(known.name, target, view);
+    if (membership !== 'stranger') return membership === 'member';
     if (written.includes(target)) return true;
     throw new AgentUnreachable(
       `${target}: this host is no longer in the cluster that this computer knows as ${known.name}. To name its present hosts:  stellwerk clusters add ${known.name} HOST…`,

@@ -26,7 +26,7 @@ export interface GossipConfig {
   readonly joinMaxMs: number;
   readonly seedRetryMs: number;
   readonly aloneRetryMs: number;
-  readonly sightingsPerAck: number;
+  readonly observationsPerAck: number;
   readonly preFailMs: number;
   readonly staleMs: number;
   readonly failMs: number;
@@ -82,7 +82,7 @@ export const lan: GossipConfig = {
   // A node without living peers retries every address it has ever known, each at least once a minute.
   aloneRetryMs: 60_000,
   // 40 bytes each. They are sent only in acks without news.
-  sightingsPerAck: 3,
+  observationsPerAck: 3,
   // Silence after which a peer is shown as pre-fail, stale or failing, and finally forgotten.
   preFailMs: 20_000,
   staleMs: 600_000,

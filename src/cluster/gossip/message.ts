@@ -16,7 +16,7 @@ export interface Report {
 }
 
 /** Direct knowledge of a living third node: how long ago it was heard, its measurements, and the round-trip time. */
-export interface Sighting {
+export interface Observation {
   readonly id: string;
   /** Time since its last packet to the sender. */
   readonly ageMs: number;
@@ -33,7 +33,7 @@ export type GossipMessage =
       readonly seq: number;
       readonly wallMs: number;
       readonly news: readonly Rumour[];
-      readonly sightings: readonly Sighting[];
+      readonly observations: readonly Observation[];
     }
   | {
       readonly kind: 'ping-request';

@@ -160,7 +160,7 @@ export function answered(draft: Edit, from: string, seq: number, wallMs: number)
   const relay = state.relays.get(seq);
   if (relay === undefined) return;
   state.relays.delete(seq);
-  send(draft, relay.askerAddr, { kind: 'ack', seq: relay.askerSeq, wallMs, news: [], sightings: [] });
+  send(draft, relay.askerAddr, { kind: 'ack', seq: relay.askerSeq, wallMs, news: [], observations: [] });
 }
 
 export function relayPing(draft: Edit, askerAddr: string, askerSeq: number, target: string, targetAddr: string): void {

@@ -5,10 +5,10 @@ import { type Edit, edit, type GossipEffect, isLive, put, remove, send } from '.
 import { addHost, joinTimers, settle } from './join.ts';
 import { bury, hear, meet } from './membership.ts';
 import type { GossipPacket } from './message.ts';
+import { hearObservation, observations } from './observations.ts';
 import { answered, notYet, probeDead, probeRound, probeTimers, relayPing } from './probe.ts';
 import { draw } from './roster.ts';
 import { spread, takeNews } from './rumours.ts';
-import { hearSighting, sightings } from './sightings.ts';
 import { earliestMs, type GossipState } from './state.ts';
 import { answerDigest, answerWant, compareViews } from './sync.ts';
 
@@ -145,13 +145,13 @@ function receive(draft: Edit, addr: string, packet: GossipPacket): void {
       // The ping is for a node that had our address before.
       if (message.target !== null && message.target !== state.self.id) break;
       const news = takeNews(draft, tell);
-      const seen = news.length === 0 ? sightings(draft, me.id) : [];
-      send(draft, addr, { kind: 'ack', seq: message.seq, wallMs: env.wallMs, news, sightings: seen });
+      const seen = news.length === 0 ? observations(draft, me.id) : [];
+      send(draft, addr, { kind: 'ack', seq: message.seq, wallMs: env.wallMs, news, observations: seen });
       return;
     }
     case 'ack':
       for (const rumour of message.news) hear(draft, rumour);
-      for (const sighting of message.sightings) hearSighting(draft, sighting);
+      for (const observation of message.observations) hearObservation(draft, observation);
       answered(draft, me.id, message.seq, message.wallMs);
       break;
     case 'ping-request':

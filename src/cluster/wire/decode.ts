@@ -2,7 +2,7 @@ import { joinAddr, splitAddr } from '../../base/address.ts';
 import { BoundedBuffer, DamagedBuffer } from '../../base/bounded-buffer.ts';
 import { errorText } from '../../base/error-text.ts';
 import type { ElectionMessage } from '../election/message.ts';
-import type { GossipMessage, Report, Sighting } from '../gossip/message.ts';
+import type { GossipMessage, Observation, Report } from '../gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp } from '../member.ts';
 import type { Packet } from '../packet.ts';
 import { roomForAddrs, type Text, textProblem } from './bounds.ts';
@@ -24,9 +24,9 @@ import { GossipWant } from './generated/gossip-want.ts';
 import type { Id } from './generated/id.ts';
 import { Liveness as WireLiveness } from './generated/liveness.ts';
 import { Message } from './generated/message.ts';
+import type { Observation as WireObservation } from './generated/observation.ts';
 import type { Record as WireRecord } from './generated/record.ts';
 import type { Report as WireReport } from './generated/report.ts';
-import type { Sighting as WireSighting } from './generated/sighting.ts';
 import type { Stamp } from './generated/stamp.ts';
 import { Trouble as WireTrouble } from './generated/trouble.ts';
 import { ip4Text, ip6Text } from './ips.ts';
@@ -120,8 +120,8 @@ function readGossip(reader: Reader, wire: WireEnvelope, type: Message): GossipMe
         seq: count(reader, 'seq', () => ack.seq()),
         wallMs: finite(reader, 'wall_ms', () => ack.wallMs()),
         news: readNews(reader, ack),
-        sightings: list(reader, 'sightings', ack.sightingsLength.bind(ack), sightingBytes, (index) =>
-          readSighting(reader, ack.sightings(index) ?? refuse('missing')),
+        observations: list(reader, 'observations', ack.observationsLength.bind(ack), observationBytes, (index) =>
+          readObservation(reader, ack.observations(index) ?? refuse('missing')),
         ),
       };
     }
@@ -242,7 +242,7 @@ function open<T extends Table>(wire: WireEnvelope, table: T): T {
 // The smallest size of an item. A list that claims more items than can fit is refused before it is read.
 const idBytes = 16;
 const entryBytes = 32;
-const sightingBytes = 40;
+const observationBytes = 40;
 /** The item's offset in the vector, its table, and its shortest texts. */
 const recordBytes = 64;
 
@@ -333,7 +333,7 @@ function readReport(wire: WireReport): Report {
   return { peers: wire.peers(), scanMs: milliseconds(wire.scanUs()) };
 }
 
-function readSighting(reader: Reader, wire: WireSighting): Sighting {
+function readObservation(reader: Reader, wire: WireObservation): Observation {
   const tookMs = milliseconds(wire.roundtripUs());
   return {
     id: needId(reader, 'id', () => wire.id()),

@@ -1,7 +1,7 @@
 import { Builder, type Offset } from 'flatbuffers';
 import { splitAddr } from '../../base/address.ts';
 import type { ElectionMessage } from '../election/message.ts';
-import type { GossipMessage, Report, Sighting } from '../gossip/message.ts';
+import type { GossipMessage, Observation, Report } from '../gossip/message.ts';
 import type { Liveness, NodeRecord, Rumour, ScheduleStamp, Trouble } from '../member.ts';
 import { maxBodyBytes } from './authenticate.ts';
 import { isNodeId, roomForAddrs, type Text, textProblem } from './bounds.ts';
@@ -24,9 +24,9 @@ import { GossipWant } from './generated/gossip-want.ts';
 import { Id } from './generated/id.ts';
 import { Liveness as WireLiveness } from './generated/liveness.ts';
 import { Message } from './generated/message.ts';
+import { Observation as WireObservation } from './generated/observation.ts';
 import { Record as WireRecord } from './generated/record.ts';
 import { Report as WireReport } from './generated/report.ts';
-import { Sighting as WireSighting } from './generated/sighting.ts';
 import { Stamp } from './generated/stamp.ts';
 import { Trouble as WireTrouble } from './generated/trouble.ts';
 import { packIps } from './ips.ts';
@@ -71,12 +71,12 @@ function gossip(builder: Builder, message: GossipMessage): [Message, Offset] {
     }
     case 'ack': {
       const news = records(builder, message.news, GossipAck.createNewsVector);
-      const seen = sightings(builder, message.sightings);
+      const seen = observations(builder, message.observations);
       GossipAck.startGossipAck(builder);
       GossipAck.addSeq(builder, whole(message.seq));
       GossipAck.addWallMs(builder, message.wallMs);
       GossipAck.addNews(builder, news);
-      GossipAck.addSightings(builder, seen);
+      GossipAck.addObservations(builder, seen);
       return [Message.GossipAck, GossipAck.endGossipAck(builder)];
     }
     case 'ping-request': {
@@ -230,14 +230,14 @@ function report(builder: Builder, { peers, scanMs }: Report): Offset {
 }
 
 /** 0: none. */
-function sightings(builder: Builder, all: readonly Sighting[]): Offset {
+function observations(builder: Builder, all: readonly Observation[]): Offset {
   if (all.length === 0) return 0;
-  GossipAck.startSightingsVector(builder, all.length);
+  GossipAck.startObservationsVector(builder, all.length);
   for (const { id: seen, ageMs, report: told, roundtrip } of all.toReversed()) {
     const [high, low] = idHalves(seen);
     const [peers, scanUs] = [small(told.peers), microseconds(told.scanMs)];
     const [thatAgoMs, tookUs] = [capped(roundtrip?.ageMs ?? 0), microseconds(roundtrip?.tookMs ?? null)];
-    WireSighting.createSighting(builder, high, low, capped(ageMs), peers, scanUs, thatAgoMs, tookUs);
+    WireObservation.createObservation(builder, high, low, capped(ageMs), peers, scanUs, thatAgoMs, tookUs);
   }
   return builder.endVector();
 }

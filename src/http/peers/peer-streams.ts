@@ -15,10 +15,10 @@ export interface PeerStream {
   readonly summary: string;
   /** The stream limits its unacknowledged data to this size. It gets that much more backlog, and larger requests. */
   readonly bulkBytes?: number;
-  open(outlet: PeerOutlet): PeerStreamClient;
+  open(sink: PeerSink): PeerStreamClient;
 }
 
-export interface PeerOutlet {
+export interface PeerSink {
   /** Bytes that are sent but not accepted by the kernel yet. */
   backlog(): number;
   send(message: Uint8Array): void;
@@ -111,7 +111,7 @@ export function servePeerStreams(
         const auth = messageAuth(peer.session, 'asked');
         peer.auth = auth;
         open.add(socket);
-        const outlet: PeerOutlet = {
+        const sink: PeerSink = {
           backlog: () => (open.has(socket) ? socket.getBufferedAmount() : 0),
           send(message) {
             if (open.has(socket)) socket.send(auth.seal(message), true, true);
@@ -121,7 +121,7 @@ export function servePeerStreams(
           },
         };
         try {
-          const client = stream.open(outlet);
+          const client = stream.open(sink);
           if (open.has(socket)) peer.client = client;
           else client.leave();
         } catch (error) {

@@ -20,7 +20,7 @@ import type { Lease } from './lease.ts';
 import type { LeaseTable } from './lease-table.ts';
 import { measurePacketSizes, type PacketSizes, usualSizes } from './mtu.ts';
 import { type HostsEntry, hostsEntries, reachOf } from './names.ts';
-import { lastingPorts, type Sightings, sightingsAfter } from './ports.ts';
+import { type FirstSeen, firstSeenAfter, lastingPorts } from './ports.ts';
 import { allowedAfter, judgePublications, type LoadedPorts, type Publishing, publishablePorts } from './publishing.ts';
 import { reuseByRounds } from './reuse.ts';
 import { liveHosts, routesOf, type UdpTargets, udpTargets } from './routes.ts';
@@ -78,7 +78,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
   let { table, uplinks, allowed } = saved;
   let broken: Broken = { hosts: saved.unreachable, isLocal: false };
   let names: ReadonlyMap<string, readonly HostsEntry[]> = new Map();
-  let sightings: Sightings = new Map();
+  let firstSeen: FirstSeen = new Map();
   let used: readonly string[] = [];
   let publishing: Publishing = { accepted: [], problems: [] };
   /** `isApplied`: all tracked flows have followed these targets. */
@@ -121,9 +121,9 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       return { accepted: [], problems: [] };
     listPortsAtMs = performance.now() + measureEveryMs;
     const isAllowed = Object.values(allowed).some((ranges) => ranges.length > 0);
-    sightings = sightingsAfter(sightings, isAllowed ? network.usedPorts() : [], performance.now());
-    used = publishablePorts(allowed, lastingPorts(sightings, performance.now()));
-    return judgePublications(table?.published ?? [], allowed, [...sightings.keys()]);
+    firstSeen = firstSeenAfter(firstSeen, isAllowed ? network.usedPorts() : [], performance.now());
+    used = publishablePorts(allowed, lastingPorts(firstSeen, performance.now()));
+    return judgePublications(table?.published ?? [], allowed, [...firstSeen.keys()]);
   }
 
   function redirectFlows(network: HostNetwork, targets: UdpTargets): void {

@@ -25,9 +25,9 @@ export function openPorts(
 }
 
 /** When each port, as `portText`, was first seen. The ports are sorted. */
-export type Sightings = ReadonlyMap<string, number>;
+export type FirstSeen = ReadonlyMap<string, number>;
 
-export function sightingsAfter(before: Sightings, ports: readonly Port[], nowMs: number): Sightings {
+export function firstSeenAfter(before: FirstSeen, ports: readonly Port[], nowMs: number): FirstSeen {
   const sorted = ports.toSorted((a, b) => a.port - b.port || a.protocol.localeCompare(b.protocol));
   return new Map(sorted.map(portText).map((text) => [text, before.get(text) ?? nowMs]));
 }
@@ -37,8 +37,8 @@ const firstEphemeralPort = 32_768;
 const lastingMs = 900;
 
 /** A UDP client, such as a resolver, looks like a server on an ephemeral port. Such a port counts only if it stays. */
-export function lastingPorts(sightings: Sightings, nowMs: number): readonly string[] {
-  return [...sightings]
+export function lastingPorts(firstSeen: FirstSeen, nowMs: number): readonly string[] {
+  return [...firstSeen]
     .filter(([text, sinceMs]) => parsePort(text).port < firstEphemeralPort || nowMs - sinceMs >= lastingMs)
     .map(([text]) => text);
 }

@@ -4,7 +4,7 @@ import { tcpSockets, udpSockets } from '../netlink/tcp-sockets.ts';
 import type { Instance } from '../supervise/state.ts';
 import { findPort, isReachable, type Lease, noRun, portsOf } from './lease.ts';
 import type { LeaseTable } from './lease-table.ts';
-import { lastingPorts, openPorts, sightingsAfter } from './ports.ts';
+import { firstSeenAfter, lastingPorts, openPorts } from './ports.ts';
 import { type Run, watchRun } from './run.ts';
 
 export interface ProgramWatchOptions {
@@ -46,11 +46,11 @@ const longestQuietMs = 300_000;
 /** Whether the sockets must be listed although their number is the same. */
 export function isListingDue(
   { wish, isOpen, ports }: Pick<Lease, 'wish' | 'isOpen' | 'ports'>,
-  { sightings, changedMs, listedMs }: Pick<Run, 'sightings' | 'changedMs' | 'listedMs'>,
+  { firstSeen, changedMs, listedMs }: Pick<Run, 'firstSeen' | 'changedMs' | 'listedMs'>,
   now: number,
 ): boolean {
   // A door is also shut after a failed check, and an ephemeral port counts only when it has been seen again.
-  if ((wish.door !== null && !isOpen) || sightings?.size !== ports.length) return true;
+  if ((wish.door !== null && !isOpen) || firstSeen?.size !== ports.length) return true;
   return now - listedMs >= Math.min(longestQuietMs, listedMs - changedMs);
 }
 
@@ -66,12 +66,12 @@ export function programWatch({ leases, nowMs, exited, drained }: ProgramWatchOpt
     run.listedMs = now;
     run.listening = tcpSockets(run.sockets, 'listening');
     // An earlier tree has already waited for the ports of the lease.
-    const before = run.sightings ?? new Map(lease.ports.map((text) => [text, Number.NEGATIVE_INFINITY]));
+    const before = run.firstSeen ?? new Map(lease.ports.map((text) => [text, Number.NEGATIVE_INFINITY]));
     const open = openPorts(run.listening, run.counts.hasUdp() ? udpSockets(run.sockets) : [], (address) =>
       isReachable(lease, address),
     );
-    run.sightings = sightingsAfter(before, open, now);
-    const ports = lastingPorts(run.sightings, now).slice(0, maxPorts);
+    run.firstSeen = firstSeenAfter(before, open, now);
+    const ports = lastingPorts(run.firstSeen, now).slice(0, maxPorts);
     if (!isDeepStrictEqual(ports, lease.ports)) [run.changedMs, run.countAtMs] = [now, 0];
     leases.update(lease.name, { port: findPort(lease, run.listening), ports });
     const isAwaited = lease.wish.door !== null && !leases.get(lease.name)?.isOpen;

@@ -3,7 +3,7 @@ import { startTimeOf } from '../instance/process-identity.ts';
 import { type Netlink, openNetlink } from '../netlink/socket.ts';
 import type { TcpSocket } from '../netlink/tcp-sockets.ts';
 import type { PacketSizes } from './mtu.ts';
-import type { Sightings } from './ports.ts';
+import type { FirstSeen } from './ports.ts';
 import { type SocketCounts, socketCounts } from './socket-counts.ts';
 
 /** A running program that the door network watches. */
@@ -14,7 +14,7 @@ export interface Run {
   readonly sinceMs: number;
   listening: readonly TcpSocket[];
   /** Null before the first look. */
-  sightings: Sightings | null;
+  firstSeen: FirstSeen | null;
   /** When its ports last changed. */
   changedMs: number;
   /** When its sockets were last listed. */
@@ -46,7 +46,7 @@ export function watchRun(
       counts: socketCounts(pid),
       sinceMs,
       listening: [],
-      sightings: null,
+      firstSeen: null,
       changedMs: sinceMs,
       listedMs: 0,
       countAtMs: 0,

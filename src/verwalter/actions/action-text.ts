@@ -1,4 +1,4 @@
-import type { Settled } from './action-desk.ts';
+import type { Settled } from './action-tracker.ts';
 
 /** Keeps the log readable. The recording of the round has the full text. */
 const maxText = 500;

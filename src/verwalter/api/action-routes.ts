@@ -2,7 +2,7 @@ import { isDeeper, isObject, type JsonObject } from '../../base/json.ts';
 import { covers } from '../../http/access/covered-roles.ts';
 import { actionHeader } from '../../http/answers/answer.ts';
 import { failable, type HttpReply, type HttpRequest, problem, type Route } from '../../http/route.ts';
-import { defaultDeadlineMs, longestDeadlineMs } from '../actions/action-desk.ts';
+import { defaultDeadlineMs, longestDeadlineMs } from '../actions/action-tracker.ts';
 import type { Policy } from '../policy.ts';
 import type { Verwalter } from '../verwalter.ts';
 import type { OtherNodes } from './other-nodes.ts';

@@ -9,7 +9,7 @@ export function mayLead({ loaded, sitsOutUntilMs }: State): boolean {
 }
 
 /** Returns the effects of a state change on the election. */
-export function standing(before: State, after: State): readonly Effect[] {
+export function candidacyEffects(before: State, after: State): readonly Effect[] {
   const allowed = mayLead(after);
   return allowed === mayLead(before) ? [] : [{ kind: 'may-lead', allowed }];
 }

@@ -15,7 +15,7 @@ import {
   startLeading,
 } from './lead.ts';
 import { isStranded, parentsAfterLoss, searched, settleLoss } from './loss.ts';
-import { giveWay, schedulerLoaded, sitOut, standAgain, standing } from './stand.ts';
+import { candidacyEffects, giveWay, schedulerLoaded, sitOut, standAgain } from './stand.ts';
 import type { Effect, Env, Event, State, Step } from './state.ts';
 import { reported, watchOutage } from './trouble.ts';
 
@@ -27,7 +27,7 @@ export function step(state: State, event: Event, env: Env): Step {
   const led = phase.kind === 'leading' ? giveWay(second.state, phase, env) : second.state;
   const isNew = led.lastKnown !== null && led.lastKnown.hash !== state.lastKnown?.hash;
   const last = watchOutage(settleLoss(isNew ? { ...led, heldSince: led.lastKnown.timestamp } : led), env);
-  return { state: last, effects: [...first.effects, ...second.effects, ...standing(state, last)] };
+  return { state: last, effects: [...first.effects, ...second.effects, ...candidacyEffects(state, last)] };
 }
 
 function nothing(state: State): Step {

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import { openSender, type SenderOptions } from '../../../src/agent/log-drains/sender.ts';
-import type { Outlet } from '../../../src/agent/log-drains/sending/step.ts';
+import type { Sink } from '../../../src/agent/log-drains/sending/step.ts';
 import { sealTarget } from '../../../src/agent/log-drains/target.ts';
 import { routerPath } from '../../../src/apps/router/layout.ts';
 import { generateKey, privateKeyText } from '../../../src/ssh/private-key.ts';
@@ -40,12 +40,12 @@ export function logHost() {
       if (existsSync(`${path}.1`)) renameSync(`${path}.1`, `${path}.2`);
       renameSync(path, `${path}.1`);
     },
-    open(outlet: Outlet, drain: Partial<SenderOptions['drain']> = {}) {
+    open(sink: Sink, drain: Partial<SenderOptions['drain']> = {}) {
       const sender = openSender({
         drain: { apps: null, requests: true, addedAt, selectedAt: addedAt, ...drain },
         folders,
         file,
-        outlet,
+        sink,
         nowMs: () => nowMs,
         uptimeMs: () => nowMs,
         random: () => 0.5,

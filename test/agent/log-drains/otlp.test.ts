@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import protobuf from 'protobufjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { logsUrl } from '../../../src/agent/log-drains/sending/otlp.ts';
-import { outletTo } from '../../../src/agent/log-drains/sending/outlet.ts';
+import { sinkTo } from '../../../src/agent/log-drains/sending/sink.ts';
 import { checkedProtocol } from '../../../src/agent/log-drains/target.ts';
 import { post } from '../../../src/cantal/sinks/push/post.ts';
 
@@ -33,8 +33,8 @@ async function send(status: number, { path = '/otlp', header = 'X-Key: SECRET', 
   const url = `http://anna:p%40ss@127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
   const source = { app: 'shop', log: 'output', process: 'web', instance: { index: 2, release: 7 } } as const;
   const entry = { source, timeMs: 1_000, text: 'grüße' };
-  const outlet = outletTo({ url, headers: [header], roots: null }, 'web1');
-  const outcome = await outlet([entry, entry], new AbortController().signal);
+  const sink = sinkTo({ url, headers: [header], roots: null }, 'web1');
+  const outcome = await sink([entry, entry], new AbortController().signal);
   return { outcome, ...received! };
 }
 

@@ -20,14 +20,14 @@ function setUp() {
     answer: (_entries: readonly Entry[]): Outcome | null => null,
     texts: () => receiver.batches.flat().map(({ text }) => text),
   };
-  const outlet = async (entries: readonly Entry[]): Promise<Outcome> => {
+  const sink = async (entries: readonly Entry[]): Promise<Outcome> => {
     receiver.attempts += 1;
     const outcome = receiver.answer(entries);
     if (outcome === null) receiver.batches.push(entries);
     return outcome ?? { kind: 'taken', refused: 0, reason: null };
   };
   const host = logHost();
-  return { host, receiver, open: (drain?: Parameters<typeof host.open>[1]) => host.open(outlet, drain) };
+  return { host, receiver, open: (drain?: Parameters<typeof host.open>[1]) => host.open(sink, drain) };
 }
 
 describe('the selection', () => {

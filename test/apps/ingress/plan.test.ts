@@ -1,22 +1,18 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { changeOf, choiceOf } from '../../../src/apps/ingress/dns/plan.ts';
-import { noStanding, standingAfter } from '../../../src/apps/ingress/dns/standing.ts';
+import { healthAfter, unknownHealth } from '../../../src/apps/ingress/dns/router-health.ts';
 import type { Readiness } from '../../../src/apps/router/readiness.ts';
 
-describe('the standing of a router', () => {
+describe('the health of a router', () => {
   const readinessOf: Record<string, Readiness> = { '+': 'ready', '-': 'down', x: 'down', d: 'drained' };
 
   /** One probe for each 3 s. With `x`, gossip has lost the host too. Returns the first letter of each state. */
   function statesOf(probes: string): string {
-    let standing = noStanding;
+    let health = unknownHealth;
     return probes.replace(/./g, (letter, at: number) => {
-      standing = standingAfter(
-        standing,
-        { readiness: readinessOf[letter] ?? 'down', isLost: letter === 'x' },
-        3_000 * at,
-      );
-      return standing.state.slice(0, 1);
+      health = healthAfter(health, { readiness: readinessOf[letter] ?? 'down', isLost: letter === 'x' }, 3_000 * at);
+      return health.state.slice(0, 1);
     });
   }
 

@@ -44,8 +44,8 @@ export function steadyCheck(world: World, hosts: readonly Host[]): () => void {
 export function checkRest(world: World, hosts: readonly Host[], scheduler: Scheduler): void {
   const { holder, targets, generation } = scheduler;
   world.check('copies catch up', scheduler.isSteady, 'a move or a promotion has not ended');
-  const usable = Object.keys(holder.agent?.office.facts() ?? {});
-  world.check('the holder gets its leases', usable.length === volumes.length, `${holder.agent?.office.problems}`);
+  const usable = Object.keys(holder.agent?.leaseManager.facts() ?? {});
+  world.check('the holder gets its leases', usable.length === volumes.length, `${holder.agent?.leaseManager.problems}`);
   for (const [index, volume] of volumes.entries()) {
     for (const target of targets) {
       const copied = world.contents.get(completeCopyOn(target, generation)?.[index] ?? '');

@@ -106,7 +106,7 @@ class DurableScheduler extends Scheduler {
 
   #followFailover(former: Host, basis: LogBasis): void {
     const lease = this.holder.identity()?.basis && this.holder.identity()?.lease;
-    if (super.isSteady && lease && this.holder.agent?.office.facts()?.[lease]) {
+    if (super.isSteady && lease && this.holder.agent?.leaseManager.facts()?.[lease]) {
       this.#world.count('whole failover');
       this.#failover = undefined;
     } else if (this.#isReleased(basis.epoch) && former.identity()?.basis && !former.isBusy) {

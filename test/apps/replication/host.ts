@@ -149,7 +149,7 @@ export class Host {
     this.agent = agent;
     const renew = () => {
       agent.durability.guard();
-      return agent.office.pass();
+      return agent.leaseManager.pass();
     };
     this.#wakes = [() => agent.storage.pass(), renew].map((pass) => repeated(ports.clock, pass));
     for (const wake of this.#wakes) wake();

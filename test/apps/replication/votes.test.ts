@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
-import { stepVoter, storedVotes } from '../../../src/apps/storage/replication/lease-office/step.ts';
+import { stepVoter, storedVotes } from '../../../src/apps/storage/replication/lease-manager/step.ts';
 
 const shop = {
   name: 'shop',

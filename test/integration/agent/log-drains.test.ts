@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { outletTo, sendTestLine } from '../../../src/agent/log-drains/sending/outlet.ts';
+import { sendTestLine, sinkTo } from '../../../src/agent/log-drains/sending/sink.ts';
 import { addedAt, logHost, numbered } from '../../agent/log-drains/host.ts';
 import { collector, noCollector, rsyslog } from '../../agent/log-drains/receivers.ts';
 import { skippedWithout } from '../../support/skipped.ts';
@@ -16,7 +16,7 @@ describe.skipIf(skippedWithout('log drains to rsyslog', 'rsyslogd', 'openssl'))(
     await receiver.start();
     const target = { url: receiver.url, headers: [], roots: readFileSync(receiver.caFile, 'utf8') };
     const texts = () => receiver.lines().map((line) => line.replace('web1 shop web.2/r7 output ', ''));
-    return { host, receiver, target, texts, sender: host.open(outletTo(target, 'web1')) };
+    return { host, receiver, target, texts, sender: host.open(sinkTo(target, 'web1')) };
   }
 
   it('gets long, empty and invalid lines under the name of their instance', async () => {
@@ -56,7 +56,7 @@ describe.skipIf(noCollector())('the OpenTelemetry collector', { timeout: 90_000 
     const host = logHost();
     const receiver = await collector(host.folder, '127.0.0.1');
     onTestFinished(receiver.kill);
-    const sender = host.open(outletTo({ url: receiver.url, headers: [], roots: null }, 'web1'));
+    const sender = host.open(sinkTo({ url: receiver.url, headers: [], roots: null }, 'web1'));
     host.print(['', ...numbered(12_000)]);
     host.append(host.pathOf(), invalidText);
     expect(await sender.run()).toMatchObject({ sent: 0, error: expect.stringContaining('ECONNREFUSED') });

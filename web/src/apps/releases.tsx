@@ -1,6 +1,6 @@
 import type { AppView, ReleaseView } from '../../../src/apps/model/api.ts';
 import { releaseStateText, uncommittedText } from '../../../src/apps/model/process-text.ts';
-import { type Landmark, type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
+import { type RollbackPoint, type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { Mark, type Tone } from '../common/mark.tsx';
 import { Changes } from '../events/event-list.tsx';
@@ -21,7 +21,7 @@ const tones: Readonly<Record<ReleaseView['state'], Tone>> = {
   superseded: 'idle',
 };
 
-const landmarksEveryMs = 10_000;
+const pointsEveryMs = 10_000;
 
 export function ReleasesTab({ app, now }: { app: AppView; now: number }) {
   const [update] = app.updates;
@@ -37,7 +37,7 @@ export function ReleasesTab({ app, now }: { app: AppView; now: number }) {
 function Releases({ app, now }: { app: AppView; now: number }) {
   // Another URL causes a request at once.
   const path = app.storage?.length ? `${volumesPath}?app=${app.name}&release=${app.release}` : null;
-  const landmarks = usePoll<VolumesView>(path, landmarksEveryMs).value?.landmarks ?? [];
+  const landmarks = usePoll<VolumesView>(path, pointsEveryMs).value?.landmarks ?? [];
   return (
     <TableSection
       title="Releases"
@@ -82,26 +82,34 @@ function Releases({ app, now }: { app: AppView; now: number }) {
   );
 }
 
-function Actions({ app, release, landmarks }: { app: AppView; release: ReleaseView; landmarks: readonly Landmark[] }) {
+function Actions({
+  app,
+  release,
+  landmarks,
+}: {
+  app: AppView;
+  release: ReleaseView;
+  landmarks: readonly RollbackPoint[];
+}) {
   const { number, state, distrusted } = release;
   const shared = { app, obstacle: stoppedObstacle(app) };
   const isEarlier = canRollBackTo(release, app);
   // A failed migration may have changed the data of the release that still serves.
-  const landmark = landmarks.find(
+  const rollbackPoint = landmarks.find(
     (each) => each.release === number && (isEarlier || (state === 'serving' && each.isMigrated)),
   );
   return (
     <div class="inline">
       {isEarlier && <AppButton {...shared} label="Roll back" action={() => rollBack(app, release)} />}
-      {landmark && !landmark.obstacle && (
-        <AppButton {...shared} label="Roll back with data" action={() => rollBack(app, release, landmark)} />
+      {rollbackPoint && !rollbackPoint.obstacle && (
+        <AppButton {...shared} label="Roll back with data" action={() => rollBack(app, release, rollbackPoint)} />
       )}
       {state !== 'serving' && state !== 'deploying' && !distrusted && (
         <AppButton {...shared} label="Deploy" action={() => deploy(app, release)} />
       )}
-      {landmark?.obstacle && (
+      {rollbackPoint?.obstacle && (
         <small>
-          No rollback with data. {landmark.obstacle} See the{' '}
+          No rollback with data. {rollbackPoint.obstacle} See the{' '}
           <Link href={appHref(app.name, 'data')}>points to restore</Link>.
         </small>
       )}

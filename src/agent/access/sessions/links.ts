@@ -35,8 +35,8 @@ interface Link {
   readonly name: string;
   readonly issuer: string;
   readonly expiresMs: number;
-  /** See `standingOf`. */
-  readonly standing: string;
+  /** See `fingerprintOf`. */
+  readonly fingerprint: string;
 }
 
 const peerPath = '/v1/peer/login-link';
@@ -57,7 +57,7 @@ export function linkRoutes(options: LinkOptions): readonly Route[] {
   const personNamed = (name: string): KeptToken | undefined =>
     options.people().find((each) => each.name === name && each.sessionMs === undefined);
   /** Changes with everything that ends all sessions of one of them. */
-  const standingOf = (names: readonly string[]): string =>
+  const fingerprintOf = (names: readonly string[]): string =>
     names
       .map((name) => [
         options.tokens().find((each) => each.name === name)?.digest,
@@ -99,7 +99,7 @@ export function linkRoutes(options: LinkOptions): readonly Route[] {
       name,
       issuer: request.principal,
       expiresMs,
-      standing: standingOf([name, request.principal]),
+      fingerprint: fingerprintOf([name, request.principal]),
     });
     // Browsers send no fragment, so the code appears in no log.
     return { name, url: `${ui?.url}/#link=${code}`, expiresMs };
@@ -108,7 +108,9 @@ export function linkRoutes(options: LinkOptions): readonly Route[] {
   function spend(digest: string): boolean {
     const link = links.get(digest);
     links.delete(digest);
-    return link !== undefined && nowMs() < link.expiresMs && link.standing === standingOf([link.name, link.issuer]);
+    return (
+      link !== undefined && nowMs() < link.expiresMs && link.fingerprint === fingerprintOf([link.name, link.issuer])
+    );
   }
 
   async function spendAt(hostTag: string, digest: string): Promise<boolean> {

@@ -3,12 +3,12 @@ import type { BuildOptions, BuildSummary } from '../../../apps/builder/api.ts';
 import {
   isBranchName,
   isLive,
+  type Ownership,
+  ownershipOf,
   previewAfter,
   previewLifetimeMs,
   productionBranches,
-  type Standing,
   stageAppOf,
-  standingOf,
 } from '../../../apps/builder/git/branches.ts';
 import { sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
@@ -53,8 +53,8 @@ export function branchDeployer(ports: GitPorts): Deployer {
   /** By the name of a stage's app: its last build, until that has ended. */
   const building = new Map<string, { readonly branch: string; readonly ended: Promise<unknown> }>();
 
-  const standing = ({ app, name }: Branch, target: string): Standing =>
-    standingOf(name, state()?.apps[target], previewsOf(ports, app)[target]);
+  const ownership = ({ app, name }: Branch, target: string): Ownership =>
+    ownershipOf(name, state()?.apps[target], previewsOf(ports, app)[target]);
 
   function targetOf(branch: Branch): string {
     const { app, name, isProduction, starter } = branch;
@@ -63,7 +63,7 @@ export function branchDeployer(ports: GitPorts): Deployer {
     if (target === null) throw new Error(`${app} leaves no room for a stage of this name; choose a shorter branch`);
     const refusal = refusalFor(starter.grant, target);
     if (refusal !== null) throw new Error(`${name} stands for ${target}, but ${refusal}`);
-    const stands = standing(branch, target);
+    const stands = ownership(branch, target);
     const other = stands.kind === 'taken' ? stands.branch : (building.get(target)?.branch ?? name);
     if (other !== name) throw new Error(`${target} is the preview of the branch ${other}; choose another name`);
     return target;
@@ -98,7 +98,7 @@ export function branchDeployer(ports: GitPorts): Deployer {
       }),
     deploy(branch, { commit, folder, options }) {
       const target = targetOf(branch);
-      const isPreview = !branch.isProduction && standing(branch, target).kind !== 'foreign';
+      const isPreview = !branch.isProduction && ownership(branch, target).kind !== 'foreign';
       // Also for a preview that exists, because it may expire before the build ends.
       const expiry = isPreview && { expires: state()?.apps[target]?.expiry?.afterMs ?? previewLifetimeMs };
       const source = { kind: 'commit', commit, branch: branch.name, ...(folder !== undefined && { folder }) } as const;
@@ -118,7 +118,7 @@ export function branchDeployer(ports: GitPorts): Deployer {
       const target = targetOf(branch);
       // The build would bring the preview back.
       while (building.has(target)) await building.get(target)?.ended;
-      const { kind } = standing(branch, target);
+      const { kind } = ownership(branch, target);
       if (kind === 'free') return { isKept: false, text: `${name} has no preview.` };
       if (kind !== 'own')
         throw new Error(`${target} is not a preview of this branch. To remove it: stellwerk apps remove ${target}`);

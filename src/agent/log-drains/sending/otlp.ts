@@ -5,13 +5,13 @@ import { otlpHeaders, otlpWriter, partialSuccess } from '../../../cantal/sinks/o
 import { post } from '../../../cantal/sinks/push/post.ts';
 import { type Entry, instanceText, type Source } from '../reading/entry.ts';
 import { headersOf, type Target } from '../target.ts';
-import type { Outlet } from './step.ts';
+import type { Sink } from './step.ts';
 
 const [badRequest, tooLarge] = [400, 413];
 /** Shorter words, such as `logs`, also occur in the explanations of a receiver. */
 const minTokenLength = 12;
 
-export function otlpOutlet(target: Target, hostname: string): Outlet {
+export function otlpSink(target: Target, hostname: string): Sink {
   const [url, headers] = [logsUrl(target.url), headersOf(target)];
   const endpoint = { url, headers, tokenFile: null, hasSecretPath: true, secrets: tokensIn(url, headers) };
   return async (entries, stopped) => {

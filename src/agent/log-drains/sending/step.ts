@@ -7,7 +7,7 @@ import type { Entry } from '../reading/entry.ts';
 export type Outcome = PostOutcome | { readonly kind: 'too-large'; readonly reason: string };
 
 /** Sends one batch. Never rejects, and a reason has no credentials. */
-export type Outlet = (entries: readonly Entry[], stopped: AbortSignal) => Promise<Outcome>;
+export type Sink = (entries: readonly Entry[], stopped: AbortSignal) => Promise<Outcome>;
 
 export interface Sending {
   readonly sent: number;

@@ -5,7 +5,7 @@ import { errorText } from '../../../base/error-text.ts';
 import { allowSlowHandshakes } from '../../../base/slow-handshakes.ts';
 import { type Entry, instanceText } from '../reading/entry.ts';
 import type { Target } from '../target.ts';
-import type { Outlet } from './step.ts';
+import type { Sink } from './step.ts';
 
 const usualPort = 6514;
 const timeoutMs = 15_000;
@@ -18,7 +18,7 @@ const maxTextBytes = 7_500;
  * Syslog has no acknowledgements, and a write to a dead connection succeeds. So each batch has its own connection, and
  * counts as delivered when the receiver answers its end by closing too. A receiver that dies with unread data resets it.
  */
-export function syslogOutlet({ url, roots }: Target, hostname: string): Outlet {
+export function syslogSink({ url, roots }: Target, hostname: string): Sink {
   const address = new URL(url);
   const host = address.hostname.replace(/[[\]]/g, '');
   const options = {

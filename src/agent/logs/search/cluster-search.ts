@@ -5,7 +5,7 @@ import { requestLogOf } from '../../../apps/router/layout.ts';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import { loadMaster } from '../../../lithos/config/master.ts';
 import type { Member, Peers } from '../../../verwalter/ports.ts';
-import { urgentParameter } from '../../http-threads/desk.ts';
+import { urgentParameter } from '../../http-threads/request-queue.ts';
 import { askForLogs, isOwnAnswer, type LogQuestion, logHosts, merged, type NoLog, whyNoLog } from '../cluster-logs.ts';
 import type { Found, Search } from './scan.ts';
 import { type Searcher, searchTimeoutMs } from './thread.ts';

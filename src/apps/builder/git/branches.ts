@@ -74,7 +74,7 @@ export function previewAfter(
   return isOfWebhook && hasSucceeded && !former.byWebhook ? { ...former, byWebhook: true } : null;
 }
 
-export type Standing =
+export type Ownership =
   /** No such stage exists. */
   | { readonly kind: 'free' }
   | { readonly kind: 'own' }
@@ -83,7 +83,7 @@ export type Standing =
   | { readonly kind: 'taken'; readonly branch: string };
 
 /** What the stage of a branch is to that branch. */
-export function standingOf(branch: string, stage: StageFacts | undefined, preview: Preview | undefined): Standing {
+export function ownershipOf(branch: string, stage: StageFacts | undefined, preview: Preview | undefined): Ownership {
   if (!isLive(stage)) return { kind: 'free' };
   if (!isStillPreview(stage, preview)) return { kind: 'foreign' };
   return preview.branch === branch ? { kind: 'own' } : { kind: 'taken', branch: preview.branch };

@@ -3,13 +3,13 @@
 import type { Project } from '../../project/locate.ts';
 import type { KeptValue } from '../../project/manifest/manifest.ts';
 
-function standingFor({ manifest }: Project, text: string): KeptValue | undefined {
+function valueFor({ manifest }: Project, text: string): KeptValue | undefined {
   return manifest.processes.find(({ sealed }) => sealed?.kept?.has(text))?.sealed?.kept?.get(text);
 }
 
 /** The sealed value of the serving release for which the text stands. */
 export function keptValue(project: Project, text: string): string | undefined {
-  const found = standingFor(project, text);
+  const found = valueFor(project, text);
   return found !== undefined && 'sealed' in found ? found.sealed : undefined;
 }
 
@@ -21,7 +21,7 @@ export function lackingValues(app: string, project: Project): string | null {
     ...[...(sealed?.files.values() ?? [])].map((bytes) => Buffer.from(bytes).toString('base64')),
   ]);
   const lines = texts.flatMap((text) => {
-    const found = standingFor(project, text);
+    const found = valueFor(project, text);
     if (found === undefined || 'sealed' in found) return [];
     const { refusal, variable } = found;
     return variable === undefined

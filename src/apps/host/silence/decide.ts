@@ -1,7 +1,7 @@
 // Decides whether a host whose agent is silent still runs its instances.
 import type { PathResult } from '../../../lithos/paths/api.ts';
 import type { Member } from '../../../verwalter/ports.ts';
-import type { HostPresence, Sighting } from '../../model/sighting.ts';
+import type { HostPresence, Observation } from '../../model/presence.ts';
 import { type AppsState, appsOf, specOf } from '../../model/state.ts';
 
 /** What this host knows about another one that gossip does not hear. `untested` lasts for a few seconds at most. */
@@ -79,7 +79,7 @@ export function watchedAfter(before: Watched | undefined, signs: Signs, nowMs: n
 }
 
 /** Omits the doors that have only just shut. */
-export function sightingOf({ presence, doors }: Watched, nowMs: number): Sighting {
+export function observationOf({ presence, doors }: Watched, nowMs: number): Observation {
   const known = [...doors].flatMap(([port, sinceMs]) =>
     sinceMs === null || nowMs - sinceMs >= shutMs ? [[port, sinceMs === null] as const] : [],
   );

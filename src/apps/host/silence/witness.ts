@@ -4,11 +4,11 @@ import type { DoorTable } from '../../../lithos/doors/api.ts';
 import { type PathResult, sampleDoors, testDoor } from '../../../lithos/paths/api.ts';
 import { connectToDoor, testConnection } from '../../../lithos/paths/echo.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
-import type { Sighting } from '../../model/sighting.ts';
+import type { Observation } from '../../model/presence.ts';
 import type { AppsState } from '../../model/state.ts';
 import { readinessAt } from '../../router/readiness.ts';
 import { wayTo } from '../ways.ts';
-import { type Absence, doorsOn, type Signs, sightingOf, type Watched, watchedAfter } from './decide.ts';
+import { type Absence, doorsOn, observationOf, type Signs, type Watched, watchedAfter } from './decide.ts';
 
 export interface WitnessOptions {
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;
@@ -32,7 +32,7 @@ interface Case {
   readonly loop: Repeater;
   readonly sinceMs: number;
   watched: Watched | undefined;
-  sighting: Sighting | undefined;
+  observation: Observation | undefined;
 }
 
 /** Tests the doors and the router of each host of the schedule that gossip suspects, has lost or has never heard. */
@@ -66,7 +66,7 @@ export class Witness {
         loop: repeater(() => this.#round(name, opened), warn),
         sinceMs: performance.now(),
         watched: undefined,
-        sighting: undefined,
+        observation: undefined,
       };
       this.#cases.set(name, opened);
       opened.loop.wake();
@@ -75,16 +75,16 @@ export class Witness {
 
   /** By hostname. Omits the hosts that gossip only suspects. */
   absences(): ReadonlyMap<string, Absence> {
-    return new Map(this.#unheard().map(([name, { sighting }]) => [name, sighting?.presence ?? 'untested']));
+    return new Map(this.#unheard().map(([name, { observation }]) => [name, observation?.presence ?? 'untested']));
   }
 
   /** For the scheduler. A host whose removal was taken back is listed without a test, until the schedule has it again. */
-  sightings(): Readonly<Record<string, Sighting>> {
+  observations(): Readonly<Record<string, Observation>> {
     const { state, isTakenBack } = this.#options;
     const returning = Object.entries(state()?.removed ?? {}).filter(([, { id = '' }]) => isTakenBack(id));
     return Object.fromEntries([
       ...returning.map(([name]) => [name, {}]),
-      ...this.#unheard().map(([name, { sighting = {} }]) => [name, sighting]),
+      ...this.#unheard().map(([name, { observation = {} }]) => [name, observation]),
     ]);
   }
 
@@ -110,9 +110,9 @@ export class Witness {
     const isEarly = state.hosts[name]?.returning && nowMs - each.sinceMs < tunnelMs;
     if (isEarly && watched.presence === 'absent') return pausesMs.inDoubt;
     each.watched = watched;
-    const before = JSON.stringify(each.sighting);
-    each.sighting = sightingOf(each.watched, nowMs);
-    if (JSON.stringify(each.sighting) !== before) this.#options.onChange();
+    const before = JSON.stringify(each.observation);
+    each.observation = observationOf(each.watched, nowMs);
+    if (JSON.stringify(each.observation) !== before) this.#options.onChange();
     return each.watched.isInDoubt ? pausesMs.inDoubt : pausesMs.settled;
   }
 

@@ -16,7 +16,7 @@ export interface Links {
   readonly sites: readonly LinkedSite[];
 }
 
-export interface Sightings {
+export interface Observations {
   readonly links: Links;
   readonly recorded: ReadonlyMap<string, SiteAddress>;
 }
@@ -41,7 +41,7 @@ export function linksOf({ self, sites }: Pick<DatacentersView, 'self' | 'sites'>
 }
 
 /** A new leader does not know a site until it hears it. */
-export function unheardAddresses({ links, recorded }: Sightings): readonly string[] {
+export function unheardAddresses({ links, recorded }: Observations): readonly string[] {
   return [...recorded].flatMap(([ip, { site }]) =>
     links.self === null || links.sites.some(({ name, isHeard }) => name === site && isHeard) ? [] : ip,
   );
@@ -49,7 +49,7 @@ export function unheardAddresses({ links, recorded }: Sightings): readonly strin
 
 /** The addresses that a site claims in other words than the records have. `listed` are those that any name has. */
 export function claimedAddresses(
-  { links, recorded }: Sightings,
+  { links, recorded }: Observations,
   listed: readonly string[],
 ): ReadonlyMap<string, SiteAddress> {
   const claims = links.sites.flatMap(({ name: site, isHeard, addresses, names }) =>
@@ -61,7 +61,10 @@ export function claimedAddresses(
 }
 
 /** Those that their site has given up, and those of an unknown site that no name has any more. */
-export function releasedAddresses({ links, recorded }: Sightings, listed: readonly string[] | null): readonly string[] {
+export function releasedAddresses(
+  { links, recorded }: Observations,
+  listed: readonly string[] | null,
+): readonly string[] {
   return [...recorded].flatMap(([ip, each]) => {
     const site = links.sites.find(({ name }) => name === each.site);
     const isGone = site === undefined ? listed?.includes(ip) === false : site.isHeard && !site.addresses.includes(ip);
@@ -71,7 +74,7 @@ export function releasedAddresses({ links, recorded }: Sightings, listed: readon
 
 /** Those that may be removed now. `failingSince` has the addresses of unheard sites at which no router serves. */
 export function lostAddresses(
-  { links, recorded }: Sightings,
+  { links, recorded }: Observations,
   failingSince: ReadonlyMap<string, number>,
   { startMs, nowMs }: { readonly startMs: number; readonly nowMs: number },
 ): readonly string[] {

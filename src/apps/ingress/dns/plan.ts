@@ -3,7 +3,7 @@
 import { isIPv4 } from 'node:net';
 import { scopeOf } from '../../certificates/check-rules.ts';
 import type { RouterView } from '../api.ts';
-import type { Standing } from './standing.ts';
+import type { RouterHealth } from './router-health.ts';
 
 export interface DnsRecord {
   readonly address: string;
@@ -31,7 +31,7 @@ export interface Change {
   readonly foreign: readonly DnsRecord[];
 }
 
-type Router = Pick<RouterView, 'readiness' | 'addresses'> & Pick<Standing, 'state'>;
+type Router = Pick<RouterView, 'readiness' | 'addresses'> & Pick<RouterHealth, 'state'>;
 
 /** A router that flaps, or else a drained one, is better than none. */
 export function choiceOf(routers: readonly Router[]): Choice {

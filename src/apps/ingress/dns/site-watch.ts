@@ -33,10 +33,10 @@ export function siteWatch(options: SiteWatchOptions): (listed: readonly string[]
   const { ask, records, shared, log, nowMs = Date.now } = options;
   let failingSince = new Map<string, number>();
   return async (listed) => {
-    const sightings = { links: await options.links(), recorded: shared().ofSites };
+    const observations = { links: await options.links(), recorded: shared().ofSites };
     const [unheard, claimed, startMs] = [
-      unheardAddresses(sightings),
-      claimedAddresses(sightings, listed ?? []),
+      unheardAddresses(observations),
+      claimedAddresses(observations, listed ?? []),
       nowMs(),
     ];
     const asked = [...unheard.filter((ip) => listed?.includes(ip) ?? true), ...claimed.keys()];
@@ -45,17 +45,17 @@ export function siteWatch(options: SiteWatchOptions): (listed: readonly string[]
     failingSince = new Map(failing.map((ip) => [ip, failingSince.get(ip) ?? startMs]));
     // An address that has never answered proves nothing by its silence: it may be behind a firewall, or somebody else's.
     const changes = [
-      ...releasedAddresses(sightings, listed).map((ip) => [ip, null] as const),
+      ...releasedAddresses(observations, listed).map((ip) => [ip, null] as const),
       ...[...claimed].filter(([ip]) => answers.get(ip) !== 'down'),
     ].map(([ip, site]) => [`${kinds.ofSite}/${ip}`, site]);
     if (changes.length > 0)
       await records.setWithoutMajority(Object.fromEntries(changes)).catch((error) => log(`DNS: ${errorText(error)}`));
-    const { sites } = sightings.links;
+    const { sites } = observations.links;
     return {
       reported: sites.flatMap(({ addresses }) => addresses).sort(),
       isDoubtful: unheard.length > 0 || sites.some(({ isHeard }) => !isHeard),
       unheard,
-      lost: lostAddresses(sightings, failingSince, { startMs, nowMs: nowMs() }),
+      lost: lostAddresses(observations, failingSince, { startMs, nowMs: nowMs() }),
     };
   };
 }

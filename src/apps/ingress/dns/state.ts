@@ -15,8 +15,8 @@ import {
   stanceIn,
   staysOut,
 } from './plan.ts';
+import { type RouterHealth, remainingHoldMs, unknownHealth } from './router-health.ts';
 import { noOtherSites, type OtherSites } from './site-watch.ts';
-import { noStanding, remainingHoldMs, type Standing } from './standing.ts';
 
 export interface Name {
   /** Tells it from the same name with former settings, whose requests may still be answered. */
@@ -41,7 +41,7 @@ export interface Name {
 }
 
 export interface State {
-  readonly standings: ReadonlyMap<string, Standing>;
+  readonly healthByHost: ReadonlyMap<string, RouterHealth>;
   readonly routers: readonly RouterView[];
   readonly others: OtherSites;
   readonly names: readonly Name[];
@@ -55,7 +55,7 @@ export interface Env {
   readonly stanceOf: (name: string) => Stance;
 }
 
-export const initialState: State = { standings: new Map(), routers: [], others: noOtherSites, names: [], nextId: 0 };
+export const initialState: State = { healthByHost: new Map(), routers: [], others: noOtherSites, names: [], nextId: 0 };
 
 /** New settings of a provider begin anew. */
 export function withSettings(state: State, { providers }: IngressSettings): State {
@@ -74,8 +74,8 @@ export function lists(records: readonly DnsRecord[] | null, ip: string): boolean
   return records?.some(({ address }) => address === ip) === true;
 }
 
-export function choiceIn({ routers, standings }: State): Choice {
-  return choiceOf(routers.map((each) => ({ ...each, ...(standings.get(each.hostname) ?? noStanding) })));
+export function choiceIn({ routers, healthByHost }: State): Choice {
+  return choiceOf(routers.map((each) => ({ ...each, ...(healthByHost.get(each.hostname) ?? unknownHealth) })));
 }
 
 /** By address: the linked site that keeps it in this name. */
@@ -136,7 +136,7 @@ function cachedMs({ names }: State, { known: addresses }: RouterView, env: Env):
 }
 
 export function statusOf(state: State, env: Env): Omit<DnsStatus, 'hostname'> {
-  const damped = [...state.standings].filter(([, each]) => each.state === 'out' && each.readySinceMs !== null);
+  const damped = [...state.healthByHost].filter(([, each]) => each.state === 'out' && each.readySinceMs !== null);
   const cached = state.routers.map((router) => [router.hostname, cachedMs(state, router, env)] as const);
   return {
     names: state.names.map((entry) => nameStatus(state, entry, env)),

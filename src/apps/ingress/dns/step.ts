@@ -5,8 +5,8 @@ import { errorText } from '../../../base/error-text.ts';
 import type { RouterView } from '../api.ts';
 import { kinds } from '../settings.ts';
 import { type Change, changesAddresses, checkScope, type DnsRecord, mayAdd } from './plan.ts';
+import { healthAfter, unknownHealth } from './router-health.ts';
 import type { OtherSites } from './site-watch.ts';
-import { noStanding, standingAfter } from './standing.ts';
 import {
   changeFor,
   choiceIn,
@@ -50,11 +50,11 @@ export function step(before: State, event: Event, env: Env): { state: State; eff
   const all = state.names.map((entry) => stepName(state, entry, event, env));
   if (event.kind === 'survey') {
     const { routers, lost, others } = event;
-    const standings = routers.map(({ hostname, readiness }) => {
+    const healthByHost = routers.map(({ hostname, readiness }) => {
       const seen = { readiness, isLost: lost.includes(hostname) };
-      return [hostname, standingAfter(before.standings.get(hostname) ?? noStanding, seen, env.nowMs)] as const;
+      return [hostname, healthAfter(before.healthByHost.get(hostname) ?? unknownHealth, seen, env.nowMs)] as const;
     });
-    state = { ...state, routers, others, standings: new Map(standings) };
+    state = { ...state, routers, others, healthByHost: new Map(healthByHost) };
   }
   return { state: { ...state, names: all.map(([entry]) => entry) }, effects: all.flatMap(([, ...effects]) => effects) };
 }

@@ -10,7 +10,7 @@ local remembered_ms = 48 * 3600000
 
 local ranks = { absent = 1, running = 2, serving = 3 }
 
---- The best sighting of the host, and the numbers of the hosts that have reported one and that still may.
+--- The best observation of the host, and the numbers of the hosts that have reported one and that still may.
 ---@param round Round
 ---@param name string
 ---@return HostPresence? presence
@@ -45,8 +45,8 @@ function silence.is_unheard(hosts, before, name, leader, now)
   local is_known = before[name].returning or last and last.presence and (last.presence ~= 'absent' or now < last.since + remembered_ms)
   for _, host in pairs(hosts) do
     -- Hosts do not list one that was removed.
-    local sighting = ((host.facts or {}).sightings or {})[name]
-    if sighting and (is_known or (sighting.presence or 'serving') == 'serving') then return true end
+    local observation = ((host.facts or {}).sightings or {})[name]
+    if observation and (is_known or (observation.presence or 'serving') == 'serving') then return true end
   end
   return false
 end

@@ -47,8 +47,8 @@
 ---@field publishing? AppFacts.publishing
 --- Absent: it is set up without a tunnel.
 ---@field tunnel? TunnelFacts
---- By the name of a host that gossip has lost.
----@field sightings table<string, Sighting>
+--- By the name of a host that gossip has lost. Recorded rounds and the hosts of the preceding release have this key.
+---@field sightings table<string, Observation>
 --- Why it cannot start apps.
 ---@field problem? string
 --- The newest serial of the state that is in effect in the tree's doors, its process configs and the router.
@@ -1014,6 +1014,13 @@
 --- Inclusive.
 ---@field last number
 
+--- The result of one host's tests.
+---@class Observation
+--- Absent: the first test is under way.
+---@field presence? HostPresence
+--- Whether a door leads to an instance there, by its number. Only the leader tests all of them.
+---@field doors? table<string, boolean>
+
 --- Why a host cannot take an instance.
 ---@alias ObstacleCode 'cpu'|'drained'|'image-pending'|'lost'|'memory'|'other'|'outdated'|'unreported'|'volume'
 
@@ -1504,14 +1511,7 @@
 ---@field used? number
 ---@field failure? string
 
---- The result of one host's tests.
----@class Sighting
---- Absent: the first test is under way.
----@field presence? HostPresence
---- Whether a door leads to an instance there, by its number. Only the leader tests all of them.
----@field doors? table<string, boolean>
-
---- The scheduler's conclusion from the sightings of all hosts.
+--- The scheduler's conclusion from the observations of all hosts.
 ---@class Silence
 ---@field since number
 --- Absent: the hosts have not tested it yet.

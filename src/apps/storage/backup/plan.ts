@@ -1,7 +1,7 @@
 // Decides which tasks a cluster has, who does them, and when.
 
 import { hashJson } from '../../../base/canonical-json.ts';
-import { mayRun } from '../../model/sighting.ts';
+import { mayRun } from '../../model/presence.ts';
 import {
   type AppState,
   type AppsState,

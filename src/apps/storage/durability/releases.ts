@@ -9,7 +9,7 @@ import type { Peers } from '../../../verwalter/ports.ts';
 import type { AppsState } from '../../model/state.ts';
 import type { ReplicationClock } from '../replication/clock.ts';
 import { anyVolume, votersOf } from '../replication/lease.ts';
-import type { LeaseOffice } from '../replication/lease-office/shell.ts';
+import type { LeaseManager } from '../replication/lease-manager/shell.ts';
 import { identityAt } from '../replication/plan.ts';
 
 export interface ReleaseRequest {
@@ -60,7 +60,7 @@ export interface ReleaseOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
   readonly http: Pick<PeerClient, 'postJson'>;
   readonly state: () => AppsState | null;
-  readonly office: () => Pick<LeaseOffice, 'votedLease' | 'catchUp'>;
+  readonly leaseManager: () => Pick<LeaseManager, 'votedLease' | 'catchUp'>;
   /** Both calls throw if they fail, and a write is durable. */
   readonly releasesFile: { read(): string; write(text: string): void };
   readonly onChange: () => void;
@@ -116,11 +116,11 @@ export class Releases {
   }
 
   async #vote(request: ReleaseRequest): Promise<boolean> {
-    const { step, state, office, releasesFile, onChange } = this.#options;
+    const { step, state, leaseManager, releasesFile, onChange } = this.#options;
     const { hostId, volume, lease } = request;
     // Without a leader, no renewal tells a host that has just booted of the present lease.
-    if (lease !== undefined) await office().catchUp({ hostId, leases: { [volume]: lease } });
-    const next = step(this.#released, state(), office().votedLease(volume), request);
+    if (lease !== undefined) await leaseManager().catchUp({ hostId, leases: { [volume]: lease } });
+    const next = step(this.#released, state(), leaseManager().votedLease(volume), request);
     if (next !== null && next !== this.#released) {
       releasesFile.write(JSON.stringify(next));
       this.#released = next;

@@ -1,6 +1,6 @@
 // What people are told about the volumes of all hosts: the state of the scheduler, joined with the lists of the keepers.
 
-import { mayRun } from '../../model/sighting.ts';
+import { mayRun } from '../../model/presence.ts';
 import type { AppState, AppsState } from '../../model/state.ts';
 import { type Filling, heldSpecOf, identityOf, specOf, storageOf } from '../../model/state.ts';
 import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason, SnapshotSet } from '../pool/api.ts';
@@ -13,7 +13,8 @@ export const volumesPath = '/v1/volumes';
 /** GET /v1/volumes[?app=APP]. The figures are about 2 s old, unless the query has `fresh`. */
 export interface VolumesView {
   readonly volumes: readonly VolumeView[];
-  readonly landmarks: readonly Landmark[];
+  /** The commands and hosts of the preceding release use this key. */
+  readonly landmarks: readonly RollbackPoint[];
   /** `APP/VOLUME` that renamed volumes had. */
   readonly formerNames: readonly string[];
   /** Why the snapshots of a host are not listed, by its name. */
@@ -79,7 +80,7 @@ export interface SnapshotView {
 }
 
 /** The snapshots to which `rollback --with-data` returns. */
-export interface Landmark {
+export interface RollbackPoint {
   readonly app: string;
   readonly release: number;
   readonly atMs: number;
@@ -117,7 +118,7 @@ export function volumesView(
   return {
     volumes,
     landmarks: apps.flatMap((app) =>
-      landmarksOf(
+      rollbackPointsOf(
         app,
         volumes.filter((each) => each.app === app.name && lists.has(each.host ?? '')),
       ),
@@ -249,7 +250,7 @@ function mergedSnapshots(
 }
 
 /** `volumes` are those of the app whose host has answered. */
-function landmarksOf(app: AppState, volumes: readonly VolumeView[]): readonly Landmark[] {
+function rollbackPointsOf(app: AppState, volumes: readonly VolumeView[]): readonly RollbackPoint[] {
   const [update] = app.updates;
   const serving = app.releases.find(({ number }) => number === app.release);
   // A deployment that fails may have changed the data of the release that still serves.
@@ -269,7 +270,10 @@ function landmarksOf(app: AppState, volumes: readonly VolumeView[]): readonly La
   );
 }
 
-function obstacleOf(ids: Readonly<Record<string, string>>, volumes: readonly VolumeView[]): Pick<Landmark, 'obstacle'> {
+function obstacleOf(
+  ids: Readonly<Record<string, string>>,
+  volumes: readonly VolumeView[],
+): Pick<RollbackPoint, 'obstacle'> {
   for (const { name, host, state, snapshots } of volumes) {
     if (state !== 'ready' || !Object.hasOwn(ids, name)) continue;
     const hosts = snapshots.find(({ id }) => id === ids[name])?.hosts ?? [];

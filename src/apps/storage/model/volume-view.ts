@@ -4,7 +4,7 @@ import { advice, adviceText, command, stellwerk } from '../../../base/advice.ts'
 import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
-import { mayRun } from '../../model/sighting.ts';
+import { mayRun } from '../../model/presence.ts';
 import { siteOfTarget, targetOf } from '../../model/standby.ts';
 import {
   type AppState,

@@ -20,7 +20,7 @@ const graceMs = 30_000;
 /** These have data that may exist nowhere else. */
 const irreplaceable: readonly SnapshotReason[] = ['restore', 'import', 'removal', 'manual'];
 /** These are not thinned, but give way. */
-const landmarks: readonly SnapshotReason[] = ['release', 'move'];
+const lastingReasons: readonly SnapshotReason[] = ['release', 'move'];
 
 export interface History {
   /** Oldest first. */
@@ -84,7 +84,8 @@ export function expired(history: History): readonly Snapshot[] {
     const { id, atMs, removedAtMs, receivedAtMs = atMs, releasedAtMs = receivedAtMs } = snapshot;
     if (isProtected(snapshot, history)) return false;
     if (removedAtMs !== undefined && nowMs - removedAtMs >= weekMs) return true;
-    if (id === last || nowMs - releasedAtMs < graceMs || isMarked(snapshot, landmarks, nowMs - weekMs)) return false;
+    if (id === last || nowMs - releasedAtMs < graceMs || isMarked(snapshot, lastingReasons, nowMs - weekMs))
+      return false;
     // A snapshot shows the volume up to the next one, however long it was idle.
     const next = snapshots[index + 1];
     if (next === undefined) return snapshot.volume === null && isMarked(snapshot, ['import'], Number.NEGATIVE_INFINITY);
@@ -98,7 +99,7 @@ const senderHold = /^(?:parent|sending) /;
 /** The snapshots that may be deleted to free space, in that order. */
 export function expendable(history: History): readonly Snapshot[] {
   const rank = (snapshot: Snapshot): number =>
-    snapshot.holds.length > 0 ? 2 : Number(isMarked(snapshot, landmarks, history.nowMs - weekMs));
+    snapshot.holds.length > 0 ? 2 : Number(isMarked(snapshot, lastingReasons, history.nowMs - weekMs));
   return history.snapshots
     .filter((each) => !isProtected({ ...each, holds: each.holds.filter((hold) => !senderHold.test(hold)) }, history))
     .sort((a, b) => rank(a) - rank(b));

@@ -10,8 +10,8 @@ import { HostStorage } from '../host-storage.ts';
 import type { Keeper } from '../pool/api.ts';
 import { Inbox } from './inbox/shell.ts';
 import { stepInbox } from './inbox/step.ts';
-import { LeaseOffice, type LeaseOptions } from './lease-office/shell.ts';
-import { stepHolder, stepVoter } from './lease-office/step.ts';
+import { LeaseManager, type LeaseOptions } from './lease-manager/shell.ts';
+import { stepHolder, stepVoter } from './lease-manager/step.ts';
 import { Outbox, type OutboxOptions } from './outbox/shell.ts';
 import { Sender } from './sender/shell.ts';
 import { stepSender } from './sender/step.ts';
@@ -37,7 +37,7 @@ export const replicationSteps = {
   release: stepRelease,
 };
 
-/** The caller repeats the passes of `storage` and `office`, and tells `durability` of each schedule. Tests of the simulation's checks pass broken steps. */
+/** The caller repeats the passes of `storage` and `leaseManager`, and tells `durability` of each schedule. Tests of the simulation's checks pass broken steps. */
 export function replicationParts(ports: ReplicationPorts, steps = replicationSteps) {
   const { clock, keeper, channel, peers, state, isConfirmed, isBooting, wake, onChange } = ports;
   const hostId = peers.self.id;
@@ -65,7 +65,7 @@ export function replicationParts(ports: ReplicationPorts, steps = replicationSte
     },
     onChange: wake,
   });
-  const durability = new Durability({ ...ports, steps, hostId, office: () => office });
+  const durability = new Durability({ ...ports, steps, hostId, leaseManager: () => leaseManager });
   const storage = new HostStorage({
     keeper,
     receiver: durability.receiver,
@@ -78,12 +78,16 @@ export function replicationParts(ports: ReplicationPorts, steps = replicationSte
     onChange,
     wake,
   });
-  const office: LeaseOffice = new LeaseOffice({ ...ports, steps, released: (id) => durability.releases.of(id) });
+  const leaseManager: LeaseManager = new LeaseManager({
+    ...ports,
+    steps,
+    released: (id) => durability.releases.of(id),
+  });
   return {
     storage,
-    office,
+    leaseManager,
     durability,
-    routes: [inbox.route, ...outbox.routes, ...office.routes, durability.releases.route],
+    routes: [inbox.route, ...outbox.routes, ...leaseManager.routes, durability.releases.route],
     stop(): void {
       inbox.stop();
       sender.stop();

@@ -33,7 +33,7 @@ export function startReplication(context: StorageContext) {
   };
   const channel = withSites(encryptedChannel(context.keys, context.connector), peers);
   const file = join(context.storageDir, 'lease-votes.json');
-  const { storage, office, durability, routes, stop } = replicationParts({
+  const { storage, leaseManager, durability, routes, stop } = replicationParts({
     ...{ peers, http, channel, keeper, state, wake, onChange },
     ...postgresPorts(context),
     isConfirmed: mayWork,
@@ -58,7 +58,7 @@ export function startReplication(context: StorageContext) {
     every(() => storage.pass()),
     every(() => {
       durability.guard();
-      return office.pass();
+      return leaseManager.pass();
     }),
   ];
   let hash: string | undefined;
@@ -89,10 +89,10 @@ export function startReplication(context: StorageContext) {
     wake,
     facts: (): Pick<AppFacts, 'keeper' | 'leases' | 'logs'> => ({
       keeper: storage.facts,
-      leases: office.facts(),
+      leases: leaseManager.facts(),
       logs: durability.facts(),
     }),
-    problems: (): readonly string[] => [...storage.problems, ...office.problems, ...durability.problems],
+    problems: (): readonly string[] => [...storage.problems, ...leaseManager.problems, ...durability.problems],
     routes,
   };
 }

@@ -5,7 +5,7 @@ import { appView } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { rollBack, rollBackWithData } from '../../../apps/deployment/rollback.ts';
 import { readableRelease, storedRelease } from '../../../apps/deployment/session.ts';
-import type { Landmark, VolumesView } from '../../../apps/storage/model/view.ts';
+import type { RollbackPoint, VolumesView } from '../../../apps/storage/model/view.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { undoCommand } from '../volume/restore.ts';
@@ -17,7 +17,7 @@ export interface RollbackOptions extends RemoteOptions {
   readonly withSecrets: boolean;
 }
 
-function landmarkFor({ landmarks }: VolumesView, app: string, to: number | undefined): Landmark {
+function rollbackPointFor({ landmarks }: VolumesView, app: string, to: number | undefined): RollbackPoint {
   const found = landmarks.find(({ release, isDefault }) => (to === undefined ? isDefault : release === to));
   if (found !== undefined) return found;
   const others = landmarks.map(({ release }) => `r${release}`).join(', ');
@@ -37,14 +37,14 @@ export async function runRollback(
   const ofApp = { app, cluster: session.cluster, report, options: { ...options, wait: true } };
   if (!options.withData) return rollBack(ofApp, to, options.withSecrets);
   const before = await volumesOn(session.cluster, app);
-  const landmark = landmarkFor(before, app, to);
+  const rollbackPoint = rollbackPointFor(before, app, to);
   const view = await appView(session.cluster, app, '');
   const [later, earlier] = await Promise.all([
     readableRelease(ofApp, view),
-    storedRelease(ofApp, landmark.release).catch(() => null),
+    storedRelease(ofApp, rollbackPoint.release).catch(() => null),
   ]);
-  const code = await rollBackWithData(ofApp, landmark, options.withSecrets);
-  const undo = await undoCommand(session, before, app, landmark.volumes);
+  const code = await rollBackWithData(ofApp, rollbackPoint, options.withSecrets);
+  const undo = await undoCommand(session, before, app, rollbackPoint.volumes);
   const afterwards =
     later && earlier && withKeptDatabases(earlier, later, () => true)
       ? [

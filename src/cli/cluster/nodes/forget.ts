@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { keptAddressLines } from '../../../agent/drain/visitors.ts';
 import type { Danger, LastWork } from '../../../agent/removal/remove.ts';
-import { mayRun } from '../../../apps/model/sighting.ts';
+import { mayRun } from '../../../apps/model/presence.ts';
 import { doubledOn } from '../../../apps/storage/model/writers.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import type { ClientReply } from '../../../client/agent.ts';

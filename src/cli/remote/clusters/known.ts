@@ -84,9 +84,9 @@ export type View = Pick<Overview, 'self' | 'leaderId'> & { readonly nodes: reado
  * `member`: it answers for the cluster. `doubtful`: it does only if no other host can, because it has no leader or is alone.
  * That is how the only survivor of an outage looks. `stranger`: it belongs to another cluster now.
  */
-export type Standing = 'member' | 'doubtful' | 'stranger';
+export type Membership = 'member' | 'doubtful' | 'stranger';
 
-export function standingOf({ members }: KnownCluster, { self, nodes, leaderId }: View): Standing {
+export function membershipOf({ members }: KnownCluster, { self, nodes, leaderId }: View): Membership {
   const before = members.filter((id) => id !== self);
   const now = nodes.map(({ id }) => id).filter((id) => id !== self);
   if (before.length === 0 || now.some((id) => before.includes(id))) return leaderId === null ? 'doubtful' : 'member';

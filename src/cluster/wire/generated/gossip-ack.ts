@@ -4,8 +4,8 @@
 
 import * as flatbuffers from 'flatbuffers';
 
+import { Observation } from './observation.ts';
 import { Record } from './record.ts';
-import { Sighting } from './sighting.ts';
 
 
 export class GossipAck {
@@ -46,12 +46,12 @@ newsLength():number {
   return offset ? this.bb!.__vector_len(this.bb_pos + offset) : 0;
 }
 
-sightings(index: number, obj?:Sighting):Sighting|null {
+observations(index: number, obj?:Observation):Observation|null {
   const offset = this.bb!.__offset(this.bb_pos, 10);
-  return offset ? (obj || new Sighting()).__init(this.bb!.__vector(this.bb_pos + offset) + index * 40, this.bb!) : null;
+  return offset ? (obj || new Observation()).__init(this.bb!.__vector(this.bb_pos + offset) + index * 40, this.bb!) : null;
 }
 
-sightingsLength():number {
+observationsLength():number {
   const offset = this.bb!.__offset(this.bb_pos, 10);
   return offset ? this.bb!.__vector_len(this.bb_pos + offset) : 0;
 }
@@ -84,11 +84,11 @@ static startNewsVector(builder:flatbuffers.Builder, numElems:number) {
   builder.startVector(4, numElems, 4);
 }
 
-static addSightings(builder:flatbuffers.Builder, sightingsOffset:flatbuffers.Offset) {
-  builder.addFieldOffset(3, sightingsOffset, 0);
+static addObservations(builder:flatbuffers.Builder, observationsOffset:flatbuffers.Offset) {
+  builder.addFieldOffset(3, observationsOffset, 0);
 }
 
-static startSightingsVector(builder:flatbuffers.Builder, numElems:number) {
+static startObservationsVector(builder:flatbuffers.Builder, numElems:number) {
   builder.startVector(40, numElems, 8);
 }
 
@@ -97,12 +97,12 @@ static endGossipAck(builder:flatbuffers.Builder):flatbuffers.Offset {
   return offset;
 }
 
-static createGossipAck(builder:flatbuffers.Builder, seq:bigint, wallMs:number, newsOffset:flatbuffers.Offset, sightingsOffset:flatbuffers.Offset):flatbuffers.Offset {
+static createGossipAck(builder:flatbuffers.Builder, seq:bigint, wallMs:number, newsOffset:flatbuffers.Offset, observationsOffset:flatbuffers.Offset):flatbuffers.Offset {
   GossipAck.startGossipAck(builder);
   GossipAck.addSeq(builder, seq);
   GossipAck.addWallMs(builder, wallMs);
   GossipAck.addNews(builder, newsOffset);
-  GossipAck.addSightings(builder, sightingsOffset);
+  GossipAck.addObservations(builder, observationsOffset);
   return GossipAck.endGossipAck(builder);
 }
 }

@@ -30,7 +30,7 @@ import {
 const deepest = 120;
 
 /** The progress of a build. Layers are host folders, the top one first. */
-interface Standing {
+interface Position {
   /** The top cached layer, from which the next key is derived; null if there is none yet. */
   readonly top: string | null;
   readonly folders: readonly string[];
@@ -40,7 +40,7 @@ interface Standing {
   readonly lost: boolean;
 }
 
-const ground: Standing = { top: null, folders: [], waiting: [], lost: false };
+const ground: Position = { top: null, folders: [], waiting: [], lost: false };
 
 /**
  * Runs each step on the existing layers and stores its changes as a new layer. Later builds reuse it, even those of
@@ -65,7 +65,7 @@ export async function layeredStage(job: BuildJob, plan: LayerPlan): Promise<Stag
 
 interface Found {
   readonly done: number;
-  readonly at: Standing;
+  readonly at: Position;
   readonly state: BuildState;
 }
 
@@ -97,7 +97,7 @@ async function findLayers(job: BuildJob, plan: LayerPlan, session: LayerSession)
   return best;
 }
 
-function keyOf(plan: LayerPlan, at: Standing, fields: readonly Field[], content: readonly string[]): string {
+function keyOf(plan: LayerPlan, at: Position, fields: readonly Field[], content: readonly string[]): string {
   return layerKey(plan.world, at.top, [...at.waiting, fields], content);
 }
 

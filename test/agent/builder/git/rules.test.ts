@@ -4,7 +4,7 @@ import type { GitTask } from '../../../../src/agent/builder/git/git-task.ts';
 import { planPush } from '../../../../src/agent/builder/git/plan.ts';
 import { receivedPush } from '../../../../src/agent/builder/git/push.ts';
 import { maxPackBytes, maxPieceBytes } from '../../../../src/apps/builder/git/api.ts';
-import { isBranchName, type StageFacts, stageAppOf, standingOf } from '../../../../src/apps/builder/git/branches.ts';
+import { isBranchName, ownershipOf, type StageFacts, stageAppOf } from '../../../../src/apps/builder/git/branches.ts';
 import { forgeUrlText, parseForgeUrl } from '../../../../src/apps/builder/git/forge-url.ts';
 import { keepMs, newRefName, outdatedRefs } from '../../../../src/apps/builder/git/kept-refs.ts';
 import { onBand, readSection, section } from '../../../../src/apps/builder/git/pkt-line.ts';
@@ -63,7 +63,7 @@ describe('a stage', () => {
     ['foreign', 'was removed and created again', { ...stage, actions: removal(4) }, preview],
     ['taken', 'another branch has created', stage, { ...preview, branch: 'other' }],
   ] as const)('is %s if it is one that %s', (kind, _, facts, record) => {
-    expect(standingOf('fix', facts, record).kind).toBe(kind);
+    expect(ownershipOf('fix', facts, record).kind).toBe(kind);
   });
 });
 

@@ -2,7 +2,7 @@ import type { AppView, KeptPlan, KeptWish, PlanAnswer, ReleaseView } from '../..
 import { filledVolumes } from '../../../../src/apps/model/filled-volumes.ts';
 import type { Release } from '../../../../src/apps/model/release.ts';
 import { endedRunsLines } from '../../../../src/apps/storage/model/restore-effects.ts';
-import type { Landmark } from '../../../../src/apps/storage/model/view.ts';
+import type { RollbackPoint } from '../../../../src/apps/storage/model/view.ts';
 import { releaseToStore } from '../../../../src/formats/release.ts';
 import { type Action, commandLine } from '../../actions/action.ts';
 import { get, post, randomToken } from '../../actions/requests.ts';
@@ -15,21 +15,21 @@ import { siteWarnings } from './results.ts';
 
 const presentText = 'It gets the present secrets and restrictions of access.';
 
-/** With a `landmark`, the volumes return too. */
-export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark): Action {
+/** With a `rollbackPoint`, the volumes return too. */
+export function rollBack(app: AppView, release: ReleaseView, rollbackPoint?: RollbackPoint): Action {
   const [{ name }, { number }] = [app, release];
   let discards = false;
   return {
-    title: `Roll ${name} back to r${number}${landmark ? ' with its data' : ''}`,
-    command: commandLine('rollback', name, `r${number}`, landmark !== undefined && '--with-data'),
+    title: `Roll ${name} back to r${number}${rollbackPoint ? ' with its data' : ''}`,
+    command: commandLine('rollback', name, `r${number}`, rollbackPoint !== undefined && '--with-data'),
     async question() {
       const [losses, warnings] = await Promise.all([
         releaseLosses(name),
-        warningsOf(app, { to: number, withData: landmark !== undefined }),
+        warningsOf(app, { to: number, withData: rollbackPoint !== undefined }),
       ]);
       discards = losses.length > 0;
       const effect = `The code of r${number} replaces the present release at once. ${presentText}`;
-      if (landmark === undefined)
+      if (rollbackPoint === undefined)
         return {
           verb: 'Roll back',
           losses,
@@ -38,27 +38,27 @@ export function rollBack(app: AppView, release: ReleaseView, landmark?: Landmark
         };
       return {
         verb: 'Roll back with data',
-        losses: [lossText(landmark.volumes, landmark.atMs, Date.now()), ...losses],
+        losses: [lossText(rollbackPoint.volumes, rollbackPoint.atMs, Date.now()), ...losses],
         effects: [effect, 'The processes with these volumes stop for a moment.', keptText],
-        warnings: [...endedRunsLines(app, landmark.volumes), ...warnings],
+        warnings: [...endedRunsLines(app, rollbackPoint.volumes), ...warnings],
       };
     },
     async run(progress) {
-      const before = landmark && (await volumesOf(name));
-      if (before && !before.landmarks.some((each) => each.release === number && each.atMs === landmark.atMs))
+      const before = rollbackPoint && (await volumesOf(name));
+      if (before && !before.landmarks.some((each) => each.release === number && each.atMs === rollbackPoint.atMs))
         throw new Error(`Nothing was changed, because r${number} no longer has the snapshots that you have agreed to.`);
       const action = {
         action: 'rollback',
         to: number,
         ...(discards && { discardFiles: true as const }),
-        ...(landmark && { withData: true, token: randomToken() }),
+        ...(rollbackPoint && { withData: true, token: randomToken() }),
       } as const;
       const result = await rollOut(progress, name, { ...action, careful: true }).catch(async (error: unknown) => {
         if (!(error instanceof LeavesVolumes)) throw error;
         await progress.ask({ verb: 'Roll back anyway', effects: [], warnings: error.message.split('\n') });
         return rollOut(progress, name, action);
       });
-      const replaced = before?.volumes.filter((each) => landmark?.volumes.includes(each.name));
+      const replaced = before?.volumes.filter((each) => rollbackPoint?.volumes.includes(each.name));
       const later = replaced && (await formerPoint(progress, name, replaced));
       if (!later) return result;
       return {

@@ -4,11 +4,11 @@ import { errorText } from '../../../../base/error-text.ts';
 import { PeerError } from '../../../../http/peers/peer-http.ts';
 import type { SentFacts } from '../../../host/facts.ts';
 import type { Keeper, KeeperList, Snapshot } from '../../pool/api.ts';
+import type { Verdict } from '../boot-check.ts';
 import type { ReplicationClock } from '../clock.ts';
 import type { Order } from '../orders.ts';
 import type { Outbox } from '../outbox/shell.ts';
 import { holds } from '../plan.ts';
-import type { Verdict } from '../standing.ts';
 import { aheadStatus, damagedStatus, fullStatus, type Part } from '../wire.ts';
 import { isOrdered, parentsOf, planBatch, withDamage } from './batch.ts';
 import {

@@ -1,8 +1,8 @@
 // What a holder knows about its transfers. Times are of the monotonic clock, except `upTo` and `atMs`.
 import type { SentFacts } from '../../../host/facts.ts';
 import type { KeeperList, Snapshot } from '../../pool/api.ts';
+import type { Verdict } from '../boot-check.ts';
 import type { Order } from '../orders.ts';
-import type { Verdict } from '../standing.ts';
 import type { Part } from '../wire.ts';
 
 /** What the holder knows about one copy. */

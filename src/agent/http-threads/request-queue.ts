@@ -11,7 +11,7 @@ const order: readonly Rank[] = ['health', 'peer', 'admin', 'reader'];
  */
 export const urgentParameter = 'urgent';
 
-export interface DeskOptions {
+export interface RequestQueueOptions {
   /** Requests of readers and administrators that the owner's thread handles at the same time. */
   readonly atOnce: number;
   /**
@@ -41,7 +41,7 @@ export interface Question {
 }
 
 /** The queue of requests to the thread that owns the state. */
-export interface Desk {
+export interface RequestQueue {
   put(question: Question): void;
   /** The client has left. Returns true if the request was not sent to the owner yet. */
   cancel(question: Question): boolean;
@@ -57,14 +57,14 @@ export interface Desk {
   reset(): void;
 }
 
-export function desk({
+export function requestQueue({
   atOnce,
   share,
   elsewhere,
   max,
   longestWaitMs,
   nowMs = () => performance.now(),
-}: DeskOptions): Desk {
+}: RequestQueueOptions): RequestQueue {
   const queues = new Map(order.map((rank) => [rank, new Map<Question, number>()] as const));
   const sent = new Set<Question>();
   const absent = new Set<Question>();

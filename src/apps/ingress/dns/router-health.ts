@@ -2,7 +2,7 @@
 import { backoffMs } from '../../../base/backoff.ts';
 import type { Readiness } from '../../router/readiness.ts';
 
-export interface Standing {
+export interface RouterHealth {
   /** `unknown`: it has failed since the watch began, but not for long enough. DNS keeps what it has. */
   readonly state: 'in' | 'out' | 'unknown';
   /** Whether each of the last probes has failed. */
@@ -23,11 +23,11 @@ const memoryMs = 30 * 60_000;
 const firstHoldMs = 9_000;
 const repeatedHolds = { firstMs: 60_000, maxMs: 600_000 };
 
-export const noStanding: Standing = { state: 'unknown', failures: [], readySinceMs: null, dropsMs: [] };
+export const unknownHealth: RouterHealth = { state: 'unknown', failures: [], readySinceMs: null, dropsMs: [] };
 
-export function standingAfter(before: Standing, { readiness, isLost }: Probe, nowMs: number): Standing {
+export function healthAfter(before: RouterHealth, { readiness, isLost }: Probe, nowMs: number): RouterHealth {
   const hasFailed = readiness === 'down' || readiness === 'isolated';
-  const next: Standing = {
+  const next: RouterHealth = {
     state: before.state,
     failures: [...before.failures, hasFailed].slice(-window),
     readySinceMs: readiness === 'ready' ? (before.readySinceMs ?? nowMs) : null,
@@ -43,7 +43,7 @@ export function standingAfter(before: Standing, { readiness, isLost }: Probe, no
 }
 
 /** How long a router that is out must still be ready. Each further drop doubles the time. */
-export function remainingHoldMs({ readySinceMs, dropsMs }: Standing, nowMs: number): number {
+export function remainingHoldMs({ readySinceMs, dropsMs }: RouterHealth, nowMs: number): number {
   const holdMs = dropsMs.length < 2 ? firstHoldMs : backoffMs(repeatedHolds, dropsMs.length - 1);
   return Math.max(0, (readySinceMs ?? nowMs) + holdMs - nowMs);
 }

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { desk, type Question, type Rank } from '../../../src/agent/http-threads/desk.ts';
 import { healthBook } from '../../../src/agent/http-threads/health.ts';
+import { type Question, type Rank, requestQueue } from '../../../src/agent/http-threads/request-queue.ts';
 import { sharedAnswers } from '../../../src/agent/http-threads/shared-answers.ts';
 
 const setUp = (options = {}) => {
   const clock = { ms: 0 };
   const sent: string[] = [];
   const refused: string[] = [];
-  const queue = desk({
+  const queue = requestQueue({
     atOnce: 1,
     share: 1,
     elsewhere: 2,

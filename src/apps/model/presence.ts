@@ -8,14 +8,14 @@
 export type HostPresence = 'serving' | 'running' | 'absent';
 
 /** The result of one host's tests. */
-export interface Sighting {
+export interface Observation {
   /** Absent: the first test is under way. */
   readonly presence?: HostPresence;
   /** Whether a door leads to an instance there, by its number. Only the leader tests all of them. */
   readonly doors?: Readonly<Record<string, boolean>> | undefined;
 }
 
-/** The scheduler's conclusion from the sightings of all hosts. */
+/** The scheduler's conclusion from the observations of all hosts. */
 export interface Silence {
   readonly since: number;
   /** Absent: the hosts have not tested it yet. */

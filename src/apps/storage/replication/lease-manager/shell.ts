@@ -51,7 +51,7 @@ const voteMs = 2_000;
 const questionMs = 1_000;
 const maxBytes = 2 ** 20;
 
-export class LeaseOffice {
+export class LeaseManager {
   readonly #options: LeaseOptions;
   #votes: Votes;
   #holder = noLeases;

@@ -11,10 +11,10 @@ import { Report } from './report.ts';
 /**
  * What the teller knows of a third at first hand; ages at most 0xffffffff. roundtrip_us 0xffffffff: never measured.
  */
-export class Sighting {
+export class Observation {
   bb: flatbuffers.ByteBuffer|null = null;
   bb_pos = 0;
-  __init(i:number, bb:flatbuffers.ByteBuffer):Sighting {
+  __init(i:number, bb:flatbuffers.ByteBuffer):Observation {
   this.bb_pos = i;
   this.bb = bb;
   return this;
@@ -44,7 +44,7 @@ static sizeOf():number {
   return 40;
 }
 
-static createSighting(builder:flatbuffers.Builder, id_high: bigint, id_low: bigint, age_ms: number, report_peers: number, report_scan_us: number, roundtrip_age_ms: number, roundtrip_us: number):flatbuffers.Offset {
+static createObservation(builder:flatbuffers.Builder, id_high: bigint, id_low: bigint, age_ms: number, report_peers: number, report_scan_us: number, roundtrip_age_ms: number, roundtrip_us: number):flatbuffers.Offset {
   builder.prep(8, 40);
   builder.pad(4);
   builder.writeInt32(roundtrip_us);

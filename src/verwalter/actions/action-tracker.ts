@@ -24,7 +24,7 @@ export interface ActionRequest {
 }
 
 /** `id` identifies the action that the reply refers to. */
-export type DeskReply = {
+export type TrackedReply = {
   readonly status: 200 | 204 | 422 | 429 | 503 | 504;
   readonly value: unknown;
   readonly id?: number;
@@ -40,8 +40,8 @@ export interface Settled {
 }
 
 /** The clients that wait for the results of their actions. The state machine holds the queue itself. */
-export interface ActionDesk {
-  act(request: ActionRequest): Promise<DeskReply>;
+export interface ActionTracker {
+  act(request: ActionRequest): Promise<TrackedReply>;
   perform(effect: Extract<Effect, { kind: 'action-queued' | 'action-refused' | 'action-answered' }>): void;
   /** True if the action was queued here and was neither rejected nor lost in a leader change. */
   wasAccepted(id: number): boolean;
@@ -49,7 +49,7 @@ export interface ActionDesk {
   close(): void;
 }
 
-export interface ActionDeskOptions {
+export interface ActionTrackerOptions {
   readonly dispatch: (event: Event) => void;
   /** True if a running round includes the action. */
   readonly isUnderWay: (id: number) => boolean;
@@ -65,15 +65,15 @@ const keptActions = 10_000;
 
 interface Ticket {
   readonly request: ActionRequest;
-  readonly registered: (reply: DeskReply) => void;
-  readonly final: (reply: DeskReply) => void;
+  readonly registered: (reply: TrackedReply) => void;
+  readonly final: (reply: TrackedReply) => void;
 }
 
-export function actionDesk({ dispatch, isUnderWay, onSettled, nowMs }: ActionDeskOptions): ActionDesk {
+export function actionTracker({ dispatch, isUnderWay, onSettled, nowMs }: ActionTrackerOptions): ActionTracker {
   const tickets = new Map<number, Ticket>();
   const waiting = new Map<number, Ticket & { readonly timer: NodeJS.Timeout }>();
   const accepted = new Set<number>();
-  const keys = idempotency<DeskReply>({
+  const keys = idempotency<TrackedReply>({
     nowMs,
     // A 504 has an id only if a round may still process the action.
     isVain: ({ status, id }) => status === 429 || status === 503 || (status === 504 && id === undefined),
@@ -101,10 +101,10 @@ export function actionDesk({ dispatch, isUnderWay, onSettled, nowMs }: ActionDes
     final({ status: 504, value: { error: `no round has taken the action within ${seconds} s; it was removed` } });
   };
 
-  const begin = (request: ActionRequest): Attempt<DeskReply> => {
+  const begin = (request: ActionRequest): Attempt<TrackedReply> => {
     const ticket = nextTicket++;
-    const registered = deferred<DeskReply>();
-    const final = deferred<DeskReply>();
+    const registered = deferred<TrackedReply>();
+    const final = deferred<TrackedReply>();
     tickets.set(ticket, { request, registered: registered.resolve, final: final.resolve });
     dispatch({ kind: 'action', ticket, value: request.value });
     return { registered: registered.promise, final: final.promise };
@@ -152,7 +152,7 @@ export function actionDesk({ dispatch, isUnderWay, onSettled, nowMs }: ActionDes
           clearTimeout(waiter.timer);
           const { request } = waiter;
           // 503 and 504 mean that nothing was done, so the reply has no action id.
-          const reply: DeskReply = status === 503 || status === 504 ? { status, value } : { status, value, id };
+          const reply: TrackedReply = status === 503 || status === 504 ? { status, value } : { status, value, id };
           waiter.final(reply);
           if (request.idempotencyKey !== null) keys.amend(keyOf(request.sender, request.idempotencyKey), reply);
           if (status !== 503 && status !== 504)

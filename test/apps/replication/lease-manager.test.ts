@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 import { Releases, stepRelease } from '../../../src/apps/storage/durability/releases.ts';
 import { leaseMs, renewMs } from '../../../src/apps/storage/replication/lease.ts';
-import { LeaseOffice, type LeaseOptions } from '../../../src/apps/storage/replication/lease-office/shell.ts';
-import { stepHolder, stepVoter } from '../../../src/apps/storage/replication/lease-office/step.ts';
+import { LeaseManager, type LeaseOptions } from '../../../src/apps/storage/replication/lease-manager/shell.ts';
+import { stepHolder, stepVoter } from '../../../src/apps/storage/replication/lease-manager/step.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 
 const ids = ['former', 'holder', 'third'];
@@ -28,9 +28,9 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
     beforeAnswer: async () => {},
   };
   const votes: Record<string, string> = { former: formerVotes };
-  const offices = Object.fromEntries(machines.map((id) => [id, officeOf(id)]));
-  function officeOf(id: string): LeaseOffice {
-    return new LeaseOffice({
+  const managers = Object.fromEntries(machines.map((id) => [id, managerOf(id)]));
+  function managerOf(id: string): LeaseManager {
+    return new LeaseManager({
       steps: { holder: stepHolder, voter: stepVoter },
       clock: { nowMs: () => world.nowMs, bootMs: () => world.nowMs },
       peers: {
@@ -41,7 +41,7 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
       http: {
         async postJson(addr: string, path: string, body: unknown) {
           if (world.down.has(addr)) throw new Error('unreachable');
-          const route = offices[addr]!.routes.find((each) => each.path === path)!;
+          const route = managers[addr]!.routes.find((each) => each.path === path)!;
           const { json } = (await route.handle({ body } as HttpRequest)) as { json: unknown };
           world.nowMs += world.answerMs;
           await world.beforeAnswer();
@@ -62,11 +62,11 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
   async function isGrantedBy(leaderId: string) {
     world.leaderId = leaderId;
     world.nowMs += renewMs;
-    await offices.holder!.pass();
+    await managers.holder!.pass();
     return world.endMs === world.nowMs + leaseMs;
   }
-  const boot = (id: string) => Object.assign(offices, { [id]: officeOf(id) });
-  return { world, votes, offices, boot, isGrantedBy };
+  const boot = (id: string) => Object.assign(managers, { [id]: managerOf(id) });
+  return { world, votes, managers, boot, isGrantedBy };
 }
 
 it('a leader that cannot vote yet renews a lease with the votes of a majority, and stores its own', async () => {
@@ -83,7 +83,7 @@ it('a leader that cannot vote yet renews a lease with the votes of a majority, a
 });
 
 it('a leader that has renewed a lease grants the next one only after its end, although new hosts form a majority', async () => {
-  const { world, offices, isGrantedBy } = afterFailover();
+  const { world, managers, isGrantedBy } = afterFailover();
   for (let left = 7; left > 0; left--) await isGrantedBy('third');
   expect(await isGrantedBy('former')).toBe(true);
 
@@ -95,8 +95,8 @@ it('a leader that has renewed a lease grants the next one only after its end, al
     [35_000, { next: true }],
   ] as const) {
     world.nowMs += afterMs;
-    await offices.third!.pass();
-    expect(offices.third!.facts()).toEqual(facts);
+    await managers.third!.pass();
+    expect(managers.third!.facts()).toEqual(facts);
   }
 });
 
@@ -160,8 +160,8 @@ it('a leader that releases the log during the vote refuses the first lease', asy
 });
 
 it('a leader that votes for another lease during the vote refuses the first lease', async () => {
-  const { world, offices, isGrantedBy } = afterFailover('{}');
-  const route = offices.former!.routes.find(({ path }) => path === '/v1/peer/lease-vote')!;
+  const { world, managers, isGrantedBy } = afterFailover('{}');
+  const route = managers.former!.routes.find(({ path }) => path === '/v1/peer/lease-vote')!;
   world.beforeAnswer = async () => {
     world.beforeAnswer = async () => {};
     world.schedules.former = scheduleWith('third', { lease: 'next' });
@@ -169,19 +169,19 @@ it('a leader that votes for another lease during the vote refuses the first leas
     world.schedules.former = world.schedules.holder!;
   };
   world.down.add('third');
-  expect([await isGrantedBy('former'), offices.former!.votedLease('shop/data')]).toEqual([false, 'next']);
+  expect([await isGrantedBy('former'), managers.former!.votedLease('shop/data')]).toEqual([false, 'next']);
 });
 
 it('a booted leader whose outdated schedule gives it the volume does not delay the lease of the holder', async () => {
-  const { world, offices, boot, isGrantedBy } = afterFailover();
+  const { world, managers, boot, isGrantedBy } = afterFailover();
   world.down.add('former');
   expect(await isGrantedBy('third')).toBe(true);
   world.down = new Set(['third']);
   world.leaderId = 'former';
   world.schedules.former = scheduleWith('former', { lease: 'old' });
   boot('former');
-  await offices.former!.pass();
-  expect(offices.former!.facts()).toBeUndefined();
+  await managers.former!.pass();
+  expect(managers.former!.facts()).toBeUndefined();
 
   world.schedules.former = world.schedules.holder!;
   expect(await isGrantedBy('former')).toBe(true);
@@ -204,14 +204,14 @@ describe('a host that has just booted', () => {
   /** The lease was renewed `ageMs` before that boot. */
   async function booted(ageMs: number) {
     const cluster = afterFailover();
-    const { world, offices, boot, isGrantedBy } = cluster;
+    const { world, managers, boot, isGrantedBy } = cluster;
     world.down.add('former');
     await isGrantedBy('third');
     world.nowMs += ageMs;
     boot('former');
     const vote = async (lease = 'new') => {
       const body = { hostId: 'holder', leases: { 'shop/data': lease }, renewals: ['shop/data'] };
-      const route = offices.former!.routes.find(({ path }) => path === '/v1/peer/lease-vote')!;
+      const route = managers.former!.routes.find(({ path }) => path === '/v1/peer/lease-vote')!;
       return ((await route.handle({ body } as HttpRequest)) as { json: unknown }).json;
     };
     return { ...cluster, vote };
@@ -237,11 +237,11 @@ describe('a host that has just booted', () => {
   });
 
   it('waits for the end of a vote that it has given since, whatever a holder says', async () => {
-    const { world, offices, vote } = await booted(0);
+    const { world, managers, vote } = await booted(0);
     world.schedules.former = scheduleWith('holder', { lease: 'old' });
     expect(await vote('old')).toEqual(['shop/data']);
     world.schedules.former = scheduleWith('holder', { lease: 'new' });
-    expect([await vote(), offices.former!.votedLease('shop/data')]).toEqual([[], 'old']);
+    expect([await vote(), managers.former!.votedLease('shop/data')]).toEqual([[], 'old']);
   });
 
   it('waits for the end of a vote that it gives while it asks the holder', async () => {
@@ -260,10 +260,10 @@ describe('a host that has just booted', () => {
     [0, true],
     [15_000, false],
   ])('releases the log of a database whose lease is %i ms old: %s', async (ageMs, json) => {
-    const { offices, world } = await booted(ageMs);
+    const { managers, world } = await booted(ageMs);
     const releases = new Releases({
       ...{ step: stepRelease, clock: { wallMs: () => world.nowMs }, state: () => world.schedules.former },
-      ...{ office: () => offices.former, releasesFile: { read: () => '{}', write() {} }, onChange() {} },
+      ...{ leaseManager: () => managers.former, releasesFile: { read: () => '{}', write() {} }, onChange() {} },
     } as never);
     const body = { hostId: 'holder', volume: 'shop/data', id: 'v1', lease: 'new', epoch: 1 };
     expect(await releases.route.handle({ body } as HttpRequest)).toMatchObject({ json });

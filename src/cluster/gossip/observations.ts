@@ -1,5 +1,5 @@
 import { type Edit, isLive, put } from './edit.ts';
-import type { Sighting } from './message.ts';
+import type { Observation } from './message.ts';
 import { tryToDraw } from './roster.ts';
 import type { Peer } from './state.ts';
 
@@ -7,11 +7,11 @@ import type { Peer } from './state.ts';
  * Selects some of this node's direct knowledge for a node that pings it. In a large cluster two nodes rarely meet, but
  * each should know of all others that they are alive, what they report and the round-trip time to one node.
  */
-export function sightings(draft: Edit, receiver: string): Sighting[] {
+export function observations(draft: Edit, receiver: string): Observation[] {
   const { env, state } = draft;
   const told = (peer: Peer): boolean =>
     isLive(peer) && peer.report !== null && peer.lastReportDirectMs !== null && peer.record.id !== receiver;
-  const max = Math.min(state.config.sightingsPerAck, state.live - 1);
+  const max = Math.min(state.config.observationsPerAck, state.live - 1);
   return tryToDraw(draft, max, told).flatMap(({ record, lastReportDirectMs, report, roundtrip }) =>
     lastReportDirectMs === null || report === null
       ? []
@@ -31,7 +31,7 @@ function age(nowMs: number, atMs: number): number {
 }
 
 /** Keeps the newest of several reports. If a node is considered dead here, only the node itself can change that. */
-export function hearSighting(draft: Edit, { id, ageMs, report, roundtrip }: Sighting): void {
+export function hearObservation(draft: Edit, { id, ageMs, report, roundtrip }: Observation): void {
   const { env, state } = draft;
   const peer = state.peers.get(id);
   if (peer === undefined || !isLive(peer)) return;
