@@ -43,8 +43,11 @@ describe('install.sh', { timeout: 120_000 }, () => {
     return key;
   }
   /** As after `curl … |`. */
-  const install = (text: string, ...words: readonly string[]) =>
-    follow(spawn('sh', ['-s', '--', ...words], { env: { PATH: '/usr/bin:/bin', HOME: home } }), text);
+  function install(text: string, ...words: readonly string[]) {
+    // A release brings its own Node.js, but a checkout does not, and the one in /usr/bin may be too old.
+    const PATH = `${words.includes('--from') ? `${dirname(process.execPath)}:` : ''}/usr/bin:/bin`;
+    return follow(spawn('sh', ['-s', '--', ...words], { env: { PATH, HOME: home } }), text);
+  }
   const installed = () => readdirSync(home, { recursive: true }).sort();
   const run = (name: string, word: string) =>
     execFileSync(join(home, '.local/bin', name), [word], { encoding: 'utf8' });
