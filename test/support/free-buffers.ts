@@ -1,8 +1,7 @@
 // Setup of all tests: frees the buffers of images and dumps. A waiting test causes no collection, and Node.js forks for each
 // program that it starts, which takes 50 ms for each GiB of the process.
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { afterAll } from 'vitest';
+import { collectGarbage } from './collect-garbage.ts';
 
 const growthBytes = 100 * 2 ** 20;
 let leastBytes = 0;
@@ -11,8 +10,7 @@ function freeIfGrown(): void {
   const bytes = process.memoryUsage().arrayBuffers;
   leastBytes = Math.min(leastBytes, bytes);
   if (bytes < leastBytes + growthBytes) return;
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc()');
+  collectGarbage();
   leastBytes = bytes;
 }
 

@@ -17,6 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nativeFile } from '../../../src/native/load.ts';
 import { createScanner, readPss, type Scanner, SeriesKind } from '../../../src/native/scanner.ts';
+import { collectGarbage } from '../../support/collect-garbage.ts';
 import { skipped } from '../../support/skipped.ts';
 
 const addon = nativeFile('scanner.node');
@@ -26,8 +27,11 @@ const children: ChildProcess[] = [];
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'scanner-'));
 });
-afterEach(() => {
+afterEach(async () => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
+  // A program has one scanner, which may keep most descriptors of the process until it is collected.
+  collectGarbage();
+  await sleep(0);
   rmSync(dir, { recursive: true, force: true });
 });
 
