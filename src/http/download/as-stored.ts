@@ -12,6 +12,8 @@ export function asStored(dispatcher: Dispatcher): Dispatcher {
         onRequestUpgrade: (controller, ...rest) => handler.onRequestUpgrade?.(controller, ...rest),
         onResponseStart(controller, status, headers, message) {
           const { 'content-encoding': _, ...others } = headers;
+          // fetch prefers a list of raw headers to the parsed ones.
+          controller.rawHeaders = others;
           handler.onResponseStart?.(controller, status, others, message);
         },
         onResponseData: (controller, chunk) => handler.onResponseData?.(controller, chunk),
