@@ -300,7 +300,10 @@ void Processes::look(ScanContext& context, std::uint32_t pid, Process& process) 
   std::string valuesPath;
   if (!isKernelThread(process.row)) {
     lookAtEnvironment(context, pid, process, appname, valuesPath);
-    process.ioError = 0;
+    // Both files need the same permission, so another attempt is useful only if the environment is readable.
+    if (process.environError == 0) {
+      process.ioError = 0;
+    }
   }
   process.ranUnknown = false;
   const bool sameGroup = process.row.cgroup ? *process.row.cgroup == identity : identity.name.empty();
