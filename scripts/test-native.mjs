@@ -38,9 +38,7 @@ function runNativeTests(built) {
     process.stderr.write(built.output);
     return false;
   }
-  // ctest is in the same folder as cmake.
-  const ctest = 'ctest';
-  const passed = succeeds(ctest, ['--test-dir', folder, '--output-on-failure', '--parallel', jobs], 'inherit');
+  const passed = succeeds('ctest', ['--test-dir', folder, '--output-on-failure', '--parallel', jobs], 'inherit');
   // Only this log has the reasons.
   const log = join(root, folder, 'Testing/Temporary/LastTest.log');
   if (existsSync(log)) for (const skip of nativeSkips(readFileSync(log, 'utf8'))) noteSkip(skip);

@@ -3,10 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { collectGarbage } from '../../src/base/heap-bursts.ts';
 import { openScanner, shareScanner } from '../../src/native/export.ts';
 import { smallScanner } from './small-scanner.ts';
 
@@ -71,8 +70,7 @@ describe('a scanner that several threads read', () => {
       return shareScanner(scanner);
     };
     const handle = share();
-    setFlagsFromString('--expose-gc');
-    runInNewContext('gc')();
+    collectGarbage();
     // The addon's finalizers run after the collection.
     await setImmediate();
     await setImmediate();

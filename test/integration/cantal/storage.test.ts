@@ -15,18 +15,14 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as immediate, setTimeout as sleep } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { collectGarbage } from '../../../src/base/heap-bursts.ts';
 import { startJournal } from '../../../src/cantal/journal.ts';
 import { restoreHistory, type StorageOptions, startStorage } from '../../../src/cantal/storage.ts';
 import { type Scanner, type ScannerOptions, createScanner as scannerOf } from '../../../src/native/scanner.ts';
 import { skipped } from '../../support/skipped.ts';
 import { until } from '../../support/until.ts';
-
-setFlagsFromString('--expose-gc');
-const collectGarbage: () => void = runInNewContext('gc');
 
 // A scanner keeps several files open for each process and cgroup, and a test has up to ten scanners. So they see the
 // machine without these, whose numbers depend on the other tests.

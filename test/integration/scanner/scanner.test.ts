@@ -15,9 +15,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { collectGarbage } from '../../../src/base/heap-bursts.ts';
 import { nativeFile } from '../../../src/native/load.ts';
 import { createScanner, readPss, type Scanner, SeriesKind } from '../../../src/native/scanner.ts';
-import { collectGarbage } from '../../support/collect-garbage.ts';
 import { skipped } from '../../support/skipped.ts';
 
 const addon = nativeFile('scanner.node');
