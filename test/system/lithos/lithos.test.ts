@@ -154,14 +154,18 @@ describe('a tree and its containers', () => {
 
   it('are not restarted faster than their restart-timeout, and the reason is shown', async () => {
     await startWith({ failing: 1 });
-    const third = await host.until('two restarts', ({ containers: [each] }) => (each?.restarts ?? 0) >= 2 && each);
-    expect(third.lastEnd).toMatchObject({ exitCode: 3, signal: null });
-    const starts = [...host.log().matchAll(/\[([^\]]+)\]\[ERROR\] box\/failing\.0: ended with exit code 3/g)].map(
-      ([, time]) => Date.parse(time ?? ''),
-    );
-    const gaps = starts.slice(1).map((time, index) => time - (starts[index] ?? 0));
-    expect(gaps.length).toBeGreaterThan(0);
-    for (const gap of gaps) expect(gap).toBeGreaterThan(900);
+    // The timeout separates starts. Two ends can be closer, because the runs differ in length.
+    const waitAfter = (restarts: number) =>
+      host.until(`a wait after ${restarts} restarts`, ({ containers: [each] }) =>
+        each?.phase === 'waiting' && each.lastEnd !== null && each.restarts >= restarts ? each : null,
+      );
+    const first = await waitAfter(0);
+    const later = await waitAfter(first.restarts + 2);
+    const [allowedMs, starts] = [first.nextStartAtMs ?? raise(), later.restarts - first.restarts];
+    expect(later.nextStartAtMs).toBeGreaterThanOrEqual(allowedMs + starts * 1000);
+    expect(later.lastEnd?.atMs).toBeGreaterThanOrEqual(allowedMs + (starts - 1) * 1000);
+    expect(later.lastEnd).toMatchObject({ exitCode: 3, signal: null });
+    expect(host.log()).toContain('[ERROR] box/failing.0: ended with exit code 3');
   });
 
   it('die with their knot, and are started again', async () => {
