@@ -7,18 +7,19 @@ import type { Answer } from './answers/written-answer.ts';
 import type { OpenFile } from './files/open-file.ts';
 import type { RawDelivery } from './webhook.ts';
 
+export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
+
 /**
  * A request as routes get it. Routes receive and return plain data. The server (server.ts) handles sockets, limits and
  * authentication.
  */
-
 export interface HttpRequest {
-  readonly method: 'GET' | 'POST';
+  readonly method: Method;
   readonly path: string;
   readonly query: URLSearchParams;
   /** Values of the segments `:name` and `*name` in the route's path. */
   readonly params: Readonly<Record<string, string>>;
-  /** The body of a POST request, parsed by its content type (body.ts); undefined if there is none. */
+  /** The body, parsed by its content type (body.ts); undefined if there is none. */
   readonly body: unknown;
   /** The Accept header; empty if missing. */
   readonly accept: string;
@@ -58,18 +59,26 @@ export interface WantedForm {
   readonly gzip?: boolean;
 }
 
-export type HttpReply =
-  | {
-      readonly status: number;
-      readonly json: unknown;
-      /** The same value, already serialised in the format of `wanted`. */
-      readonly bytes?: Buffer;
-      /** The value for CBOR if it differs. It may contain bytes and bigints. */
-      readonly cbor?: () => unknown;
-      /** For the audit log, if the request itself has shown who sent it. */
-      readonly principal?: string;
-      readonly headers?: Readonly<Record<string, string>>;
-    }
+export interface JsonReply<T = unknown> {
+  readonly status: number;
+  readonly json: T;
+  /** The same value, already serialised in the format of `wanted`. */
+  readonly bytes?: Buffer;
+  /** The value for CBOR if it differs. It may contain bytes and bigints. */
+  readonly cbor?: () => unknown;
+  /** For the audit log, if the request itself has shown who sent it. */
+  readonly principal?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** The body of a status from 400. The server derives a missing code from the status (refusal.ts). */
+export type Refusal = { readonly error: string; readonly code?: string };
+
+/** What a handler returns, if the answer of its endpoint has this type. */
+export type Reply<T> = JsonReply<T> | JsonReply<Refusal> | OtherReply;
+export type HttpReply = JsonReply | OtherReply;
+
+export type OtherReply =
   | {
       readonly status: number;
       readonly text: string | Buffer;
@@ -92,14 +101,25 @@ export type HttpReply =
       readonly principal?: string | undefined;
     };
 
-export interface Route {
-  readonly method: 'GET' | 'POST';
+/** The functions of agent/access/reading/own-apps.ts. Each removes the other apps from one kind of answer. */
+export type AppFilter =
+  | ('alerts' | 'apps' | 'builds' | 'connections' | 'datacenters' | 'events' | 'images' | 'operations' | 'overview')
+  | ('problems' | 'schedule' | 'status' | 'usage' | 'volumes');
+
+/** What an answer with the access `read` shows to somebody who may not act on all apps. */
+export interface Disclosure {
   /**
-   * "/v1/schedule/:hash". "/v1/log/global/*file" matches the complete rest of the path, including a suffix that names a
-   * format.
+   * For those who see only some apps. `whole`: the answer is about no app, or about the one that the path names. Absent:
+   * they are refused.
    */
-  readonly path: string;
-  readonly access: Access;
+  readonly confined?: 'whole' | AppFilter;
+  /** The answer may have values or output of apps, which are removed. A file is refused instead. */
+  readonly hasValues?: true;
+  /** A parameter of the query that would give the answer a shape which cannot be filtered. */
+  readonly ignored?: string;
+}
+
+export interface RouteTraits {
   /** For `act`: the route itself checks tokens for single roles of the scheduler. Other routes refuse such tokens. */
   readonly byRole?: boolean;
   /** For `act`: it only returns the output of containers, so the right to read that is enough. */
@@ -114,7 +134,7 @@ export interface Route {
   readonly localAlways?: boolean;
   /** No event announces the changes of its answer, so equal requests must not share one. */
   readonly unshared?: boolean;
-  /** One line for the index at /v1. */
+  /** One line for the description of the API. */
   readonly summary: string;
   /** Also accepts a body of type application/x-www-form-urlencoded; its parameters are added to `query`. */
   readonly form?: boolean;
@@ -122,6 +142,18 @@ export interface Route {
   readonly anyType?: boolean;
   /** Limit for bodies of requests with a valid token. Default, and the limit for all other requests: 64 KiB. */
   readonly maxBodyBytes?: number;
+}
+
+/** As the server sees it. `route` (implement.ts) makes one from the declaration of an endpoint. */
+export interface Route extends RouteTraits {
+  readonly method: Method;
+  /**
+   * "/v1/schedule/:hash". "/v1/log/global/*file" matches the complete rest of the path, including a suffix that names a
+   * format.
+   */
+  readonly path: string;
+  readonly access: Access;
+  readonly shows?: Disclosure;
   handle(request: HttpRequest): HttpReply | Promise<HttpReply>;
 }
 
@@ -129,7 +161,7 @@ export interface Route {
  * A WebSocket stream of JSON messages. `send` drops all but the newest message if the client is slow. If the message is
  * a function, it is called when the message is sent, so that it can include all changes since the last one.
  */
-export interface Stream extends Pick<Route, 'isOutput' | 'spansCluster'> {
+export interface Stream extends Pick<Route, 'isOutput' | 'spansCluster' | 'shows'> {
   /** A path with the end "/*" matches all paths that continue there. */
   readonly path: string;
   /** Default: read. */
@@ -179,17 +211,16 @@ export interface StreamSocket {
   close(code: number, reason: string): void;
 }
 
-type JsonReply = Extract<HttpReply, { readonly json: unknown }>;
-export function json(value: unknown, status = 200): JsonReply {
+export function json<T>(value: T, status = 200): JsonReply<T> {
   return { status, json: value };
 }
-export function problem(status: number, error: string): JsonReply {
-  return { status, json: { error } };
+export function problem(status: number, error: string, code?: string): JsonReply<Refusal> {
+  return { status, json: code === undefined ? { error } : { error, code } };
 }
 
 /** Ends a request from a function that its handler has called. */
 export class RequestFailure extends Error {
-  readonly reply: JsonReply;
+  readonly reply: JsonReply<Refusal>;
 
   constructor(status: number, error: string, more: object = {}) {
     super(error);

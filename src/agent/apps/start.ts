@@ -46,7 +46,7 @@ import { deployAuthority } from '../access/deploy-key.ts';
 import { bootWaitOf } from '../containers/boot-wait.ts';
 import type { TreeAccess } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
-import { drainsRequestsOf } from '../log-drains/stored.ts';
+import { drainsRequestsOf } from '../log-drains/records.ts';
 import { type AgentPorts, tcpPortsOf } from '../options/ports.ts';
 import { drainedKind } from '../peers/drain.ts';
 import { isShutOut, otherKeys, refusesKeys } from '../peers/other-keys.ts';

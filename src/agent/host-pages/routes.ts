@@ -9,7 +9,8 @@ const maxBytes = 32 * 1024 * 1024;
 
 /** Lets a browser read the data of every host through the one at which it has logged in. */
 export function hostPageRoutes(hosts: Hosts, http: PeerRelay): readonly Route[] {
-  async function handle({ method, params, query, body, principal }: HttpRequest): Promise<HttpReply> {
+  async function handle({ method: given, params, query, body, principal }: HttpRequest): Promise<HttpReply> {
+    const method: 'GET' | 'POST' = given === 'GET' ? 'GET' : 'POST';
     const { host = '', path: rest = '' } = params;
     const target = targetOf(hosts, host, principal);
     if ('error' in target) return problem(target.status, target.error);

@@ -175,7 +175,7 @@ export function asking({ post, maxKeptBytes, ...queueOptions }: AskingOptions): 
     route: (facts, at, { shared, rank }) => ({
       ...facts,
       async handle(request) {
-        const changes = facts.method === 'POST' && facts.access !== 'read';
+        const changes = facts.method !== 'GET' && facts.access !== 'read';
         const isUrgentRead = request.principal === 'cluster' && request.query.has(urgentParameter);
         const how = {
           rank: rank ?? rankOf(request),

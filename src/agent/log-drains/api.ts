@@ -1,6 +1,5 @@
 // What the agent and `stellwerk log-drains` exchange.
 
-export const drainsPath = '/v1/log-drains';
 export const drainNamePattern = /^[a-z0-9][a-z0-9-]{0,31}$/;
 
 export type DrainProtocol = 'otlp' | 'syslog';

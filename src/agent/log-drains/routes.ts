@@ -1,18 +1,19 @@
 // The routes of `stellwerk log-drains`.
 import { drillOf } from '../../apps/model/drill.ts';
-import { appNamePattern } from '../../apps/model/names.ts';
 import { errorText } from '../../base/error-text.ts';
-import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { type ReplyOf, type RequestTo, route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
-import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { json, problem, type Route } from '../../http/route.ts';
 import { readPrivateKeys } from '../../ssh/private-key.ts';
 import { publicKeyLine } from '../../ssh/public-key.ts';
 import type { Member, Peers } from '../../verwalter/ports.ts';
 import { originOf } from '../alerts/receivers/address.ts';
 import type { RecordStore } from '../records/store.ts';
-import { type AddedDrain, type DrainsAnswer, drainNamePattern, drainsPath, type OwnDrain } from './api.ts';
+import type { AddedDrain, DrainsAnswer, OwnDrain } from './api.ts';
+import { drainsContract as contract } from './contract.ts';
 import { isWider } from './reading/entry.ts';
-import { drainsKind, storedDrains } from './stored.ts';
+import { drainRecords, storedDrains } from './records.ts';
 import { checkedProtocol, openTarget, type Target } from './target.ts';
 
 export interface DrainRoutesOptions {
@@ -28,42 +29,22 @@ export interface DrainRoutesOptions {
 }
 
 const drillProblem = 'this cluster is a drill, so it sends no logs';
-const peerPath = '/v1/peer/log-drains';
 const peerTimeoutMs = 3_000;
 const maxPeerBytes = 1024 * 1024;
 /** Each drain has a batch in the memory of one thread. */
 const maxDrains = 8;
-const maxApps = 100;
+
+type Changed = ReplyOf<typeof contract, 'POST /v1/log-drains'>;
+type Addition = Exclude<RequestTo<typeof contract, 'POST /v1/log-drains'>['body'], { readonly remove: true }>;
 
 export function drainRoutes(options: DrainRoutesOptions): readonly Route[] {
   return [
-    {
-      method: 'GET',
-      path: drainsPath,
-      access: 'read',
-      summary: 'The log drains without their credentials, the progress of each host, and the key that seals a URL',
-      handle: async () => json(await list(options)),
-    },
-    {
-      method: 'POST',
-      path: drainsPath,
-      // A drain gets the output of all apps that it names.
-      access: 'admin',
-      summary:
-        '{"sealed", "name"?, "apps"?, "requests"?, "test"?} → tests and stores a log drain; {"name", "remove": true} → removes it',
-      handle: failable(async ({ body, principal }) => {
-        const given = isObject(body) ? body : {};
-        await options.records.refresh();
-        return given.remove === true ? remove(options, given) : add(options, given, principal);
-      }),
-    },
-    {
-      method: 'GET',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'The progress of the log drains on this host, for other agents',
-      handle: () => json({ drains: options.own() }),
-    },
+    route(contract, 'GET /v1/log-drains', async () => json(await list(options))),
+    route(contract, 'POST /v1/log-drains', async ({ body, principal }) => {
+      await options.records.refresh();
+      return body.remove === true ? remove(options, body.name) : add(options, body, principal);
+    }),
+    route(contract, 'GET /v1/peer/log-drains', () => json({ drains: options.own() })),
   ];
 }
 
@@ -73,9 +54,9 @@ async function list({ records, peers, http, keyFile, own }: DrainRoutesOptions):
   const drains = storedDrains(records);
   const ask = async ({ addr, liveness }: Member): Promise<readonly OwnDrain[] | string> => {
     if (liveness === 'dead') return 'the host is gone';
-    const answer = await http.getJson(addr, peerPath, peerTimeoutMs, maxPeerBytes).catch(() => null);
-    const { drains: theirs } = (answer ?? {}) as { readonly drains?: readonly OwnDrain[] };
-    return Array.isArray(theirs) ? theirs : 'its agent does not answer';
+    const request = { addr, timeoutMs: peerTimeoutMs, maxBytes: maxPeerBytes };
+    const answer = await askPeer(http, contract, 'GET /v1/peer/log-drains', request).catch(() => null);
+    return answer?.drains ?? 'its agent does not answer';
   };
   const others = drains.length === 0 ? [] : peers.members();
   const answers = [
@@ -98,24 +79,13 @@ async function list({ records, peers, http, keyFile, own }: DrainRoutesOptions):
   };
 }
 
-function isAppList(apps: Json): apps is string[] {
-  const isName = (app: Json): boolean => typeof app === 'string' && appNamePattern.test(app);
-  return Array.isArray(apps) && apps.length > 0 && apps.length <= maxApps && apps.every(isName);
-}
-
 function hintFor(target: Target): string {
   if (checkedProtocol(target) === 'syslog') return target.roots === null ? '. A private authority needs --ca-file' : '';
   return new URL(target.url).port === '4317' ? '. Port 4317 is that of gRPC; OTLP over HTTP usually has 4318' : '';
 }
 
-async function add(options: DrainRoutesOptions, body: JsonObject, by: string): Promise<HttpReply> {
-  const { name: given = null, sealed, apps = null, requests = true } = body;
-  if (given !== null && (typeof given !== 'string' || !drainNamePattern.test(given)))
-    return problem(400, 'name: expected at most 32 lower-case letters, digits and dashes');
-  if (apps !== null && !isAppList(apps))
-    return problem(400, `apps: expected 1 to ${maxApps} names such as shop or shop_staging`);
-  if (typeof requests !== 'boolean') return problem(400, 'requests: expected true or false');
-  if (typeof sealed !== 'string') return problem(400, 'expected sealed');
+async function add(options: DrainRoutesOptions, body: Addition, by: string): Promise<Changed> {
+  const { name: given, sealed, apps, requests } = body;
   let target: Target;
   try {
     target = openTarget(sealed, options.keyFile);
@@ -134,13 +104,13 @@ async function add(options: DrainRoutesOptions, body: JsonObject, by: string): P
   const former = stored.find((each) => each.name === name);
   if (former === undefined && stored.length >= maxDrains)
     return problem(409, `a cluster can have ${maxDrains} drains; remove one first`);
-  const error = body.test === false ? null : await options.test(target, by);
+  const error = body.test ? await options.test(target, by) : null;
   if (error !== null)
     return problem(422, `${origin} has not accepted the test line, so nothing is stored: ${error}${hintFor(target)}`);
   const at = options.nowMs();
   const selectedAt = former === undefined || isWider({ apps, requests }, former) ? at : former.selectedAt;
   const record = { origin, sealed, apps, requests, addedAt: former?.addedAt ?? at, selectedAt, at, by };
-  const untold = await options.records.set({ [`${drainsKind}/${name}`]: record });
+  const untold = await options.records.set(drainRecords.change(name, record));
   const added: AddedDrain = {
     name,
     origin,
@@ -150,10 +120,9 @@ async function add(options: DrainRoutesOptions, body: JsonObject, by: string): P
   return json({ ...added, untold });
 }
 
-async function remove({ records }: DrainRoutesOptions, { name }: JsonObject): Promise<HttpReply> {
+async function remove({ records }: DrainRoutesOptions, name: string): Promise<Changed> {
   const names = storedDrains(records).map((each) => each.name);
-  if (typeof name === 'string' && names.includes(name))
-    return json({ name, untold: await records.set({ [`${drainsKind}/${name}`]: null }) });
+  if (names.includes(name)) return json({ name, untold: await records.set(drainRecords.change(name, null)) });
   // The name may be a URL that was given by mistake.
   const known = names.length === 0 ? 'the cluster has none' : `there are ${names.join(', ')}`;
   return problem(404, `no drain has this name; ${known}`);

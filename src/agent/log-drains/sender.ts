@@ -5,9 +5,9 @@ import { type LogFolders, openBacklog } from './reading/backlog.ts';
 import { isSelected, type Log } from './reading/entry.ts';
 import { blockBytes } from './reading/files.ts';
 import type { Moment } from './reading/position.ts';
+import type { StoredDrain } from './records.ts';
 import { readSaved, writeSaved } from './saved.ts';
 import { afterBatch, maxBatchLines, type Sending, type Sink, withLoss } from './sending/step.ts';
-import type { StoredDrain } from './stored.ts';
 
 export interface SenderOptions {
   readonly drain: Pick<StoredDrain, 'apps' | 'requests' | 'addedAt' | 'selectedAt'>;

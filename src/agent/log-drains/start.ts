@@ -15,9 +15,9 @@ import { threadProgram } from '../../native/thread-program.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from '../parts/node.ts';
 import { noProgress, type OwnDrain, type Progress } from './api.ts';
+import { drainRecords, drainsRequestsOf, storedDrains } from './records.ts';
 import { drainRoutes } from './routes.ts';
 import { refuseNewerPositions } from './saved.ts';
-import { drainsKind, drainsRequestsOf, storedDrains } from './stored.ts';
 import { type DrainsJob, type DrainsThread, startThread } from './thread.ts';
 
 export interface LogDrains {
@@ -73,7 +73,7 @@ export function startLogDrains(node: AgentNode, { settings, appNames }: DrainsOp
       running = { job, thread };
     }
     for (const { name } of entriesOf(positions))
-      if (records.isUnset(`${drainsKind}/${name.replace(/\.json$/, '')}`)) removeFile(join(positions, name));
+      if (records.isUnset(drainRecords.key(name.replace(/\.json$/, '')))) removeFile(join(positions, name));
   }
 
   function prune(): void {
@@ -90,14 +90,14 @@ export function startLogDrains(node: AgentNode, { settings, appNames }: DrainsOp
       obstacle = await review().then(() => null, errorText);
       prune();
       clearTimeout(timer);
-      if (!isStopped && records.all(drainsKind).size > 0) timer = setTimeout(reviewInTurn, reviewMs).unref();
+      if (!isStopped && drainRecords.all(records).size > 0) timer = setTimeout(reviewInTurn, reviewMs).unref();
     });
   }
 
   let version = 0;
   const onRecords = (): void => {
     const before = version;
-    version = records.version(drainsKind);
+    version = records.version(drainRecords.kind);
     // A replacement of the keys changes a record without raising the version of its kind.
     if (version !== before || running !== null) void reviewInTurn();
   };

@@ -1,42 +1,47 @@
-// The drains of the cluster, which all hosts hold as shared records.
-import { isObject } from '../../base/json.ts';
-import type { RecordStore } from '../records/store.ts';
-import type { Selection } from './api.ts';
-import { isSelected } from './reading/entry.ts';
+import * as v from 'valibot';
+import { type Parsed, schemaOf, whole } from '../../base/schema.ts';
+import { jsonFile } from '../../formats/json-file.ts';
+import type { Loss } from './api.ts';
+import type { LogPosition } from './reading/backlog.ts';
 
-export const drainsKind = 'log-drains';
+export const selectionSchema = v.object({ apps: v.nullable(v.array(v.string())), requests: v.boolean() });
 
-export interface StoredDrain extends Selection {
-  readonly name: string;
-  readonly origin: string;
-  /** The `Target`. A replacement of the keys finds it by this name. */
-  readonly sealed: string;
-  /** Outlasts a change of the settings, and so tells whether a stored position belongs to this drain. */
-  readonly addedAt: number;
-  /** When logs were last added to the selection. A host without a position in a log begins at this time. */
-  readonly selectedAt: number;
-  /** Of the latest change. */
-  readonly at: number;
-  readonly by: string;
-}
+export const lossSchema = schemaOf<Loss>()(
+  v.object({ lines: whole(), gaps: whole(), atMs: v.number(), reason: v.string() }),
+);
 
-export function storedDrains(records: Pick<RecordStore, 'all'>): readonly StoredDrain[] {
-  return [...records.all(drainsKind)].map(([name, value]) => {
-    const { origin, sealed, apps, requests, addedAt, selectedAt, at, by } = isObject(value) ? value : {};
-    return {
-      name,
-      origin: String(origin),
-      sealed: String(sealed),
-      apps: apps === null ? null : Array.isArray(apps) ? apps.map(String) : [],
-      requests: requests === true,
-      addedAt: Number(addedAt),
-      selectedAt: Number(selectedAt),
-      at: Number(at),
-      by: String(by),
-    };
-  });
-}
+const position = schemaOf<LogPosition>()(
+  v.object({
+    app: v.string(),
+    container: v.nullable(v.string()),
+    files: v.array(
+      v.object({
+        id: v.string(),
+        number: whole(),
+        stamp: v.string(),
+        done: whole(),
+        end: whole(),
+        waiting: whole(),
+        unconfirmed: v.exactOptional(whole()),
+        isMissing: v.exactOptional(v.literal(true)),
+      }),
+    ),
+  }),
+);
 
-export function drainsRequestsOf(records: Pick<RecordStore, 'all'>, app: string): boolean {
-  return storedDrains(records).some((drain) => isSelected(drain, { app, container: null }));
-}
+const saved = v.object({
+  /** Of the drain. Another one may have had its name. */
+  addedAt: v.number(),
+  /** When it was stored. */
+  atMs: v.number(),
+  /** The logs in which the drain has found its beginning. */
+  selection: selectionSchema,
+  sent: whole(),
+  loss: v.nullable(lossSchema),
+  logs: v.array(position),
+});
+
+export type Saved = Parsed<typeof saved>;
+
+/** The position and the counts of one drain on this host. */
+export const positionsFile = jsonFile('log-positions', saved);

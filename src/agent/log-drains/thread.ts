@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import type { Progress } from './api.ts';
 import type { LogFolders } from './reading/backlog.ts';
-import type { StoredDrain } from './stored.ts';
+import type { StoredDrain } from './records.ts';
 
 export interface DrainsJob {
   readonly drains: readonly StoredDrain[];

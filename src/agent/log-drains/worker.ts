@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { errorText } from '../../base/error-text.ts';
 import { yieldToOthers } from '../../base/nice.ts';
+import type { StoredDrain } from './records.ts';
 import { openSender } from './sender.ts';
 import { sinkTo } from './sending/sink.ts';
 import type { Sink } from './sending/step.ts';
-import type { StoredDrain } from './stored.ts';
 import { openTarget } from './target.ts';
 import type { DrainsJob, Report, Stop } from './thread.ts';
 

@@ -49,7 +49,7 @@ export function ownApi(
     const [url, startMs] = [new URL(path, 'http://localhost'), performance.now()];
     const reply = await handle(method, url, copyOf(body), options).catch((error) => problem(500, errorText(error)));
     const { status } = reply;
-    if (method === 'POST')
+    if (method !== 'GET')
       audit({
         ...{ principal, address: sender.remoteAddress, method, path: url.pathname, status, ...buttonOf(body) },
         ...{ error: errorOf(reply), action: actionOf(reply), tookMs: Math.round(performance.now() - startMs) },

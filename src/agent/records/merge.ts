@@ -1,6 +1,9 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import * as v from 'valibot';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { isObject, type Json } from '../../base/json.ts';
+import { parse } from '../../base/schema.ts';
+import { rulesOf, usualMaxBytes } from '../../formats/record-kind.ts';
 
 /**
  * A small set of named values replicated to every node, such as the users of the cluster. The newest version of each
@@ -25,7 +28,6 @@ export type SharedRecords = ReadonlyMap<string, SharedRecord>;
 const maxValues = 2_000;
 /** Each preview leaves the tombstones of its secrets, so they have a limit of their own. A comparison verifies them all. */
 const maxRecords = 10_000;
-const usualMaxBytes = 4 * 1024;
 /** A secret of 16 KiB has about 22 KiB when it is sealed. Other credentials may have keys and certificates. */
 const maxBytesOf: Readonly<Record<string, number>> = {
   'app-secrets': 24 * 1024,
@@ -61,7 +63,10 @@ export function newRecord(
 function requireRoom(records: SharedRecords, key: string, value: Json): void {
   if (!keyPattern.test(key)) throw new Error(`"${key}" cannot be the name of a shared value`);
   const [kind = ''] = key.split('/');
-  const maxBytes = maxBytesOf[kind] ?? usualMaxBytes;
+  const rules = rulesOf(key);
+  const maxBytes = rules?.maxBytes ?? maxBytesOf[kind] ?? usualMaxBytes;
+  // No host could read such a record.
+  if (rules !== undefined && value !== null) parse(v.object({ [key]: rules.schema }), { [key]: value });
   if (canonicalJson(value).length > maxBytes) throw new Error(`${key}: longer than ${maxBytes} bytes`);
   const former = records.get(key);
   if (former === undefined && records.size >= maxRecords)

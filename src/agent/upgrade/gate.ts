@@ -10,7 +10,7 @@ export function refusingChanges(routes: readonly Route[], refusal: () => string 
     // The other routes of peers keep the cluster running, and open ones must not tell strangers its hosts.
     const isPassedOn = passingPaths.includes(route.path);
     const isGuarded = route.access === 'act' || route.access === 'admin' || isPassedOn;
-    if (route.method !== 'POST' || !isGuarded) return route;
+    if (route.method === 'GET' || !isGuarded) return route;
     const handle: Route['handle'] = (request) => {
       // The path of a request may have the suffix of a format.
       const path = route.path.replace(/[:*](\w+)/g, (_, name: string) =>

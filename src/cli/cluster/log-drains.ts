@@ -1,12 +1,13 @@
 import { Command } from 'commander';
-import { type AddedDrain, type DrainsAnswer, type DrainView, drainsPath } from '../../agent/log-drains/api.ts';
+import type { DrainView } from '../../agent/log-drains/api.ts';
 import { checkedProtocol, sealTarget, type Target } from '../../agent/log-drains/target.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { errorText } from '../../base/error-text.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { accepted } from '../../client/agent.ts';
+import { call } from '../../client/call.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { exits, UsageError, unconfirmedExit } from '../../client/exits.ts';
+import type { Answer, BodyOf } from '../../http/endpoint.ts';
 import { askLine, canAsk } from '../../terminal/ask.ts';
 import { aligned } from '../../terminal/table.ts';
 import { nameOf, noun } from '../program/noun.ts';
@@ -77,13 +78,9 @@ export function logDrainsCommand(): Command {
   return noun('log-drains', 'Send the logs of apps to a log service, by OTLP or syslog', [listing, add, remove]);
 }
 
-async function askDrains(cluster: Cluster): Promise<DrainsAnswer> {
-  return accepted(await cluster.get(drainsPath)) as DrainsAnswer;
-}
-
-async function change<T extends object>(cluster: Cluster, body: object): Promise<T> {
-  const answer = accepted(await cluster.post(drainsPath, body, { timeoutMs })) as T & { readonly untold?: string[] };
-  if (answer.untold?.length)
+async function change(cluster: Cluster, body: BodyOf<'POST /v1/log-drains'>): Promise<Answer<'POST /v1/log-drains'>> {
+  const answer = await call(cluster, 'POST /v1/log-drains', { body, timeoutMs });
+  if (answer.untold.length > 0)
     process.stderr.write(`Not reached: ${answer.untold.join(', ')}. They get the change when they return.\n`);
   return answer;
 }
@@ -91,16 +88,17 @@ async function change<T extends object>(cluster: Cluster, body: object): Promise
 async function addDrain({ cluster, print }: Session, given: string | undefined, options: AddOptions): Promise<number> {
   const url = (given ?? (canAsk() ? await askLine('URL (hidden): ', false) : readTextFile(0))).trim();
   const target = targetOf(url, options);
-  const { publicKey } = await askDrains(cluster);
+  const { publicKey } = await call(cluster, 'GET /v1/log-drains');
   if (publicKey === null) throw new Error('this host has no key for secrets; run there: stellwerk setup');
   const { name, app: apps = null, requests, test } = options;
-  const added = await change<AddedDrain>(cluster, {
+  const added = await change(cluster, {
     name,
     sealed: sealTarget(target, publicKey),
     apps,
     requests,
     test,
   });
+  if (!('origin' in added)) throw new Error('the agent has not stored the drain');
   print(
     added,
     ...(test ? [`${added.origin} has accepted a test line.`] : []),
@@ -133,7 +131,7 @@ function contentText({ apps, requests }: Pick<DrainView, 'apps' | 'requests'>): 
 }
 
 async function list({ cluster, print }: Session): Promise<number> {
-  const { drains } = await askDrains(cluster);
+  const { drains } = await call(cluster, 'GET /v1/log-drains');
   const none = ['The cluster has no log drain. Add one: stellwerk log-drains add URL'];
   print({ drains }, ...(drains.length === 0 ? none : drains.flatMap((drain) => ['', ...drainLines(drain)]).slice(1)));
   return exits.fine;

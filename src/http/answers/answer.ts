@@ -141,7 +141,7 @@ export function answerer({ access, router, files, audit, recent }: Parts) {
     let principal: string | null = null;
     let button: Pick<AuditEntry, 'command'> = {};
     const note = (status: number, error: string | null, action: string | null = null): void => {
-      const changes = route === null ? mayHaveBody(incoming) && status === 403 : route.method === 'POST';
+      const changes = route === null ? mayHaveBody(incoming) && status === 403 : route.method !== 'GET';
       const isForbidden = status === 403 && principal !== null;
       if (!(changes || isForbidden) || route?.access === 'read') return;
       // Does not log successful requests of peers, but logs attempts to pose as one.
@@ -186,7 +186,7 @@ export function answerer({ access, router, files, audit, recent }: Parts) {
     const format = match.format ?? formatAccepted(incoming.accept);
     // A request that changes something must be refused before it runs. A route that only reads may answer in its own
     // format.
-    if (format === null && route.method === 'POST') return refuse(406, notAcceptable);
+    if (format === null && route.method !== 'GET') return refuse(406, notAcceptable);
     const max = maxBodyBytes({ access, router }, incoming);
     if (Number(incoming.contentLength) > max) return refuse(413, tooLarge(max));
     const body = await bodyRead;
@@ -200,7 +200,7 @@ export function answerer({ access, router, files, audit, recent }: Parts) {
     if (decision.kind === 'refused') return refuseAccess(decision);
     const takesForm = route.form === true;
     const type = route.anyType === true && !isCbor(incoming.contentType) ? 'application/json' : incoming.contentType;
-    const parsed = route.method === 'POST' && !route.isWebhook ? parseBody(body.bytes, type, takesForm) : noBody;
+    const parsed = route.method !== 'GET' && !route.isWebhook ? parseBody(body.bytes, type, takesForm) : noBody;
     if (parsed.kind === 'refused') return refuse(parsed.status, parsed.error);
     const query = new URLSearchParams(incoming.queryText);
     if (route.byRole === true && parsed.kind === 'value') button = buttonOf(parsed.value);

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
-import { drainsPath } from '../../../src/agent/log-drains/api.ts';
+import { storedDrains } from '../../../src/agent/log-drains/records.ts';
 import { type DrainRoutesOptions, drainRoutes } from '../../../src/agent/log-drains/routes.ts';
-import { storedDrains } from '../../../src/agent/log-drains/stored.ts';
 import { drillKey } from '../../../src/apps/model/drill.ts';
 import type { Json } from '../../../src/base/json.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
@@ -36,7 +35,7 @@ function setUp(url = 'https://logs.test', error: string | null = null) {
   });
   const call = (method: string, body?: object) =>
     routes
-      .find((route) => route.method === method && route.path === drainsPath)
+      .find((route) => route.method === method && route.path === '/v1/log-drains')
       ?.handle({ body, principal: 'anna' } as HttpRequest);
   return { records, list: () => call('GET'), add: (given: object) => call('POST', { name: 'loki', sealed, ...given }) };
 }

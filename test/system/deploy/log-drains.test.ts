@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, onTestFinished } from 'vitest';
-import { type DrainsAnswer, drainsPath } from '../../../src/agent/log-drains/api.ts';
+import type { DrainsAnswer } from '../../../src/agent/log-drains/api.ts';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
 import { recordsFileName } from '../../../src/apps/model/records-files.ts';
 import { agentClient } from '../../../src/client/agent.ts';
@@ -36,7 +36,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
   /** Each of two visits leaves a line of output and one of the router. */
   const arrives = (id: string) => expect.poll(() => linesWith(id).length, patiently).toBe(4);
   const progress = async () =>
-    (await shop.cluster.entry.get<DrainsAnswer>(drainsPath)).drains[0]?.hosts.map((host) => host.progress) ?? [];
+    (await shop.cluster.entry.get<DrainsAnswer>('/v1/log-drains')).drains[0]?.hosts.map((host) => host.progress) ?? [];
   const requestLogs = () => shop.cluster.hosts.flatMap((host) => readdirSync(host.path('data/state/router/log')));
   const step = story();
 
@@ -65,8 +65,8 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
   step('lets only administrators change it', async () => {
     for (const token of Object.values(tokens)) {
       const client = agentClient(`http://${shop.cluster.entry.addr}`, token);
-      expect((await client.post(drainsPath, { name: 'syslog', remove: true })).status).toBe(403);
-      const { status, value } = await client.get(drainsPath);
+      expect((await client.post('/v1/log-drains', { name: 'syslog', remove: true })).status).toBe(403);
+      const { status, value } = await client.get('/v1/log-drains');
       expect(status).toBe(200);
       expect(JSON.stringify(value)).not.toContain('sealed');
     }
