@@ -1,60 +1,22 @@
 // What an upgrade and its reversal have in common: the switch to a release in which only the database differs.
 
-import { engines, titleOf } from '../../apps/databases/engines.ts';
+import { titleOf } from '../../apps/databases/engines.ts';
 import { followOrder } from '../../apps/deployment/cluster/orders.ts';
 import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../apps/deployment/cluster/volumes.ts';
 import { Report } from '../../apps/deployment/report.ts';
 import { follow, rollOut } from '../../apps/deployment/start/follow.ts';
 import type { AppView } from '../../apps/model/api.ts';
-import { appNamePattern } from '../../apps/model/names.ts';
 import { requireIdle } from '../../apps/model/progress.ts';
-import type { DatabaseFacts } from '../../apps/model/release.ts';
 import type { VolumeView } from '../../apps/storage/model/view.ts';
-import { fields, list, oneOf, optional, text, whole } from '../../base/checks.ts';
+import type { Parsed } from '../../base/schema.ts';
 import type { ClusterApi } from '../../client/cluster.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import type { OperationContext } from '../operations/kind.ts';
+import type { changeInput } from './inputs.ts';
 
-/** A database in one release. Nobody can ask the cluster for a release that no action has named yet. */
-export interface Side extends Pick<DatabaseFacts, 'engine' | 'version'> {
-  readonly volumes: readonly string[];
-  readonly port: number;
-  readonly readyWithinMs: number;
-}
-
-export interface Change {
-  readonly app: string;
-  readonly name: string;
-  /** The number of the release that serves. */
-  readonly serving: number;
-  /** The id of the other one, which the cluster has. */
-  readonly release: string;
-  readonly from: Side;
-  readonly to: Side;
-  /** The time that the build and the upload have taken. */
-  readonly earlierMs: number;
-}
-
-export const isName = text(/^\w[\w.-]*$/);
-
-const isSide = fields({
-  engine: oneOf(...engines.map(({ name }) => name)),
-  version: optional(isName),
-  volumes: list(isName),
-  port: whole(1, 65_535),
-  readyWithinMs: whole(0),
-});
-
-export const changeChecks = {
-  app: text(appNamePattern),
-  name: isName,
-  serving: whole(1),
-  release: isName,
-  from: isSide,
-  to: isSide,
-  earlierMs: whole(0),
-} as const;
+export type Change = Parsed<typeof changeInput>;
+export type Side = Change['from'];
 
 export interface Work extends Change {
   readonly cluster: ClusterApi;

@@ -1,36 +1,28 @@
 // The operation of `stellwerk db load`. It begins when the database has received all of the dump, or the URL of its origin.
 
 import { randomUUID } from 'node:crypto';
+import * as v from 'valibot';
 import { loadHints } from '../../apps/databases/load-hints.ts';
 import { scriptExits, type Verb } from '../../apps/databases/scripts.ts';
 import { partTitle, type Selected, selectIn } from '../../apps/databases/select.ts';
 import { announceCopy } from '../../apps/deployment/cluster/copied-data.ts';
 import { operate } from '../../apps/deployment/cluster/volumes.ts';
-import { appNamePattern } from '../../apps/model/names.ts';
-import { checked, oneOf, optional, text } from '../../base/checks.ts';
+import type { Parsed } from '../../base/schema.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
 import { Cancelled, type OperationContext, type OperationKind } from '../operations/kind.ts';
+import { loadInput } from './inputs.ts';
 import { ask, serverOf, ToolFailure } from './server.ts';
 
-export interface Load {
-  readonly app: string;
-  readonly name: string;
-  /** The value of --database. */
-  readonly database?: string | undefined;
-  /** That of the verb `stage`. */
-  readonly token: string;
-  /** Only for messages. */
-  readonly file: string;
-  readonly takesSnapshot: boolean;
-}
+const checkpoint = v.variant('step', [
+  v.object({ step: v.picklist(['load', 'snapshot']) }),
+  v.object({ step: v.literal('replace'), undo: v.nullable(v.string()) }),
+  v.object({ step: v.literal('discard'), reason: v.string() }),
+]);
 
-export type LoadCheckpoint =
-  | { readonly step: 'load' | 'snapshot' }
-  | { readonly step: 'replace'; readonly undo: string | null }
-  | { readonly step: 'discard'; readonly reason: string };
-
+export type Load = Parsed<typeof loadInput>;
+type LoadCheckpoint = Parsed<typeof checkpoint>;
 type Loading = Load & OperationContext<LoadCheckpoint>;
 
 /** For the agent of the database's host to restart. */
@@ -42,15 +34,8 @@ const maxNotes = 30;
 
 export const load: OperationKind<Load, LoadCheckpoint> = {
   name: 'db-load',
-  read: (given) =>
-    checked<Load>(given, {
-      app: text(appNamePattern),
-      name: text(/^[\w-]+$/),
-      database: optional(text(/^[^\0]*$/)),
-      token: text(/^[0-9a-f]{16}$/),
-      file: text(/./s),
-      takesSnapshot: oneOf(true, false),
-    }),
+  input: loadInput,
+  checkpoint,
   subject: ({ app }) => ({ app }),
   title: ({ app, name }) => `db load ${app}/${name}`,
   async run(context, input) {

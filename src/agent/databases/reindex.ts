@@ -1,23 +1,19 @@
 // The operation of `stellwerk db reindex`. A new leader begins it again.
 
+import * as v from 'valibot';
 import { serverImageOf } from '../../apps/databases/engines.ts';
 import { scriptExits } from '../../apps/databases/scripts.ts';
 import { selectIn } from '../../apps/databases/select.ts';
-import { appNamePattern } from '../../apps/model/names.ts';
-import { checked, text } from '../../base/checks.ts';
+import type { Parsed } from '../../base/schema.ts';
 import { exits } from '../../client/exits.ts';
 import { Cancelled, type OperationKind } from '../operations/kind.ts';
-import { isName } from './change.ts';
+import { reindexInput } from './inputs.ts';
 import { ask, serverOf, ToolFailure } from './server.ts';
 
-interface Reindex {
-  readonly app: string;
-  readonly name: string;
-}
-
-export const reindex: OperationKind<Reindex, true> = {
+export const reindex: OperationKind<Parsed<typeof reindexInput>, true> = {
   name: 'db-reindex',
-  read: (given) => checked<Reindex>(given, { app: text(appNamePattern), name: isName }),
+  input: reindexInput,
+  checkpoint: v.literal(true),
   subject: ({ app }) => ({ app }),
   title: ({ app, name }) => `db reindex ${app}/${name}`,
   async run(context, { app, name }) {

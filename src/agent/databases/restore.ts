@@ -1,5 +1,6 @@
 // The operation of `stellwerk db restore`. Until the promotion, it only makes snapshots, and the database keeps running.
 
+import * as v from 'valibot';
 import {
   destinationOf,
   type Restore,
@@ -12,42 +13,41 @@ import { selectIn } from '../../apps/databases/select.ts';
 import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { operate, operateUntilDone, volumesOn } from '../../apps/deployment/cluster/volumes.ts';
 import type { AppView } from '../../apps/model/api.ts';
-import { appNamePattern } from '../../apps/model/names.ts';
 import { shortfallLines } from '../../apps/model/process-notes.ts';
 import { hasSettled, isStuck } from '../../apps/model/progress.ts';
 import { stageOf } from '../../apps/model/stages.ts';
 import { hostsReaching } from '../../apps/storage/model/log-view.ts';
 import type { OperationAnswer, OperationRequest } from '../../apps/storage/model/operations.ts';
 import type { VolumeView } from '../../apps/storage/model/view.ts';
-import { checked, optional, text, whole } from '../../base/checks.ts';
+import type { Parsed } from '../../base/schema.ts';
 import { preciseUtcText, utcText } from '../../base/time-text.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
 import { Cancelled, Deposed, type OperationContext, type OperationKind } from '../operations/kind.ts';
-import { isName, volumeDeadlineMs } from './change.ts';
+import { volumeDeadlineMs } from './change.ts';
+import { restoreInput } from './inputs.ts';
 import { locate, requireLog, targetOf } from './plan/restore.ts';
 
 /** A snapshot with the rewound data. */
-interface Result {
-  readonly app: string;
-  readonly volume: string;
-  readonly host: string;
-  readonly snapshot: string;
-  readonly lastCommitMs: number | null;
-}
+const resultSchema = v.object({
+  app: v.string(),
+  volume: v.string(),
+  host: v.string(),
+  snapshot: v.string(),
+  lastCommitMs: v.nullable(v.number()),
+});
 
-interface Promotion {
-  readonly step: 'promote';
-  readonly result: Result;
-  /** These two describe the volume before the promotion. */
-  readonly generation: number;
-  readonly replacedAtMs: number;
-}
+const checkpoint = v.variant('step', [
+  v.object({ step: v.literal('rewind') }),
+  v.object({ step: v.literal('copy'), result: resultSchema }),
+  // The two numbers describe the volume before the promotion.
+  v.object({ step: v.literal('promote'), result: resultSchema, generation: v.number(), replacedAtMs: v.number() }),
+]);
 
-export type RestoreCheckpoint =
-  { readonly step: 'rewind' } | { readonly step: 'copy'; readonly result: Result } | Promotion;
-
+type Result = Parsed<typeof resultSchema>;
+type RestoreCheckpoint = Parsed<typeof checkpoint>;
+type Promotion = Extract<RestoreCheckpoint, { readonly step: 'promote' }>;
 type Work = Restore & OperationContext<RestoreCheckpoint>;
 
 /** For the host to list the snapshot with the former files. */
@@ -55,14 +55,8 @@ const keepingMs = 10_000;
 
 export const restore: OperationKind<Restore, RestoreCheckpoint> = {
   name: restoreKind,
-  read(given) {
-    const isApp = text(appNamePattern);
-    const input = checked<Restore>(given, { app: isApp, name: isName, atMs: whole(0, 8.64e15), into: optional(isApp) });
-    const { app, into } = input;
-    if (into !== undefined && (into === app || stageOf(into)?.app !== (stageOf(app)?.app ?? app)))
-      throw new Error(`the field "into" must name another stage of ${app}`);
-    return input;
-  },
+  input: restoreInput,
+  checkpoint,
   // The requests to the hosts also need the right to act on the app that has the data.
   subject: ({ app, into }) => ({ app: into ?? app }),
   title: ({ app, name, into }) => `db restore ${app}/${name}${into ? ` --into ${stageOf(into)?.stage}` : ''}`,

@@ -1,17 +1,15 @@
 // The operation of `stellwerk db upgrade --undo`.
 
+import * as v from 'valibot';
 import { titleOf } from '../../apps/databases/engines.ts';
 import { appView } from '../../apps/deployment/cluster/requests.ts';
-import { checked, list, whole } from '../../base/checks.ts';
+import type { Parsed } from '../../base/schema.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
 import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import {
-  type Change,
-  changeChecks,
   commandOf,
-  isName,
   keptText,
   order,
   reportOf,
@@ -23,20 +21,20 @@ import {
   volumesOnlyOf,
   type Work,
 } from './change.ts';
+import { undoInput } from './inputs.ts';
 
-export interface Undo extends Change {
-  /** The volumes of the former version that are removed and still kept. */
-  readonly removed: readonly string[];
-  /** The time of the upgrade. 0: it is unknown. */
-  readonly sinceMs: number;
-}
+const checkpointSchema = v.variant('step', [
+  v.object({ step: v.picklist(['restore', 'switch', 'retire']) }),
+  v.object({ step: v.literal('undo'), reason: v.string() }),
+]);
 
-export type UndoCheckpoint =
-  { readonly step: 'restore' | 'switch' | 'retire' } | { readonly step: 'undo'; readonly reason: string };
+export type Undo = Parsed<typeof undoInput>;
+type UndoCheckpoint = Parsed<typeof checkpointSchema>;
 
 export const undo: OperationKind<Undo, UndoCheckpoint> = {
   name: 'db-undo',
-  read: (given) => checked<Undo>(given, { ...changeChecks, removed: list(isName), sinceMs: whole(0) }),
+  input: undoInput,
+  checkpoint: checkpointSchema,
   subject: ({ app }) => ({ app }),
   title: (input) => commandOf(input, true),
   async run(context, input) {

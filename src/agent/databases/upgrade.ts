@@ -1,21 +1,20 @@
 // The operation of `stellwerk db upgrade`. Until the switch, the old volume is only read, and its release still serves.
 
+import * as v from 'valibot';
 import { titleOf } from '../../apps/databases/engines.ts';
 import { copiesOf } from '../../apps/databases/upgrade.ts';
 import { appView } from '../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../apps/model/api.ts';
 import { hasSettled, isStuck } from '../../apps/model/progress.ts';
-import { checked, flag, list, oneOf } from '../../base/checks.ts';
 import { errorText } from '../../base/error-text.ts';
+import { type Parsed, whole } from '../../base/schema.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
 import { Cancelled, type OperationContext, type OperationKind } from '../operations/kind.ts';
 import {
   type Change,
-  changeChecks,
   commandOf,
-  isName,
   keptText,
   order,
   reportOf,
@@ -28,27 +27,17 @@ import {
   type Work,
 } from './change.ts';
 import { awaitCopies, type Filled, fill } from './fill.ts';
+import { upgradeInput } from './inputs.ts';
 import { Isolation } from './isolation.ts';
 
-export interface Upgrade extends Change {
-  /** That of the old volume. */
-  readonly host: string;
-  /** The new volumes that an interrupted upgrade has left. */
-  readonly leftovers: readonly string[];
-  /** The new volumes that get copies on other hosts. */
-  readonly copied: readonly string[];
-  /** Another host has a copy of the old volume. */
-  readonly isProtected: boolean;
-  /** It does not try pg_upgrade. */
-  readonly byDump?: true;
-}
+const checkpointSchema = v.variant('step', [
+  v.object({ step: v.picklist(['start', 'stop', 'copy', 'compare', 'switch', 'retire']), attempt: whole() }),
+  v.object({ step: v.literal('protect'), attempt: whole(), filledMs: v.number(), withinMs: v.number() }),
+  v.object({ step: v.literal('undo'), attempt: whole(), reason: v.string() }),
+]);
 
-export type UpgradeCheckpoint = { readonly attempt: number } & (
-  | { readonly step: 'start' | 'stop' | 'copy' | 'compare' | 'switch' | 'retire' }
-  | { readonly step: 'protect'; readonly filledMs: number; readonly withinMs: number }
-  | { readonly step: 'undo'; readonly reason: string }
-);
-
+export type Upgrade = Parsed<typeof upgradeInput>;
+type UpgradeCheckpoint = Parsed<typeof checkpointSchema>;
 type Upgrading = Upgrade & Work & OperationContext<UpgradeCheckpoint>;
 
 /** The app is stopped during each, and the copy itself may be what ends a leader. */
@@ -57,15 +46,8 @@ const maxReasonLength = 3000;
 
 export const upgrade: OperationKind<Upgrade, UpgradeCheckpoint> = {
   name: 'db-upgrade',
-  read: (given) =>
-    checked<Upgrade>(given, {
-      ...changeChecks,
-      host: isName,
-      leftovers: list(isName),
-      copied: list(isName),
-      isProtected: oneOf(true, false),
-      byDump: flag,
-    }),
+  input: upgradeInput,
+  checkpoint: checkpointSchema,
   subject: ({ app }) => ({ app }),
   title: (input) => commandOf(input),
   async run(context, input) {

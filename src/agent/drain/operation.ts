@@ -1,4 +1,5 @@
 // `hosts drain` as a long operation.
+
 import { isDeepStrictEqual } from 'node:util';
 import { allApps, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { lateHosts } from '../../apps/deployment/cluster/spread-action.ts';
@@ -13,9 +14,10 @@ import { observerOf } from '../../client/observer.ts';
 import { poll } from '../../client/poll.ts';
 import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import { overviewOf } from '../overview/client.ts';
-import { type Checkpoint, type Drain, drainOf, setDrained } from './context.ts';
+import { type Checkpoint, checkpointSchema, type Drain, drainOf, setDrained } from './context.ts';
 import { movable, refuseDiscards, withoutFiles } from './files.ts';
-import { type DrainInput, drainKind, isRebootMark } from './model/api.ts';
+import { drainInput } from './input.ts';
+import { type DrainInput, drainKind } from './model/api.ts';
 import { majorityWarnings } from './model/majority.ts';
 import {
   gainedHosts,
@@ -49,17 +51,8 @@ const maxStoppedNames = 100;
 
 export const drainOperation: OperationKind<DrainInput, Checkpoint> = {
   name: drainKind,
-  read({ host, reason, reboot, stopRest = false, keepVolumes = false, discardFiles, deadlineMs }) {
-    if (typeof host !== 'string' || !/^.{1,253}$/.test(host)) throw new Error('host: expected the name of a host');
-    if (reason !== undefined && typeof reason !== 'string') throw new Error('reason: expected a text');
-    if (reboot !== undefined && !isRebootMark(reboot)) throw new Error('reboot: expected {"boot": a text or null}');
-    if (typeof stopRest !== 'boolean' || typeof keepVolumes !== 'boolean')
-      throw new Error('stopRest and keepVolumes: expected true or false');
-    if (typeof deadlineMs !== 'number' || deadlineMs < 0) throw new Error('deadlineMs: expected milliseconds');
-    if (discardFiles !== undefined && discardFiles !== true) throw new Error('discardFiles: expected true');
-    const optional = { ...(reboot && { reboot }), ...(discardFiles && { discardFiles }) };
-    return { host, reason, stopRest, keepVolumes, ...optional, deadlineMs };
-  },
+  input: drainInput,
+  checkpoint: checkpointSchema,
   subject: ({ host }) => ({ host }),
   title: ({ host }) => `hosts drain ${host}`,
   isSame: (running, given) => isDeepStrictEqual(running, { ...running, ...given }),

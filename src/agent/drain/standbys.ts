@@ -1,8 +1,8 @@
 // The copies that a drained host has for another site. The next host gets them over the link, which can take long.
 
-import { allApps, fetchedOrNull } from '../../apps/deployment/cluster/requests.ts';
+import { allApps } from '../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../apps/model/api.ts';
-import { type VolumesView, volumesPath } from '../../apps/storage/model/view.ts';
+import { call } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import { poll } from '../../client/poll.ts';
 import type { Drain } from './context.ts';
@@ -20,7 +20,7 @@ export async function awaitStandbys(
 ): Promise<readonly string[]> {
   if (!before.some(({ standby }) => standby?.role === 'standby')) return [];
   await step('Waiting until another host has the copies of the standby');
-  const listed = await fetchedOrNull<VolumesView>(cluster, volumesPath);
+  const listed = await call(cluster, 'GET /v1/volumes').catch(() => null);
   if (listed === null) return [`The copies on ${host} are unknown. Repeat the command.`];
   const stored = copiesOn(host, before, listed);
   const clock = clockOf(cluster);

@@ -1,8 +1,8 @@
 // The steps of a drain that lead visitors away from the host.
 
-import { holdersOf, type IngressView, ingressPath } from '../../apps/ingress/api.ts';
+import { holdersOf, type IngressView } from '../../apps/ingress/api.ts';
 import { addressesOn, namesOn, removedRouterLines, type Way } from '../../apps/ingress/leaving.ts';
-import { accepted } from '../../client/agent.ts';
+import { call } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import type { Drain } from './context.ts';
 
@@ -12,7 +12,7 @@ const doubtMs = 5_000;
 
 /** Null: the cluster has neither floating addresses nor names. */
 async function usedView({ cluster }: Pick<Drain, 'cluster'>): Promise<IngressView | null> {
-  const view = accepted(await cluster.get(`${ingressPath}?if-used`)) as IngressView;
+  const view = await call(cluster, 'GET /v1/ingress', { query: { 'if-used': true } });
   return view.routers.length ? view : null;
 }
 

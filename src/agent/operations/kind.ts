@@ -1,5 +1,5 @@
 import type { InstanceView } from '../../apps/model/api.ts';
-import type { JsonObject } from '../../base/json.ts';
+import type { Schema } from '../../base/schema.ts';
 import type { ClusterApi } from '../../client/cluster.ts';
 import type { RemoteProgram } from '../exec/program.ts';
 import type { Progress, Subject } from './api.ts';
@@ -10,8 +10,8 @@ import type { Progress, Subject } from './api.ts';
  */
 export interface OperationKind<Input = unknown, Checkpoint = unknown> {
   readonly name: string;
-  /** Checks what a client has sent. Throws an Error that names the wrong field. */
-  read(given: JsonObject): Input;
+  readonly input: Schema<Input>;
+  readonly checkpoint: Schema<Checkpoint>;
   /** An app needs the right to act on it, and a host needs an administrator. */
   subject(input: Input): Subject;
   title(input: Input): string;

@@ -1,15 +1,29 @@
 // The routes of operations. Each host passes them on to the leader, with the rights of their sender.
+
 import { isDeepStrictEqual } from 'node:util';
-import { errorText } from '../../base/error-text.ts';
-import { isObject } from '../../base/json.ts';
+import * as v from 'valibot';
+import { BadInput, parse } from '../../base/schema.ts';
 import { type Grant, refusalFor } from '../../http/access/rights.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
-import { failable, type HttpReply, json, problem, RequestFailure, type Route } from '../../http/route.ts';
+import { type JsonReply, json, problem, type Refusal, RequestFailure, type Route } from '../../http/route.ts';
 import { followedLeader } from '../../verwalter/leader.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import { noLeaderCode, type OperationsView, operationsPath, type Subject } from './api.ts';
+import { noLeaderCode, type OperationSummary, type OperationView, type Subject } from './api.ts';
+import { operationsContract as contract } from './contract.ts';
+import {
+  type Call,
+  personSchema,
+  type Relayed,
+  startSchema,
+  summarySchema,
+  unwrapped,
+  viewSchema,
+} from './messages.ts';
 import type { Runner, RunnerOptions } from './runner.ts';
-import { bytesOf, maxStateBytes, type Operation, type Starter, summaryOf } from './state.ts';
+import { senderOf } from './sender.ts';
+import { type Operation, summaryOf } from './state.ts';
 
 export interface RouteOptions extends Pick<RunnerOptions, 'kinds' | 'records' | 'clock' | 'isLeader'> {
   readonly runner: Runner;
@@ -20,73 +34,51 @@ export interface RouteOptions extends Pick<RunnerOptions, 'kinds' | 'records' | 
   readonly standAside: () => void;
 }
 
-/** Each can be repeated. */
-interface Call extends Starter {
-  readonly verb: 'start' | 'follow' | 'cancel';
-  readonly id: string;
-  readonly from: number;
-  readonly body: unknown;
-}
+type Outcome = JsonReply<OperationSummary | OperationView> | JsonReply<Refusal>;
 
-const peerPath = '/v1/peer/operations';
 const [followMs, changeMs] = [3_000, 15_000];
 const maxReplyBytes = 1024 * 1024;
 
 export function operationRoutes(options: RouteOptions): readonly Route[] {
-  const route = (verb: Call['verb'], path: string, summary: string): Route => ({
-    ...(verb === 'follow' ? { method: 'GET', unshared: true } : { method: 'POST' }),
-    path: operationsPath + path,
-    access: 'act',
-    byRole: true,
-    summary,
-    handle: failable(async ({ principal, grant, params: { id = '' }, query, body }) => {
-      const from = Number(query.get('from') ?? 0);
-      if (!Number.isSafeInteger(from) || from < 0) return problem(400, 'from: expected the number of a line');
-      if (grant === undefined) return problem(401, 'this needs the token');
-      return passOn(options, { verb, principal, grant, id, from, body });
-    }),
-  });
   return [
-    {
-      method: 'GET',
-      path: operationsPath,
-      access: 'read',
-      summary: 'the running and the recent long operations',
-      handle: () => json({ operations: options.runner.list().map(summaryOf) } satisfies OperationsView),
-    },
-    route('start', '', '{"id", "kind", "input"} → starts an operation, or names an equal one that runs'),
-    route('follow', '/:id', 'the steps, progress, output and result of an operation; ?from=LINE'),
-    route('cancel', '/:id/cancel', 'asks an operation to end'),
-    {
-      method: 'POST',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'requests for operations that other agents pass on to the leader',
-      async handle({ principal, body }) {
-        if (principal !== 'cluster') return problem(403, 'agents without a cluster key pass on no operations');
-        return json(options.isLeader() ? await perform(options, body as Call) : null);
-      },
-    },
+    route(contract, 'GET /v1/operations', () => json({ operations: options.runner.list().map(summaryOf) })),
+    route(contract, 'POST /v1/operations', ({ body, raw }) =>
+      passOn(options, { ...senderOf(raw), verb: 'start', id: '', from: 0, body }, summarySchema),
+    ),
+    route(contract, 'GET /v1/operations/:id', ({ params: { id }, query: { from }, raw }) =>
+      passOn(options, { ...senderOf(raw), verb: 'follow', id, from }, viewSchema),
+    ),
+    route(contract, 'POST /v1/operations/:id/cancel', ({ params: { id }, body, raw }) =>
+      passOn(options, { ...senderOf(raw), verb: 'cancel', id, from: 0, body }, summarySchema),
+    ),
+    route(contract, 'POST /v1/peer/operations', async ({ principal, body }) => {
+      if (principal !== 'cluster') return problem(403, 'agents without a cluster key pass on no operations');
+      return json(options.isLeader() ? await perform(options, body) : null);
+    }),
   ];
 }
 
-async function passOn(options: RouteOptions, call: Call): Promise<HttpReply> {
+async function passOn<S extends v.GenericSchema>(options: RouteOptions, call: Call, answer: S): Promise<Relayed<S>> {
   const { peers, http, records, isLeader, hasKey } = options;
-  if (isLeader()) return perform(options, call);
+  if (isLeader()) return unwrapped(answer, await perform(options, call));
   const leader = followedLeader(peers);
   if (leader && !hasKey)
     return problem(409, `agents without a cluster key pass on no operations: ask the leader ${leader.hostname} itself`);
   const addr = leader?.addr;
-  const timeoutMs = call.verb === 'follow' ? followMs : changeMs;
-  const reply = addr && (await http.postJson(addr, peerPath, call, timeoutMs, maxReplyBytes).catch(() => null));
-  if (reply) return reply as HttpReply;
-  if (call.verb === 'follow') return perform(options, call);
+  const request = { body: call, timeoutMs: call.verb === 'follow' ? followMs : changeMs, maxBytes: maxReplyBytes };
+  const reply =
+    addr &&
+    (await askPeer(http, contract, 'POST /v1/peer/operations', { ...request, addr })
+      .then((relayed) => relayed && unwrapped(answer, relayed))
+      .catch(() => null));
+  if (reply) return reply;
+  if (call.verb === 'follow') return unwrapped(answer, await perform(options, call));
   // A host of a minority says so at once.
   if (addr === undefined) await records.refresh();
-  return json({ error: 'no leader answers at the moment. See:  stellwerk operations', code: noLeaderCode }, 503);
+  return problem(503, 'no leader answers at the moment. See:  stellwerk operations', noLeaderCode);
 }
 
-async function perform(options: RouteOptions, call: Call): Promise<HttpReply> {
+async function perform(options: RouteOptions, call: Call): Promise<Outcome> {
   try {
     if (call.verb === 'start') return await start(options, call);
     const operation = await named(options, call.id);
@@ -98,12 +90,13 @@ async function perform(options: RouteOptions, call: Call): Promise<HttpReply> {
     await options.runner.cancel(call.id, personOf(call));
     return json(summaryOf(await named(options, call.id)));
   } catch (error) {
+    if (error instanceof BadInput) return problem(400, error.message);
     if (!(error instanceof RequestFailure)) throw error;
     const others = options.peers.members().filter(({ liveness }) => liveness === 'alive');
     if (call.verb !== 'start' || error.reply.status !== 507 || others.length < 2) return error.reply;
     // A drain must still be possible when the disk of the leader is full, and the others can store it without this host.
     options.standAside();
-    return json({ error: `the leader cannot store the operation: ${error.message}`, code: noLeaderCode }, 503);
+    return problem(503, `the leader cannot store the operation: ${error.message}`, noLeaderCode);
   }
 }
 
@@ -114,22 +107,13 @@ async function named({ runner, records }: RouteOptions, id: string): Promise<Ope
   return found;
 }
 
-async function start(options: RouteOptions, call: Call): Promise<HttpReply> {
+async function start(options: RouteOptions, call: Call): Promise<Outcome> {
   const { kinds, runner, clock } = options;
   const { principal, grant, body } = call;
-  const { id, kind: name, input: given } = isObject(body) ? body : {};
-  if (typeof id !== 'string' || !/^[0-9a-f]{12}$/.test(id)) return problem(400, 'id: expected 12 hex digits');
-  const kind = typeof name === 'string' && Object.hasOwn(kinds, name) ? await kinds[name]?.() : undefined;
-  if (typeof name !== 'string' || kind === undefined)
-    return problem(400, `kind: expected one of ${Object.keys(kinds).join(', ')}`);
-  if (!isObject(given) || bytesOf(given) > maxStateBytes)
-    return problem(400, `input: expected an object of at most ${maxStateBytes} bytes`);
-  let input: unknown;
-  try {
-    input = JSON.parse(JSON.stringify(kind.read(given)));
-  } catch (error) {
-    return problem(400, `input: ${errorText(error)}`);
-  }
+  const { id, kind: name } = parse(startSchema, body);
+  const kind = Object.hasOwn(kinds, name) ? await kinds[name]?.() : undefined;
+  if (kind === undefined) return problem(400, `kind: expected one of ${Object.keys(kinds).join(', ')}`);
+  const { input } = parse(v.object({ input: kind.input }), body);
   const subject = kind.subject(input);
   const refusal = changeRefusal(grant, subject);
   if (refusal !== null) return problem(403, refusal);
@@ -150,5 +134,6 @@ function changeRefusal(grant: Grant, { app }: Subject): string | null {
 
 /** The token of a host names no person. */
 function personOf({ principal, body }: Call): string {
-  return principal === 'token' && isObject(body) && typeof body.by === 'string' ? body.by.slice(0, 64) : principal;
+  const { by } = parse(personSchema, body ?? {});
+  return principal === 'token' && by !== undefined ? by.slice(0, 64) : principal;
 }

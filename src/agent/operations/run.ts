@@ -1,14 +1,19 @@
 // One operation under one leader: it claims the record, runs the kind, and stores what the kind reports.
+
 import { randomUUID } from 'node:crypto';
 import pLimit from 'p-limit';
+import * as v from 'valibot';
 import { errorText } from '../../base/error-text.ts';
 import type { Json } from '../../base/json.ts';
+import { retry } from '../../base/retry.ts';
+import { parse } from '../../base/schema.ts';
 import type { WaitClock } from '../../client/clock.ts';
 import type { ClusterApi } from '../../client/cluster.ts';
 import { exitOf } from '../../client/exits.ts';
 import type { RecordStore } from '../records/store.ts';
 import type { Progress } from './api.ts';
 import { Cancelled, Deposed, type OperationContext, type OperationKind } from './kind.ts';
+import { operationRecords } from './records.ts';
 import {
   bytesOf,
   claimedAt,
@@ -19,7 +24,6 @@ import {
   maxStoredOutputBytes,
   type Operation,
   type Output,
-  readOperation,
 } from './state.ts';
 
 export type AgentApi = Pick<ClusterApi, 'get' | 'post'> & Pick<OperationContext, 'exec'>;
@@ -69,7 +73,11 @@ export class Run {
     try {
       await this.#claim();
       const result = await load()
-        .then((kind) => kind.run(this.#context(), this.operation.input))
+        .then((kind) => {
+          const stored = v.object({ input: kind.input, checkpoint: v.nullable(kind.checkpoint) });
+          const { input, checkpoint } = parse(stored, this.operation);
+          return kind.run(this.#context(checkpoint), input);
+        })
         .then(
           (exit) => ({ exit }),
           (error: unknown) => ({
@@ -91,7 +99,7 @@ export class Run {
     const { isLeader, records } = this.#options;
     if (!isLeader()) this.#end();
     if (this.#phase !== 'running') return;
-    const stored = readOperation(records.get(this.#key));
+    const stored = operationRecords.read(records.get(this.#key));
     if (stored?.claim !== this.claim) this.#end();
     else if (stored.cancelledBy !== null) this.cancel(stored.cancelledBy);
   }
@@ -113,23 +121,27 @@ export class Run {
 
   /** Repeats a request to the majority for as long as this run has the claim. */
   async #withMajority(request: () => Promise<void>): Promise<void> {
-    for (let waiting: Progress | null = null; ; await this.#options.clock.sleep(retryMs)) {
+    let waiting: Progress | null = null;
+    const attempt = (): Promise<void> => {
       this.#requireClaim();
-      try {
-        await request();
-        if (this.progress === waiting) this.progress = null;
-        return this.#requireClaim();
-      } catch (error) {
-        if (error instanceof Deposed) throw error;
+      return request();
+    };
+    await retry(attempt, {
+      when: (error) => !(error instanceof Deposed),
+      pause: retryMs,
+      clock: this.#options.clock,
+      onRetry: (error) => {
         waiting = { text: `Waiting for the shared records: ${errorText(error)}` };
         this.progress = waiting;
-      }
-    }
+      },
+    });
+    if (this.progress === waiting) this.progress = null;
+    this.#requireClaim();
   }
 
   async #claim(): Promise<void> {
     const claimed = (value: Json): Json | undefined => {
-      const stored = readOperation(value);
+      const stored = operationRecords.read(value);
       if (stored?.id !== this.operation.id || stored.exit !== null) return undefined;
       this.operation = claimedAt(stored, this.claim, this.#options.clock.wallMs());
       return jsonOf(this.operation);
@@ -147,7 +159,7 @@ export class Run {
       const { operation } = this;
       if (operation === this.#written) return;
       const next = (value: Json): Json | undefined => {
-        const stored = readOperation(value);
+        const stored = operationRecords.read(value);
         if (stored?.claim !== this.claim) return undefined;
         return jsonOf({
           ...operation,
@@ -160,9 +172,9 @@ export class Run {
     });
   }
 
-  #context(): OperationContext {
+  #context(saved: unknown): OperationContext {
     const { records, clock, hostname, apiFor } = this.#options;
-    const { id, by, input, checkpoint: saved, startedMs } = this.operation;
+    const { id, by, input, startedMs } = this.operation;
     const api = apiFor(this.operation);
     const claimed = async <T>(work: () => Promise<T>): Promise<T> => {
       this.#requireClaim();

@@ -1,20 +1,12 @@
 // Starts, shows and cancels operations. While this host leads, it runs each one that has not ended.
+
 import pLimit from 'p-limit';
-import { operationsKind } from '../../apps/model/records-files.ts';
 import { errorText } from '../../base/error-text.ts';
 import type { RecordStore } from '../records/store.ts';
 import { isOn, type OperationView, type StartRefusal } from './api.ts';
+import { operationRecords } from './records.ts';
 import { claimDistance, jsonOf, Run, type RunOptions } from './run.ts';
-import {
-  admit,
-  leastVersionOf,
-  linesFrom,
-  type Operation,
-  operationsIn,
-  readOperation,
-  type Slots,
-  summaryOf,
-} from './state.ts';
+import { admit, leastVersionOf, linesFrom, type Operation, operationsIn, type Slots, summaryOf } from './state.ts';
 
 export interface RunnerOptions extends RunOptions {
   readonly records: RunOptions['records'] & Pick<RecordStore, 'all'>;
@@ -38,9 +30,8 @@ export function operationRunner(options: RunnerOptions): Runner {
   /** By slot. One that has ended stays for the sake of its lines. */
   const runs = new Map<string, Run>();
   const inTurn = pLimit(1);
-  const keyOf = (slot: string): string => `${operationsKind}/${slot}`;
   const slots = (): Slots =>
-    new Map([...records.all(operationsKind)].map(([slot, each]) => [slot, readOperation(each)]));
+    new Map([...records.all(operationRecords.kind)].map(([slot, each]) => [slot, operationRecords.read(each)]));
   let hasLed = false;
 
   function notice(): void {
@@ -58,7 +49,7 @@ export function operationRunner(options: RunnerOptions): Runner {
       const load = kinds[operation.kind] ?? (operation.cancelledBy === null ? undefined : unknownKind);
       if (load === undefined) continue;
       if ([...runs].some(([name, run]) => !run.isOver && (name === slot || isOn(run.operation, operation)))) continue;
-      const run = new Run(keyOf(slot), operation, options);
+      const run = new Run(operationRecords.key(slot), operation, options);
       runs.set(slot, run);
       run.complete(load).then(notice, (error) => warn(`${operation.title}: ${errorText(error)}`));
     }
@@ -84,7 +75,7 @@ export function operationRunner(options: RunnerOptions): Runner {
         for (;;) {
           const admission = admit(slots(), wanted, isSame);
           if (!('slot' in admission)) return 'existing' in admission ? admission.existing : admission;
-          const key = keyOf(admission.slot);
+          const key = operationRecords.key(admission.slot);
           const seen = records.get(key);
           await records.advance(
             key,
@@ -97,8 +88,8 @@ export function operationRunner(options: RunnerOptions): Runner {
     async cancel(id, by) {
       const [slot] = [...slots()].find(([, each]) => each?.id === id) ?? [];
       if (slot === undefined) return;
-      const written = records.advance(keyOf(slot), (value) => {
-        const stored = readOperation(value);
+      const written = records.advance(operationRecords.key(slot), (value) => {
+        const stored = operationRecords.read(value);
         if (stored?.id !== id || stored.exit !== null) return undefined;
         return jsonOf({ ...stored, cancelledBy: stored.cancelledBy ?? by });
       });

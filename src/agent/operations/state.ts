@@ -1,6 +1,4 @@
-// The shared records of operations, and the decisions about them.
-import { fields, list, nullable, text, whole } from '../../base/checks.ts';
-import type { Json } from '../../base/json.ts';
+// What the shared records of operations hold, and the decisions about them.
 import type { Grant } from '../../http/access/rights.ts';
 import { isOn, type OperationLine, type OperationSummary, type StartRefusal } from './api.ts';
 
@@ -37,18 +35,6 @@ export const maxStateBytes = 16 * 1024;
 export const maxStoredOutputBytes = 12 * 1024;
 export const maxErrorLength = 4_000;
 export const maxSteps = 30;
-
-const anyText = text(/^/);
-const isOperation = fields({
-  ...{ id: anyText, kind: anyText, title: anyText, startedMs: whole(0), exit: nullable(whole(0)), from: whole(0) },
-  steps: list(anyText),
-  lines: list(fields({ text: anyText })),
-  starter: fields({ principal: anyText, grant: fields({ role: anyText }) }),
-});
-
-export function readOperation(value: Json): Operation | null {
-  return isOperation(value) ? (value as unknown as Operation) : null;
-}
 
 export function summaryOf(operation: Operation): OperationSummary {
   const { id, kind, title, by, startedMs, steps, cancelledBy, isCancelled, exit, endedMs } = operation;

@@ -1,4 +1,5 @@
 // Runs the operations of databases with the included scheduler and simulated hosts. Only the scripts are stand-ins.
+
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { Change } from '../../../src/agent/databases/change.ts';
@@ -10,6 +11,7 @@ import { appView } from '../../../src/apps/model/view.ts';
 import type { OperationAnswer, OperationName, OperationRequest } from '../../../src/apps/storage/model/operations.ts';
 import { volumesPath, volumesView } from '../../../src/apps/storage/model/view.ts';
 import type { KeptLog } from '../../../src/apps/storage/pool/log/api.ts';
+import { parse } from '../../../src/base/schema.ts';
 import type { ClusterApi } from '../../../src/client/cluster.ts';
 import { exits, PartlyDone } from '../../../src/client/exits.ts';
 import { OrderCluster } from '../../apps/data-model/order-cluster.ts';
@@ -86,7 +88,7 @@ export class Model extends OrderCluster {
   /** Runs it under one leader after the other. The faults strike in their order, and all must strike. */
   async operate<Input, Checkpoint>(kind: OperationKind<Input, Checkpoint>, given: Input, faults: Faults = []) {
     const [pending, abort, lines, id] = [[...faults], new AbortController(), [] as string[], `${++this.#operations}`];
-    const input = kind.read(JSON.parse(JSON.stringify(given)));
+    const input = parse(kind.input, JSON.parse(JSON.stringify(given))) as Input;
     const startedMs = this.nowMs;
     let saved: Checkpoint | null = null;
     this.effects = [];
@@ -133,7 +135,7 @@ export class Model extends OrderCluster {
         ...{ id, cluster, saved, formerMs: this.nowMs - startedMs, signal: abort.signal, progress() {} },
         step: (name, checkpoint) =>
           led(() => {
-            saved = JSON.parse(JSON.stringify(checkpoint));
+            saved = parse(kind.checkpoint, JSON.parse(JSON.stringify(checkpoint))) as Checkpoint;
           }, `step ${name}`).then(() => (this.unstored.includes(name) ? new Promise<void>(() => {}) : undefined)),
         print: (_facts, ...more) => leads && lines.push(...more),
         warn: (line) => leads && lines.push(line),

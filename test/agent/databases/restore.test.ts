@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { restore } from '../../../src/agent/databases/restore.ts';
 import type { OperationAnswer, OperationRequest } from '../../../src/apps/storage/model/operations.ts';
+import { parse } from '../../../src/base/schema.ts';
 import type { Machine } from '../../apps/data-model/machine.ts';
 import { type Faults, Model, withVersion } from './model.ts';
 
@@ -115,6 +116,6 @@ describe('db restore', () => {
   );
 
   it.each(['shop', 'wiki', 'wiki_staging'])('gives no data of shop to %s', (into) => {
-    expect(() => restore.read({ app: 'shop', name: 'db', atMs: 1, into })).toThrow('another stage of shop');
+    expect(() => parse(restore.input, { app: 'shop', name: 'db', atMs: 1, into })).toThrow('another stage of shop');
   });
 });

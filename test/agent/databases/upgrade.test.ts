@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { undo } from '../../../src/agent/databases/undo.ts';
 import { type Upgrade, upgrade } from '../../../src/agent/databases/upgrade.ts';
+import { parse } from '../../../src/base/schema.ts';
 import { type Faults, Model, withVersion } from './model.ts';
 
 const [old, upgraded] = ['pg17 web; db-17', 'pg18 web; db-18'];
@@ -215,7 +216,7 @@ describe('an upgrade', () => {
   });
 
   it('names a wrong field of its input', () => {
-    expect(() => upgrade.read({ app: '../other' })).toThrow('"app"');
+    expect(() => parse(upgrade.input, { app: '../other' })).toThrow('app: expected a name');
   });
 });
 

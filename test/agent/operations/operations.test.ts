@@ -1,3 +1,4 @@
+import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
 import { type OperationsView, operationsPath, stateOf } from '../../../src/agent/operations/api.ts';
 import { Deposed, type OperationContext, type OperationKind } from '../../../src/agent/operations/kind.ts';
@@ -21,7 +22,8 @@ const soon = { interval: 2, timeout: 20_000 };
 function withKind(run: (context: Context, input: Input) => Promise<number>) {
   const kind: OperationKind<Input, string> = {
     name: 'test',
-    read: (given) => given,
+    input: v.any(),
+    checkpoint: v.string(),
     subject: ({ app }) => (app === undefined ? { host: 'h2' } : { app }),
     title: ({ app = 'h2' }) => `test ${app}`,
     run,
@@ -240,7 +242,8 @@ describe('the records', () => {
 
   it('keep what this version cannot read', async () => {
     const { ada, kind, hosts } = withKind(async () => 0);
-    await hosts.h1.records.advance('operations/0', () => ({ format: 2 }));
+    await runOperation(ada, kind, {});
+    await hosts.h1.records.rewrite(() => ({ format: 2 }));
     expect([await runOperation(ada, kind, {}), hosts.h1.records.get('operations/0')]).toEqual([0, { format: 2 }]);
   });
 });

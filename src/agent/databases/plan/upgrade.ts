@@ -5,7 +5,7 @@ import { copiedVolumes, copiesOf, spaceShortage, withoutCopies } from '../../../
 import { sharesVolume, versionRefusal, versionStep } from '../../../apps/databases/versions.ts';
 import { possibleLosses } from '../../../apps/deployment/cluster/written.ts';
 import type { Session } from '../../../apps/deployment/session.ts';
-import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
+import { ask as askAgent } from '../../../client/call.ts';
 import type { Change } from '../change.ts';
 import { ask, type Server, ToolFailure } from '../server.ts';
 import type { Upgrade } from '../upgrade.ts';
@@ -82,8 +82,8 @@ async function spaceRefusal({ cluster, report }: Session, server: Server): Promi
   const space = await ask(server, 'space');
   const shortage = spaceShortage(space, host);
   if (shortage === null) return null;
-  const { status, value } = await cluster.get(`${diskPath}?${new URLSearchParams({ host })}`, diskMs);
-  const pool = status === 200 ? (value as DisksView).hosts[host]?.pool : undefined;
+  const reply = await askAgent(cluster, 'GET /v1/disk', { query: { host }, timeoutMs: diskMs });
+  const pool = reply.ok ? reply.value.hosts[host]?.pool : undefined;
   if (typeof pool === 'object') return spaceShortage(space, host, pool.growthBytes);
   // A person who is limited to some apps may not ask.
   report.warn(`It is not known whether the pool can grow, and ${shortage}`);

@@ -1,6 +1,5 @@
 import type { Way } from '../../../apps/ingress/leaving.ts';
 import type { MoveRuns } from '../../../apps/model/move-view.ts';
-import { isObject } from '../../../base/json.ts';
 import type { Work } from './work.ts';
 
 export const drainKind = 'drain';
@@ -10,10 +9,6 @@ export type RebootMark = {
   /** The id of the boot that ends. Null until only the reboot itself is left. */
   readonly boot: string | null;
 };
-
-export function isRebootMark(value: unknown): value is RebootMark {
-  return isObject(value) && (value.boot === null || typeof value.boot === 'string');
-}
 
 export interface DrainInput {
   readonly host: string;

@@ -1,13 +1,13 @@
 // A received log on the disk: its segments, a description, and the last acknowledged position.
+
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
-import { textToStore } from '../../../formats/stored-file.ts';
-import { knownFormat } from '../../../formats/table.ts';
 import { encodePiece } from '../wal/pieces.ts';
 import { LogReader, readThrough } from '../wal/reader.ts';
 import { type LogIdentity, longHeaderBytes, pageBytes, segmentAt, segmentName, segmentNamed } from '../wal/segments.ts';
+import { descriptionFile } from './stored.ts';
 
 export interface FolderState {
   readonly log: LogIdentity;
@@ -45,16 +45,14 @@ export class LogFolder {
   create(log: LogIdentity, start: number): void {
     mkdirSync(this.path, { recursive: true, mode: 0o700 });
     replaceFile(this.acknowledgedFile, Buffer.alloc(8), { durable: true });
-    replaceFile(join(this.path, names.description), textToStore('received-log', { log, start }), { durable: true });
+    replaceFile(join(this.path, names.description), descriptionFile.text({ log, start }), { durable: true });
     for (const folder of [dirname(this.path), dirname(dirname(this.path))]) syncFolder(folder);
   }
 
   /** Null: it has not begun. Throws if it cannot be read. */
   state(): FolderState | null {
     if (!existsSync(join(this.path, names.description))) return null;
-    const text = readFileSync(join(this.path, names.description), 'utf8');
-    const { version, log, start } = JSON.parse(text) as FolderState & { readonly version?: unknown };
-    knownFormat('received-log', version);
+    const { log, start } = descriptionFile.parse(readFileSync(join(this.path, names.description)));
     return {
       log,
       start: Math.max(start, (this.segments(log)[0] ?? 0) * log.segmentBytes),
