@@ -43,8 +43,8 @@ test.each([
   ['without the first step', [[b, a], [b]]],
   ['and changed back', [[a, b], [b, a], [a]]],
 ])('records stay if the key is changed %s', async (_, steps) => {
-  await restart(a).set({ 'people/anna': 1 });
-  for (const keys of steps) expect(restart(...keys).get('people/anna')).toBe(1);
+  await restart(a).set({ 'persons/anna': 1 });
+  for (const keys of steps) expect(restart(...keys).get('persons/anna')).toBe(1);
   expect(readdirSync(folder)).toEqual(['records.json']);
 });
 
@@ -69,20 +69,20 @@ test('records of version 0.2.0 stay through a change of the key', () => {
 });
 
 test('unverified records have no effect, are reported, and return with their key', async () => {
-  await restart(a).set({ 'people/anna': 1, 'people/bob': 1, 'app-secrets/shop:KEY': 1 });
+  await restart(a).set({ 'persons/anna': 1, 'persons/bob': 1, 'app-values/shop:KEY': 1 });
   const store = restart(b);
-  await store.set({ 'people/bob': 2 });
-  expect([...store.all('people')]).toEqual([['bob', 2]]);
-  expect([store.isComplete('people'), store.isComplete('drained')]).toEqual([false, true]);
+  await store.set({ 'persons/bob': 2 });
+  expect([...store.all('persons')]).toEqual([['bob', 2]]);
+  expect([store.isComplete('persons'), store.isComplete('drained')]).toEqual([false, true]);
   expect(findingsOf(restart(b))).toMatchObject([
-    { kind: 'records-unverified', message: expect.stringContaining('(app-secrets: 1, people: 1)') },
+    { kind: 'records-unverified', message: expect.stringContaining('(app-values: 1, persons: 1)') },
   ]);
-  expect(Object.fromEntries(restart(b, a).all('people'))).toEqual({ anna: 1, bob: 2 });
+  expect(Object.fromEntries(restart(b, a).all('persons'))).toEqual({ anna: 1, bob: 2 });
   expect(readdirSync(folder)).toEqual(['records.json']);
 });
 
 test('deleting the file of unverified records gives them up', async () => {
-  await restart(a).set({ 'people/anna': 1 });
+  await restart(a).set({ 'persons/anna': 1 });
   const store = restart(b);
   rmSync(findingsOf(store)[0]?.file ?? '');
   expect(findingsOf(store)).toEqual([]);
@@ -90,10 +90,10 @@ test('deleting the file of unverified records gives them up', async () => {
 });
 
 test('unverified records stay if they cannot be moved to their own file', async () => {
-  await restart(a).set({ 'people/anna': 1 });
+  await restart(a).set({ 'persons/anna': 1 });
   mkdirSync(join(folder, 'records-unverified.json.new'));
-  await restart(b).set({ 'people/bob': 1 });
-  expect([...restart(a, b).all('people').keys()]).toEqual(['anna', 'bob']);
+  await restart(b).set({ 'persons/bob': 1 });
+  expect([...restart(a, b).all('persons').keys()]).toEqual(['anna', 'bob']);
 });
 
 test('no sequence of key files loses a record', async () => {
@@ -101,15 +101,15 @@ test('no sequence of key files loses a record', async () => {
   const property = fc.property(keyFiles, async (steps) => {
     for (const name of readdirSync(folder)) rmSync(join(folder, name));
     for (const [step, keys] of steps.entries())
-      await restart(...keys).set({ [`people/p${step}`]: 1, 'last/step': step });
+      await restart(...keys).set({ [`persons/p${step}`]: 1, 'last/step': step });
     const store = restart(a, b, c);
-    expect([store.all('people').size, store.get('last/step') ?? -1]).toEqual([steps.length, steps.length - 1]);
+    expect([store.all('persons').size, store.get('last/step') ?? -1]).toEqual([steps.length, steps.length - 1]);
   });
   await fc.assert(property, { numRuns: 20 });
 });
 
 test('a file of a later version is refused by name, and stays as it is', async () => {
-  await restart(a).set({ 'people/anna': 1 });
+  await restart(a).set({ 'persons/anna': 1 });
   const file = join(folder, 'records.json');
   const later = readFileSync(file, 'utf8').replace('"version":1', '"version":2');
   writeFileSync(file, later);
@@ -119,22 +119,22 @@ test('a file of a later version is refused by name, and stays as it is', async (
 
 test('a file that is cut is kept and reported, and is merged after a repair', async () => {
   const damage = (text: string) => text.slice(0, 40);
-  await restart(a).set({ 'people/anna': 1 });
+  await restart(a).set({ 'persons/anna': 1 });
   const text = readFileSync(join(folder, 'records.json'), 'utf8');
   writeFileSync(join(folder, 'records.json'), damage(text));
-  await restart(a).set({ 'people/bob': 1 });
+  await restart(a).set({ 'persons/bob': 1 });
   const kept = join(folder, 'damaged-1.records.json');
   expect(findingsOf(restart(a))).toMatchObject([{ kind: 'file-damaged', severity: 'error', file: kept }]);
   expect(running?.isComplete('own-certificate')).toBe(false);
   expect(readFileSync(kept, 'utf8')).toBe(damage(text));
   writeFileSync(kept, text);
-  expect([...restart(a).all('people').keys()]).toEqual(['anna', 'bob']);
+  expect([...restart(a).all('persons').keys()]).toEqual(['anna', 'bob']);
   expect(keptFilesIn(folder)).toEqual([]);
 });
 
 test('a start with the same keys writes nothing', async () => {
-  await restart(c).set({ 'people/anna': 1 });
-  await restart(a, b).set({ 'people/bob': 1 });
+  await restart(c).set({ 'persons/anna': 1 });
+  await restart(a, b).set({ 'persons/bob': 1 });
   const times = () => readdirSync(folder).map((name) => statSync(join(folder, name), { bigint: true }).ctimeNs);
   const before = times();
   restart(a, b);

@@ -1,27 +1,31 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import * as v from 'valibot';
 import { canonicalJson } from '../../base/canonical-json.ts';
-import { isObject, type Json } from '../../base/json.ts';
-import { parse } from '../../base/schema.ts';
+import type { Json } from '../../base/json.ts';
+import { anyJson, type Parsed, parse, text, tryParse, whole } from '../../base/schema.ts';
 import { rulesOf, usualMaxBytes } from '../../formats/record-kind.ts';
+
+const keyPattern = /^[a-z][a-z-]{0,31}\/[\w.:@-]{1,128}$/;
+
+const sharedRecord = v.object({
+  /** KIND/NAME */
+  key: text(keyPattern),
+  /** Null: removed. */
+  value: anyJson,
+  /**
+   * Milliseconds since the epoch, on the clock of the node that set it; greater than in all records of its kind that
+   * this node knew.
+   */
+  at: whole(1, Date.UTC(2200, 0)),
+  /** HMAC with the cluster key, in hex. Empty: the cluster has no key. */
+  mac: v.string(),
+});
 
 /**
  * A small set of named values replicated to every node, such as the users of the cluster. The newest version of each
  * value wins. A removed value leaves a tombstone (null), because a node that was offline would otherwise restore it.
  */
-export interface SharedRecord {
-  /** KIND/NAME */
-  readonly key: string;
-  /** Null: removed. */
-  readonly value: Json;
-  /**
-   * Milliseconds since the epoch, on the clock of the node that set it; greater than in all records of its kind that
-   * this node knew.
-   */
-  readonly at: number;
-  /** HMAC with the cluster key, in hex. Empty: the cluster has no key. */
-  readonly mac: string;
-}
+export type SharedRecord = Parsed<typeof sharedRecord>;
 
 export type SharedRecords = ReadonlyMap<string, SharedRecord>;
 
@@ -42,9 +46,6 @@ const maxBytesOf: Readonly<Record<string, number>> = {
   operations: 46 * 1024,
   sessions: 24 * 1024,
 };
-const keyPattern = /^[a-z][a-z-]{0,31}\/[\w.:@-]{1,128}$/;
-/** The year 2200. */
-const latest = Date.UTC(2200, 0);
 
 /** Throws an Error if the key or the value cannot be stored. */
 export function newRecord(
@@ -73,6 +74,12 @@ function requireRoom(records: SharedRecords, key: string, value: Json): void {
     throw new Error(`${key}: the cluster has used ${maxRecords} names of shared values`);
   if (value !== null && (former?.value ?? null) === null && countOfValues(records) >= maxValues)
     throw new Error(`${key}: the cluster already holds ${maxValues} shared values`);
+}
+
+/** True for a removal, and for a kind that this process does not know. */
+export function matchesSchema({ key, value }: SharedRecord): boolean {
+  const rules = rulesOf(key);
+  return rules === undefined || value === null || tryParse(rules.schema, value) !== undefined;
 }
 
 function countOfValues(records: SharedRecords): number {
@@ -120,14 +127,11 @@ export function isNewer(record: SharedRecord, former: SharedRecord | undefined):
  * Reads a list of records from a file or from another node. Skips records that are invalid or not signed with a key of
  * this cluster. Signs those of a former key again, because that key will be removed from the key file.
  */
-export function readRecords(keys: readonly Uint8Array[], given: unknown): readonly SharedRecord[] {
-  if (!Array.isArray(given)) return [];
-  return given.flatMap((each: unknown) => {
-    if (!isObject(each)) return [];
-    const { key, value, at, mac } = each;
-    if (typeof key !== 'string' || !keyPattern.test(key) || value === undefined) return [];
-    if (typeof at !== 'number' || !Number.isInteger(at) || at <= 0 || at > latest || typeof mac !== 'string') return [];
-    const plain = { key, value, at };
+export function readRecords(keys: readonly Uint8Array[], given: readonly unknown[]): readonly SharedRecord[] {
+  return given.flatMap((each) => {
+    const record = tryParse(sharedRecord, each);
+    if (record === undefined) return [];
+    const { mac, ...plain } = record;
     if (keys.length === 0) return mac === '' ? [{ ...plain, mac }] : [];
     return keys.some((one) => sameText(macOf(one, plain), mac)) ? [signed(keys, plain)] : [];
   });

@@ -3,13 +3,19 @@ import pLimit from 'p-limit';
 import { recordsFileName, unverifiedFileName } from '../../apps/model/records-files.ts';
 import { canonicalJson, hashText } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
+import type { Changes } from '../../formats/record-kind.ts';
+import type { BodyOf } from '../../http/endpoint.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import type { Member, Peers } from '../../verwalter/ports.ts';
+import { recordsContract as contract } from './contract.ts';
 import { openRecordFiles } from './file.ts';
 import { answersUntil, minorityFailure, type Shortfall, unconfirmedFailure } from './majority.ts';
 import {
   advancedRecord,
+  matchesSchema,
   newerThan,
   newestOf,
   newRecord,
@@ -18,9 +24,6 @@ import {
   type SharedRecords,
   successorOf,
 } from './merge.ts';
-
-/** Values by key; null removes one. */
-export type Changes = Readonly<Record<string, Json>>;
 
 export interface RecordStore {
   /** Null: not set, or removed. */
@@ -96,7 +99,6 @@ export interface RecordStoreOptions {
 /** How many nodes have stored a change, and which have not. */
 type Spread = Omit<Shortfall, 'needed'>;
 
-const peerPath = '/v1/peer/records';
 const timeoutMs = 3_000;
 /** Size limit for a response with all records. */
 const maxBytes = 16 * 1024 * 1024;
@@ -121,6 +123,15 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   let writeFailure: string | null = null;
   let stopped = false;
   let hasCompared = false;
+  const mismatched = new Set<string>();
+  for (const record of records.values()) noteMismatch(record);
+
+  /** Such a record is still stored and passed on, because a host with another version may be able to read it. */
+  function noteMismatch(record: SharedRecord): void {
+    if (mismatched.has(record.key) || matchesSchema(record)) return;
+    mismatched.add(record.key);
+    log(`the shared record ${record.key} does not match its schema; it is kept, but counts as not set`);
+  }
 
   function digestOf(): string {
     const versions = [...records.values()].map(({ key, at, mac }) => `${key} ${at} ${mac}`).sort();
@@ -128,7 +139,10 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   }
 
   function take(news: readonly SharedRecord[]): void {
-    for (const record of newerThan(records, news) ?? []) records.set(record.key, record);
+    for (const record of newerThan(records, news) ?? []) {
+      records.set(record.key, record);
+      noteMismatch(record);
+    }
     digest = digestOf();
     for (const listener of [...listeners]) listener();
   }
@@ -157,7 +171,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
   }
 
   /** The records of other nodes take effect even on a full disk, because they may revoke a token. */
-  function merge(given: unknown): Promise<void> {
+  function merge(given: readonly unknown[]): Promise<void> {
     const news = newerThan(records, readRecords(keys, given));
     if (news !== null) takeAhead(news);
     return catchUp();
@@ -177,16 +191,20 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     });
   }
 
+  function ask(addr: string, body: BodyOf<'POST /v1/peer/records'>) {
+    return askPeer(http, contract, 'POST /v1/peer/records', { addr, body, timeoutMs, maxBytes });
+  }
+
   async function send(addr: string, list: readonly SharedRecord[]): Promise<void> {
-    for (const part of parts(list)) await http.postJson(addr, peerPath, { records: part }, timeoutMs, maxBytes);
+    for (const part of parts(list)) await ask(addr, { records: part });
   }
 
   /** Exchanges differing records with another node. */
   async function compareWith(addr: string): Promise<void> {
-    const reply = (await http.postJson(addr, peerPath, { digest }, timeoutMs, maxBytes)) as { records?: unknown };
-    if (reply?.records !== undefined) await merge(reply.records);
+    const reply = await ask(addr, { digest });
+    if (reply.records !== undefined) await merge(reply.records);
     hasCompared = true;
-    if (reply?.records === undefined) return;
+    if (reply.records === undefined) return;
     const theirs = new Map(readRecords(keys, reply.records).map((record) => [record.key, record]));
     await send(addr, newerThan(theirs, [...records.values()]) ?? []);
   }
@@ -328,22 +346,15 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
         unstored: writeFailure === null ? null : { file, reason: writeFailure },
       };
     },
-    route: {
-      method: 'POST',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'values that all hosts hold, from another agent',
-      async handle({ body }) {
-        if (stopped) return problem(503, 'this agent stops');
-        const { digest: theirs, records: given } = (body ?? {}) as { digest?: unknown; records?: unknown };
-        if (given !== undefined) {
-          await merge(given);
-          // The sender counts this answer towards its majority.
-          if (writeFailure !== null) return problem(507, `${file} cannot be written: ${writeFailure}`);
-        }
-        return json(typeof theirs === 'string' && theirs !== digest ? { records: [...records.values()] } : {});
-      },
-    },
+    route: route(contract, 'POST /v1/peer/records', async ({ body }) => {
+      if (stopped) return problem(503, 'this agent stops');
+      if (body.records !== undefined) {
+        await merge(body.records);
+        // The sender counts this answer towards its majority.
+        if (writeFailure !== null) return problem(507, `${file} cannot be written: ${writeFailure}`);
+      }
+      return json(body.digest !== undefined && body.digest !== digest ? { records: [...records.values()] } : {});
+    }),
     stop() {
       stopped = true;
       quiet();

@@ -1,19 +1,23 @@
 // The format of records.json: `{"version": 1, "records": [{key, value, at, mac, macs?}]}`. `mac` is the signature of the
 // first cluster key, and `macs` has those of the others. So the records stay valid with any one of these keys.
 
+import * as v from 'valibot';
 import { builderRecord } from '../../apps/builder/api.ts';
 import { canonicalJson } from '../../base/canonical-json.ts';
-import { isObject, parseJson } from '../../base/json.ts';
-import { storedList, textToStore } from '../../formats/stored-file.ts';
+import { isObject } from '../../base/json.ts';
+import { jsonFile } from '../../formats/json-file.ts';
 import { isNewer, macOf, readRecords, type SharedRecord, type SharedRecords } from './merge.ts';
+
+/** An entry that is no valid record is kept too, because another key or a repair may make it one. */
+const recordsFile = jsonFile('records', v.object({ records: v.array(v.unknown()) }));
 
 /** Throws if the text is no file of records. */
 export function entriesOfText(text: string): readonly unknown[] {
-  return storedList('records', parseJson(text), 'records');
+  return recordsFile.parse(text).records;
 }
 
 export function textOfEntries(entries: readonly unknown[]): string {
-  return textToStore('records', { records: entries });
+  return recordsFile.text({ records: entries });
 }
 
 export function storedText(

@@ -35,7 +35,7 @@ describe('the phases of a key', () => {
 
   it('drop a cluster key only if the stored records do not need it', () => {
     const [former, next] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
-    const record = newRecord([former], new Map(), 'people/anna', 1, 5);
+    const record = newRecord([former], new Map(), 'sample/anna', 1, 5);
     expect(recordsOutlast(storedText([former], [record], []), [next, former], next)).toBe(false);
     expect(recordsOutlast(storedText([former, next], [record], [{ damaged: 1 }]), [next, former], next)).toBe(true);
   });
