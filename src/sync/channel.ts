@@ -1,8 +1,10 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import pLimit from 'p-limit';
+import { errorText } from '../base/error-text.ts';
 import { freeNow } from '../base/free-now.ts';
-import { parseJson } from '../base/json.ts';
+import { type Json, objectOf, parseJson } from '../base/json.ts';
+import { type Parsed, parse, type Schema } from '../base/schema.ts';
 import { takeBuffer } from './buffers.ts';
 
 /**
@@ -12,6 +14,11 @@ import { takeBuffer } from './buffers.ts';
 
 /** Maps the names of methods to their request and reply. */
 export type Protocol = Readonly<Record<string, readonly [request: object, reply: object]>>;
+
+/** Maps the names of methods to the schemas of their request and reply. */
+export type Messages = Readonly<Record<string, readonly [request: Schema<object>, reply: Schema<object>]>>;
+
+export type ProtocolOf<M extends Messages> = { [K in keyof M]: [Parsed<M[K][0]>, Parsed<M[K][1]>] };
 
 /** `sent` resolves when the reply has left this process. Errors become the caller's RemoteError. */
 export type Handlers<P extends Protocol> = {
@@ -29,6 +36,11 @@ export interface Caller<P extends Protocol> {
 }
 
 export interface ChannelOptions {
+  /**
+   * The methods of both directions. An invalid request gets an error, and an invalid reply rejects its call. A channel
+   * between threads needs none.
+   */
+  readonly messages?: Messages;
   /** Limit for a request, and the default limit for a reply. */
   readonly maxBytes: number;
   /** The channel closes if a request waits this long while almost nothing arrives. */
@@ -53,6 +65,7 @@ const largeBytes = 16 * 1024;
 const empty = Buffer.alloc(0);
 
 interface Waiting {
+  readonly method: string;
   readonly resolve: (reply: object) => void;
   readonly reject: (error: Error) => void;
   readonly maxBytes: number;
@@ -116,7 +129,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     this.#watchTimes();
     this.#sequence = (this.#sequence + 1) >>> 0;
     return new Promise((resolve, reject) => {
-      this.#waiting.set(this.#sequence, { resolve, reject, maxBytes, timeoutMs, sinceMs: performance.now() });
+      this.#waiting.set(this.#sequence, { method, resolve, reject, maxBytes, timeoutMs, sinceMs: performance.now() });
       void this.#send(requestKind, this.#sequence, { ...request, method });
     });
   }
@@ -175,9 +188,9 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     }
   }
 
-  #receive(kind: number, sequence: number, json: unknown, body: Buffer): void {
+  #receive(kind: number, sequence: number, json: Json, body: Buffer): void {
     this.#usedMs = performance.now();
-    const message: Record<string, unknown> = { ...(json as object) };
+    const message: Record<string, unknown> = { ...objectOf(json) };
     if ('data' in message) message.data = body;
     if (kind === requestKind) {
       if (this.#answering >= maxOpenRequests) throw new Error('too many requests');
@@ -185,9 +198,25 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
       return;
     }
     const waiting = this.#waiting.get(sequence);
-    if (kind === replyKind) waiting?.resolve(message);
+    if (kind === replyKind && waiting !== undefined) this.#resolve(waiting, message);
     else waiting?.reject(new RemoteError(String(message.error).slice(0, 2_000)));
     this.#waiting.delete(sequence);
+  }
+
+  #resolve(waiting: Waiting, reply: object): void {
+    try {
+      waiting.resolve(this.#parsed(waiting.method, 1, reply));
+    } catch (error) {
+      waiting.reject(new Misbehaviour(`invalid message: ${errorText(error)}`));
+    }
+  }
+
+  #parsed(method: string, part: 0 | 1, message: object): object {
+    const { messages } = this.#options;
+    if (messages === undefined) return message;
+    const schema = messages[method]?.[part];
+    if (schema === undefined) throw new Error(`stellwerk: no schema for the method ${method}`);
+    return parse(schema, message);
   }
 
   #answer(sequence: number, { method, ...request }: Record<string, unknown>): void {
@@ -195,7 +224,7 @@ export class Channel<Theirs extends Protocol, Ours extends Protocol = Record<nev
     const sent: Promise<void> = Promise.resolve()
       .then(() => {
         if (typeof method !== 'string' || !Object.hasOwn(this.#handlers, method)) throw new Error('unknown request');
-        return this.#handlers[method as keyof Ours](request, sent);
+        return this.#handlers[method as keyof Ours](this.#parsed(method, 0, request), sent);
       })
       .then((reply) => this.#send(replyKind, sequence, reply))
       .catch((error: Error) => this.#send(errorKind, sequence, { error: error.message }))

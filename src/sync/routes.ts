@@ -1,8 +1,11 @@
 import { isOwnAddress } from '../base/own-address.ts';
-import { type HttpReply, json, problem, type Route, type Stream } from '../http/route.ts';
+import type { Answer } from '../http/endpoint.ts';
+import { route } from '../http/implement.ts';
+import { json, problem, type Reply, type Route, type Stream } from '../http/route.ts';
 import type { OwnMetric } from '../native/scanner.ts';
-import { isPending, type SyncView, type Transfers } from './api.ts';
+import { type ClusterImage, isPending, type Transfers } from './api.ts';
 import type { Caller } from './channel.ts';
+import { type SyncAnswer, syncContract } from './contract.ts';
 import type { MoverProtocol, Submission, Summary } from './protocols.ts';
 import type { Sync } from './shell.ts';
 import type { Greeting } from './trust/greeting.ts';
@@ -11,8 +14,7 @@ import type { Greeting } from './trust/greeting.ts';
 const maxSubmissions = 16;
 const wakeEveryMs = 3_000;
 
-/** `nodes`: the living nodes whose images this node knows. */
-function viewOf({ shares, problems, ready }: Summary): SyncView & { readonly nodes: readonly string[] } {
+function viewOf({ shares, problems, ready }: Summary): SyncAnswer {
   return { shares, problems, nodes: Object.keys(ready).sort() };
 }
 
@@ -24,107 +26,58 @@ function transfersOf({ transfers, offenders }: Summary): Transfers {
 export function syncRoutes(sync: Sync, greet: (name: string | null) => Greeting): readonly Route[] {
   let submissions = 0;
   let wokenMs = Number.NEGATIVE_INFINITY;
-  const withMover = async (use: (mover: Caller<MoverProtocol>) => Promise<HttpReply>): Promise<HttpReply> => {
+  const withMover = async <T>(use: (mover: Caller<MoverProtocol>) => Promise<Reply<T>>): Promise<Reply<T>> => {
     const mover = sync.mover();
     if (mover === null) return problem(404, 'this host has no share; see: stellwerk sync --help');
     return use(mover).catch((error: Error) => problem(503, `sync does not work on this host: ${error.message}`));
   };
-  const submit = async (mover: Caller<MoverProtocol>, body: unknown): Promise<HttpReply> => {
-    const { ticket, as } = (body ?? {}) as Partial<Submission>;
-    if (ticket === undefined) return problem(400, 'the body is {"ticket": {"text": …, "signature": …}}');
+  const submit = async (
+    mover: Caller<MoverProtocol>,
+    body: Submission,
+  ): Promise<Reply<Answer<'POST /v1/sync/ticket'>>> => {
     if (submissions >= maxSubmissions) return problem(503, 'too many uploads are starting; try again');
     submissions += 1;
     try {
-      const admission = await mover.call('submit', {
-        ticket,
-        as: typeof as === 'string' ? as : null,
-        absent: sync.absent(),
-      });
+      const admission = await mover.call('submit', { ...body, absent: sync.absent() });
       return admission.kind === 'accepted' ? { ...json(admission), principal: admission.signer } : json(admission, 403);
     } finally {
       submissions -= 1;
     }
   };
-  const clean = (plan: boolean): Promise<HttpReply> =>
+  const clean = (plan: boolean): Promise<Reply<Answer<'GET /v1/sync/clean'>>> =>
     withMover(async (mover) => json(await mover.call('clean', { plan })));
   return [
-    {
-      method: 'GET',
-      path: '/v1/sync',
-      access: 'read',
-      summary: 'shares of this host, their images and free disk space',
-      handle: () => json(viewOf(sync.summary)),
-    },
-    {
-      method: 'GET',
-      path: '/v1/sync/ready',
-      access: 'read',
-      summary: 'the placed images of each available host; on the leader, this is input.images of the scheduler',
-      handle: () => json(sync.summary.ready),
-    },
-    {
-      method: 'GET',
-      path: '/v1/sync/transfers',
-      access: 'read',
-      summary: 'images that this host is fetching, their sources, and peers that sent wrong data',
-      handle: () => json(transfersOf(sync.summary)),
-    },
-    {
-      method: 'GET',
-      path: '/v1/sync/image/*path',
-      access: 'read',
-      summary: 'the ticket of the image SHARE/NAME, and its state on each host',
-      handle: ({ params }) =>
-        withMover(async (mover) => {
-          const { image } = await mover.call('image', { path: `/${params.path}` });
-          return image === null ? problem(404, `there is no image /${params.path}`) : json(image);
-        }),
-    },
-    {
-      method: 'GET',
-      path: '/v1/sync/ticket',
-      access: 'open',
-      summary: 'the name of the cluster, which a ticket must contain; also starts the placers',
-      handle({ query, remoteAddress }) {
-        if (performance.now() - wokenMs > wakeEveryMs) {
-          wokenMs = performance.now();
-          // The upload itself reports a failure.
-          sync
-            .mover()
-            ?.call('wake', {})
-            .catch(() => {});
-        }
-        // Only `stellwerk receive` needs the key of a person.
-        return json(greet(isOwnAddress(remoteAddress) ? query.get('as') : null));
-      },
-    },
-    {
-      method: 'POST',
-      path: '/v1/sync/ticket',
-      access: 'open',
-      summary: '{"ticket": {"text", "signature"}}: starts an upload or removes an image',
-      handle: ({ body }) => withMover((mover) => submit(mover, body)),
-    },
-    {
-      method: 'GET',
-      path: '/v1/sync/clean',
-      access: 'read',
-      summary: 'why each image of this host is kept or removed',
-      handle: () => clean(true),
-    },
-    {
-      method: 'POST',
-      path: '/v1/sync/clean',
-      access: 'admin',
-      summary: 'applies the retention rules of this host now',
-      handle: () => clean(false),
-    },
+    route(syncContract, 'GET /v1/sync', () => json(viewOf(sync.summary))),
+    route(syncContract, 'GET /v1/sync/ready', () => json(sync.summary.ready)),
+    route(syncContract, 'GET /v1/sync/transfers', () => json(transfersOf(sync.summary))),
+    route(syncContract, 'GET /v1/sync/image/*path', ({ params }) =>
+      withMover<ClusterImage>(async (mover) => {
+        const { image } = await mover.call('image', { path: `/${params.path}` });
+        return image === null ? problem(404, `there is no image /${params.path}`) : json(image);
+      }),
+    ),
+    route(syncContract, 'GET /v1/sync/ticket', ({ query, remoteAddress }) => {
+      if (performance.now() - wokenMs > wakeEveryMs) {
+        wokenMs = performance.now();
+        // The upload itself reports a failure.
+        sync
+          .mover()
+          ?.call('wake', {})
+          .catch(() => {});
+      }
+      // Only `stellwerk receive` needs the key of a person.
+      return json(greet(isOwnAddress(remoteAddress) ? (query.as ?? null) : null));
+    }),
+    route(syncContract, 'POST /v1/sync/ticket', ({ body }) => withMover((mover) => submit(mover, body))),
+    route(syncContract, 'GET /v1/sync/clean', () => clean(true)),
+    route(syncContract, 'POST /v1/sync/clean', () => clean(false)),
   ];
 }
 
 export function syncStream(sync: Sync): Stream {
   return {
     path: '/v1/sync/follow',
+    shows: {},
     summary: 'WebSocket: /v1/sync and /v1/sync/transfers, at once and after each change',
     open(_query, send) {
       const update = (): void => send({ ...viewOf(sync.summary), ...transfersOf(sync.summary) });

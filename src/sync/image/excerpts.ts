@@ -19,7 +19,7 @@ export class Excerpts {
       this.#outlines.set(key, outlines);
       for (const oldest of [...this.#outlines.keys()].slice(0, -maxRemembered)) this.#outlines.delete(oldest);
     }
-    const [ofGroups, ofSegments] = found.slice(0, 2).map((bits) => Buffer.from(String(bits), 'base64'));
+    const [ofGroups, ofSegments] = found.slice(0, 2).map((bits) => Buffer.from(bits, 'base64'));
     if (ofGroups === undefined) return outlines.groups;
     const segments = without(outlines.segments, entriesOfGroups(outlines), ofGroups);
     if (ofSegments === undefined) return segments;

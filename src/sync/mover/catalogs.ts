@@ -1,4 +1,3 @@
-import { isImagePath } from '../image/path.ts';
 import type { Catalog, Peer } from '../protocols.ts';
 import { readTickets } from '../trust/ticket.ts';
 import { catalogDigest, halfDigest, heldDigest, placedIn, shortDigest } from './catalog.ts';
@@ -138,7 +137,7 @@ export class Catalogs {
   ): Promise<{ readonly catalog: Catalog; readonly isConsistent: boolean }> {
     const peer = this.#peers.at(addr, 'questions');
     const { shares, ready, held, isAsKnown } = await peer.call('catalog', { known: common?.half ?? '' }, limits);
-    const own = held === undefined ? {} : { held: held.filter(isImagePath) };
+    const own = held === undefined ? {} : { held };
     if (isAsKnown === true && common !== null) return { catalog: { ...common.catalog, ...own }, isConsistent: false };
     const theirs = new Map(shares);
     let isConsistent = true;
@@ -149,7 +148,7 @@ export class Catalogs {
       const stored = new Set(this.#inventory.signedTickets(share).map(({ signature }) => signature));
       this.#inventory.learn(readTickets(tickets.filter(({ signature }) => !stored.has(signature))));
     }
-    return { catalog: { shares: [...theirs], ready: ready.filter(isImagePath), ...own }, isConsistent };
+    return { catalog: { shares: [...theirs], ready, ...own }, isConsistent };
   }
 }
 

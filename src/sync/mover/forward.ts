@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { Channel, type Handlers } from '../channel.ts';
 import { connectMover } from '../connect.ts';
+import { uploadMessages } from '../messages.ts';
 import { maxLocalBytes, maxNetworkBytes, type Peer, type SourceProtocol, type UploadProtocol } from '../protocols.ts';
 import type { Ticket } from '../trust/ticket.ts';
 import type { Peers } from './peers.ts';
@@ -30,7 +31,7 @@ export async function forwardUpload(
       .catch(() => null);
     if (socket.destroyed) return true;
     if (invitation === null) continue;
-    await relay(socket, connectMover(addr, Buffer.from(String(invitation.secret), 'hex')));
+    await relay(socket, connectMover(addr, Buffer.from(invitation.secret, 'hex')));
     return true;
   }
   return false;
@@ -38,7 +39,7 @@ export async function forwardUpload(
 
 /** If the peer is lost, the uploader connects again. */
 async function relay(fromUploader: Duplex, toPeer: Duplex): Promise<void> {
-  const options = { maxBytes: maxNetworkBytes };
+  const options = { messages: uploadMessages, maxBytes: maxNetworkBytes };
   const sender: Handlers<Sender> = {
     index: (request) => uploader.call('index', request, { maxBytes: maxLocalBytes }),
     piece: (request) => uploader.call('piece', request),

@@ -4,6 +4,7 @@ import { type ClusterImage, type ImageView, isPending, type ShareView } from '..
 import { Channel, type Handlers } from '../channel.ts';
 import { bitsWhere } from '../image/bits.ts';
 import { shareOf } from '../image/path.ts';
+import { peerMessages, uploadMessages } from '../messages.ts';
 import {
   type Admission,
   type ImageRef,
@@ -33,7 +34,7 @@ import { Inventory, type Unstored } from './inventory.ts';
 import { Peers } from './peers.ts';
 import { PlacerLink } from './placer-link.ts';
 import { Port } from './port.ts';
-import { copiesIn, readReport, viewOfTicket } from './reports.ts';
+import { copiesIn, limitedReport, viewOfTicket } from './reports.ts';
 import { Summaries } from './summaries.ts';
 import { pacer, Supply } from './supply.ts';
 import { Waiters } from './waiters.ts';
@@ -240,7 +241,7 @@ export class Mover {
       },
       wake: () => this.#wake(),
       announce: ({ host, digest }) => {
-        this.#catalogs.announced(host, String(digest).slice(0, 12));
+        this.#catalogs.announced(host, digest);
         return {};
       },
       catalog: ({ known }) => {
@@ -252,13 +253,13 @@ export class Mover {
       report: (request) => {
         const ticket = readTicket(request.ticket);
         if (ticket === null) throw new Error('the ticket is malformed');
-        const waitMs = Math.min(maxReportWaitMs, Number(request.waitMs) || 0);
-        return this.#report(ticket, { waitMs, isQuery: request.isQuery === true });
+        return this.#report(ticket, { waitMs: Math.min(maxReportWaitMs, request.waitMs), isQuery: request.isQuery });
       },
     };
     this.#connections += 1;
     this.#keepTicking();
-    await new Channel<Nothing, PeerProtocol>(socket, handlers, { maxBytes: 256 * 1024, pace: this.#pace }).closed;
+    const options = { messages: peerMessages, maxBytes: 256 * 1024, pace: this.#pace };
+    await new Channel<Nothing, PeerProtocol>(socket, handlers, options).closed;
     this.#connections -= 1;
   }
 
@@ -292,7 +293,7 @@ export class Mover {
     const channel = new Channel<SourceProtocol, UploadProtocol>(
       socket,
       { progress },
-      { maxBytes: maxNetworkBytes, stallMs: 20_000 },
+      { messages: uploadMessages, maxBytes: maxNetworkBytes, stallMs: 20_000 },
     );
     this.#uploaders.set(name, { ticket, channel });
     this.#fetches.update(this.#inventory.images);
@@ -371,7 +372,7 @@ export class Mover {
 
   async #reportOf({ addr }: Peer, ticket: Ticket, inquiry: Inquiry): Promise<Report> {
     try {
-      return readReport(
+      return limitedReport(
         await this.#peers
           .at(addr, 'questions')
           .call('report', { ticket: ticket.signed, ...inquiry }, { timeoutMs: inquiry.waitMs + answerMs }),

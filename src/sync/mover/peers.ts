@@ -1,6 +1,7 @@
 import type { Offender } from '../api.ts';
 import { type Caller, Channel } from '../channel.ts';
 import { connectMover } from '../connect.ts';
+import { peerMessages } from '../messages.ts';
 import { maxNetworkBytes, type Peer, type PeerProtocol } from '../protocols.ts';
 
 /** Questions have their own connection, so that they do not wait behind pieces. */
@@ -26,7 +27,7 @@ export class Peers {
     const channel = new Channel<PeerProtocol>(
       connectMover(addr, this.#key),
       {},
-      { maxBytes: maxNetworkBytes, stallMs: 10_000, idleMs: 10_000 },
+      { messages: peerMessages, maxBytes: maxNetworkBytes, stallMs: 10_000, idleMs: 10_000 },
     );
     this.#channels.set(name, channel);
     void channel.closed.then(() => this.#channels.get(name) === channel && this.#channels.delete(name));

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { packageRoot } from '../../native/load.ts';
 import { type Caller, Channel } from '../channel.ts';
+import { placerMessages } from '../messages.ts';
 import { type MoverSettings, maxLocalBytes, type PlacerProtocol } from '../protocols.ts';
 
 /** The placer ends with its connection, so it costs nothing while nothing changes. */
@@ -29,7 +30,7 @@ export class PlacerLink implements Caller<PlacerProtocol> {
       this.#channel = new Channel(
         placerSocket === null ? this.#start() : connect(placerSocket),
         {},
-        { maxBytes: maxLocalBytes, idleMs },
+        { messages: placerMessages, maxBytes: maxLocalBytes, idleMs },
       );
       // A new placer knows no image before its first survey. If this fails, the request below fails too.
       if (method !== 'survey')

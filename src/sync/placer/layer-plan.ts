@@ -1,9 +1,11 @@
 // Decides what a layer must contain, so that its overlay on a base is the tree of an index.
+import { parse } from '../../base/schema.ts';
 import type { Edit } from '../image/difference.ts';
 import type { IndexTable } from '../image/index-table.ts';
 import { type Entry, readLines, writeIndex } from '../image/index-text.ts';
 import { sizeOf } from '../image/layout.ts';
 import { addedEntries, parentOf } from './patch.ts';
+import { hiddenPaths } from './stored.ts';
 
 export interface LayerContents {
   /** Parents come first. */
@@ -67,6 +69,6 @@ export function readLayer(text: Buffer): LayerContents {
   const end = text.lastIndexOf('\n') + 1;
   return {
     entries: readLines(text.subarray(text.indexOf('\n') + 1, end)),
-    hidden: JSON.parse(text.toString('latin1', end)),
+    hidden: parse(hiddenPaths, JSON.parse(text.toString('latin1', end))),
   };
 }

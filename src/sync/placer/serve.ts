@@ -1,6 +1,7 @@
 import { createServer, Socket } from 'node:net';
 import { yieldToOthers } from '../../base/nice.ts';
 import { Channel } from '../channel.ts';
+import { placerMessages } from '../messages.ts';
 import { maxLocalBytes, type Nothing, type PlacerProtocol, type PlacerSettings } from '../protocols.ts';
 import { Placer } from './placer.ts';
 
@@ -15,7 +16,8 @@ export function runPlacer(settings: PlacerSettings): void {
   let connections = 0;
   const serve = async (socket: Socket): Promise<void> => {
     connections += 1;
-    await new Channel<Nothing, PlacerProtocol>(socket, placer.handlers, { maxBytes: maxLocalBytes }).closed;
+    const options = { messages: placerMessages, maxBytes: maxLocalBytes };
+    await new Channel<Nothing, PlacerProtocol>(socket, placer.handlers, options).closed;
     if (connections === 1) placer.pause();
     await placer.makeSpares();
     await placer.catchUp();

@@ -1,36 +1,26 @@
 import { lookup } from 'node:dns/promises';
 import type { Duplex } from 'node:stream';
 import { hostOf, joinAddr } from '../../base/address.ts';
+import { parse, tryParse } from '../../base/schema.ts';
 import { agentClient, errorOf } from '../../client/agent.ts';
+import { ask } from '../../client/call.ts';
 import { sshStream } from '../../client/ssh.ts';
 import { agentUrl, isSshTarget, urlOf } from '../../client/target.ts';
-import type { Signed } from '../../ssh/signature.ts';
 import { giveBack } from '../buffers.ts';
-import { Channel, type Handlers } from '../channel.ts';
+import { Channel, type Handlers, type ProtocolOf } from '../channel.ts';
 import { connectMover } from '../connect.ts';
-import {
-  type Accepted,
-  type Admission,
-  maxLocalBytes,
-  maxNetworkBytes,
-  type Nothing,
-  type SyncRefusal,
-  type UploadProtocol,
-} from '../protocols.ts';
-import type { Greeting } from '../trust/greeting.ts';
+import { gateMessages, greeting, invitation, syncRefusal, uploadMessages } from '../messages.ts';
+import { maxLocalBytes, maxNetworkBytes, type UploadProtocol } from '../protocols.ts';
 import type { SenderProtocol } from './sender.ts';
 
 /** What an uploader asks of one node, directly or through `stellwerk receive`. */
-export type GateProtocol = UploadProtocol & {
-  cluster: [Nothing, Greeting];
-  submit: [{ readonly ticket: Signed }, Accepted | SyncRefusal];
-};
+export type GateProtocol = Pick<ProtocolOf<typeof gateMessages>, 'cluster' | 'submit' | 'progress'>;
 
 export type Gate = {
   readonly [M in keyof GateProtocol]: (request: GateProtocol[M][0]) => Promise<GateProtocol[M][1]>;
 } & { close(): void };
 
-const ticketPath = '/v1/sync/ticket';
+const gateOptions = { messages: gateMessages, maxBytes: maxNetworkBytes };
 
 /** Replaces each name by all its addresses. A name that does not resolve stays, and fails when it is tried. Throws a UsageError. */
 export async function resolveTargets(targets: readonly string[]): Promise<readonly string[]> {
@@ -54,19 +44,23 @@ function directGate(addr: string, sender: Handlers<SenderProtocol>, as: string |
   let channel: Channel<UploadProtocol, SenderProtocol> | null = null;
   return {
     async cluster() {
-      const reply = await agent.get(as === null ? ticketPath : `${ticketPath}?as=${encodeURIComponent(as)}`, 5_000);
-      const cluster = (reply.value as { readonly cluster?: unknown } | null)?.cluster;
-      if (typeof cluster !== 'string') throw new Error(`it does not accept uploads: ${errorOf(reply)}`);
-      return reply.value as Greeting;
+      const reply = await ask(agent, 'GET /v1/sync/ticket', { query: { as: as ?? undefined }, timeoutMs: 5_000 });
+      // Any program may listen at this address.
+      const found = tryParse(greeting, reply.value);
+      if (found === undefined) throw new Error(`it does not accept uploads: ${errorOf(reply)}`);
+      return found;
     },
     async submit({ ticket }) {
-      const reply = await agent.post(ticketPath, { ticket, as }, { timeoutMs: 30_000 });
+      const reply = await ask(agent, 'POST /v1/sync/ticket', { body: { ticket, as }, timeoutMs: 30_000 });
       if (reply.status >= 500) throw new Error(errorOf(reply));
-      const admission = reply.value as Admission | null;
-      if (admission?.kind !== 'accepted') return { error: errorOf(reply), ...admission, kind: 'refused' };
+      if (!reply.ok) return parse(syncRefusal, { error: errorOf(reply), ...reply.refusal, kind: 'refused' });
+      const admission = parse(invitation, reply.value);
       channel?.close();
       const socket = connectMover(joinAddr(hostOf(addr) ?? '', admission.port), Buffer.from(admission.secret, 'hex'));
-      const opened = new Channel<UploadProtocol, SenderProtocol>(socket, sender, { maxBytes: maxNetworkBytes });
+      const opened = new Channel<UploadProtocol, SenderProtocol>(socket, sender, {
+        messages: uploadMessages,
+        maxBytes: maxNetworkBytes,
+      });
       // A request may wait for minutes behind pieces on a slow link, so only silence in both directions is a failure.
       socket.setTimeout(20_000, () => opened.close(new Error(`no traffic on port ${admission.port} for 20 s`)));
       channel = opened;
@@ -79,7 +73,7 @@ function directGate(addr: string, sender: Handlers<SenderProtocol>, as: string |
 
 /** A gate whose other end is `relay`. */
 export function streamGate(stream: Duplex, sender: Handlers<SenderProtocol>): Gate {
-  const channel = new Channel<GateProtocol, SenderProtocol>(stream, sender, { maxBytes: maxNetworkBytes });
+  const channel = new Channel<GateProtocol, SenderProtocol>(stream, sender, gateOptions);
   return {
     cluster: () => channel.call('cluster', {}),
     submit: (request) => channel.call('submit', request),
@@ -99,9 +93,11 @@ export async function relay(stream: Duplex, addr: string, as: string | null): Pr
     },
   };
   const { close, ...handlers } = directGate(addr, sender, as);
-  const channel: Channel<SenderProtocol, GateProtocol> = new Channel<SenderProtocol, GateProtocol>(stream, handlers, {
-    maxBytes: maxNetworkBytes,
-  });
+  const channel: Channel<SenderProtocol, GateProtocol> = new Channel<SenderProtocol, GateProtocol>(
+    stream,
+    handlers,
+    gateOptions,
+  );
   await channel.closed;
   close();
 }

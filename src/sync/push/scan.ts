@@ -1,8 +1,10 @@
 import { constants, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
+import type * as v from 'valibot';
 import { closing } from '../../base/closing.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { type Parsed, parse } from '../../base/schema.ts';
 import { type Listed, listedEntries } from '../../native/listing.ts';
 import { hasAddon } from '../../native/load.ts';
 import { digestOf, digestSpans, haveExtendedAttributes, type Listing, listTree } from '../../native/sync.ts';
@@ -12,6 +14,7 @@ import { type Chunk, sizeOf } from '../image/layout.ts';
 import { batchesOf, spansOf } from '../image/spans.ts';
 import { maxIndexBytes } from '../trust/ticket.ts';
 import { listFolder, readSpan } from './portable-files.ts';
+import { type Content, filesCache, type scanFacts, treeCache } from './stored.ts';
 
 export interface ScanOptions {
   readonly owners: 'root' | 'keep';
@@ -22,18 +25,7 @@ export interface ScanOptions {
   readonly onRead?: (bytes: number) => void;
 }
 
-export interface ScanFacts {
-  readonly id: string;
-  readonly indexBytes: number;
-  readonly bytes: number;
-  readonly files: number;
-  /** Numbers of entries that lose something or are left out. */
-  readonly special: number;
-  readonly setId: number;
-  readonly withAttributes: number;
-  /** Entries that only root can read on the nodes. */
-  readonly private: number;
-}
+export type ScanFacts = Parsed<typeof scanFacts>;
 
 export interface Scan extends ScanFacts {
   readonly root: string;
@@ -43,8 +35,6 @@ export interface Scan extends ScanFacts {
   /** For an image that is not on this machine. Returns a whole piece. */
   fetch?(piece: number): Promise<Buffer>;
 }
-
-type Content = readonly [digests: readonly string[], hasAttributes: boolean];
 
 /** A file can change again without a new time within the resolution of its file system. */
 const racyMs = 2_000;
@@ -58,8 +48,8 @@ export function scanFolder(root: string, options: ScanOptions): Scan {
   const cache = options.cacheDir === null ? null : join(options.cacheDir, digestOf(Buffer.from(root)).slice(0, 32));
   const state = `${digestOf(listing.entries)} ${options.owners} ${options.latest}`;
   const build = (): ReturnType<typeof buildIndex> =>
-    buildIndex(root, listing, new Map(readCache<Content>(cache, 'files')), options);
-  const unchanged = new Map(readCache<ScanFacts>(cache, 'tree')).get(state);
+    buildIndex(root, listing, new Map(readCache(cache, 'files', filesCache)), options);
+  const unchanged = new Map(readCache(cache, 'tree', treeCache)).get(state);
   if (unchanged !== undefined) {
     let built: Buffer | undefined;
     return { ...unchanged, root, index: () => (built ??= build().text) };
@@ -144,11 +134,12 @@ function readWithoutAddon(
   return contents;
 }
 
-function readCache<T>(cache: string | null, kind: string): readonly (readonly [string, T])[] {
+/** Null: there is no usable cache. */
+function readCache<S extends v.GenericSchema>(cache: string | null, kind: string, schema: S): Parsed<S> | null {
   try {
-    return cache === null ? [] : [...new Map<string, T>(JSON.parse(readFileSync(`${cache}.${kind}-1`, 'utf8')))];
+    return cache === null ? null : parse(schema, JSON.parse(readFileSync(`${cache}.${kind}-1`, 'utf8')));
   } catch {
-    return [];
+    return null;
   }
 }
 

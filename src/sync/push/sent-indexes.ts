@@ -14,8 +14,8 @@ export function sentIndexesFolder(env: NodeJS.ProcessEnv): string {
 }
 
 /** Null: it is missing or damaged. `id` may come from a host. */
-export function recallIndex(folder: string, id: unknown): Buffer | null {
-  if (typeof id !== 'string' || !/^[0-9a-f]{64}$/.test(id)) return null;
+export function recallIndex(folder: string, id: string): Buffer | null {
+  if (!/^[0-9a-f]{64}$/.test(id)) return null;
   try {
     const text = readFileSync(join(folder, id));
     return isIndexOf(text, id) ? text : null;

@@ -4,15 +4,14 @@
 // The agent signs it with deploy.key and presents it with the grants. It gains nothing by that, because this key may
 // sign any ticket for the same shares.
 import { readStatement, type Statement } from './statement.ts';
-
-const format = 'stellwerk-acceptance 1';
+import { acceptanceFields, formatNames } from './stored.ts';
 
 /** It has no time, so it is the same at each start. */
 export function acceptanceText(cluster: string): string {
-  return `${JSON.stringify({ format, cluster, time: 0 })}\n`;
+  return `${JSON.stringify({ format: formatNames.acceptance, cluster, time: 0 })}\n`;
 }
 
 /** Does not verify the signature. */
 export function readAcceptance(value: unknown): Statement | null {
-  return readStatement(value, format)?.[0] ?? null;
+  return readStatement(value, acceptanceFields);
 }

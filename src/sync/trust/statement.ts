@@ -1,4 +1,8 @@
+import * as v from 'valibot';
+import { tryParseJson } from '../../base/json.ts';
+import { type Parsed, type Schema, tryParse } from '../../base/schema.ts';
 import { type Signed, signingKey } from '../../ssh/signature.ts';
+import { signed as signedText } from './stored.ts';
 
 export interface Statement {
   readonly signed: Signed;
@@ -9,22 +13,25 @@ export interface Statement {
   readonly time: number;
 }
 
-/** Reads a signed JSON object of this format without verifying it. Null: it is malformed. */
-export function readStatement(
+type Fields = Schema<{ readonly format: string }>;
+
+/** A statement with the fields of this schema. */
+export type StatementOf<S extends Fields> = Statement & Omit<Parsed<S>, 'format'>;
+
+const maxSignedLength = 4_000;
+
+/** Reads a signed JSON object without verifying it. Null: it is malformed. */
+export function readStatement<T extends { readonly format: string }>(
   value: unknown,
-  format: string,
-): readonly [Statement, Readonly<Record<string, unknown>>] | null {
-  const { text, signature } = (value ?? {}) as Partial<Record<keyof Signed, unknown>>;
-  if (typeof text !== 'string' || typeof signature !== 'string' || text.length + signature.length > 4_000) return null;
-  const key = signingKey(signature);
-  try {
-    const fields: Readonly<Record<string, unknown>> = JSON.parse(text);
-    const { cluster, time } = fields;
-    if (key === undefined || fields.format !== format || typeof cluster !== 'string') return null;
-    return isCount(time, Date.UTC(9999, 0)) ? [{ signed: { text, signature }, key, cluster, time }, fields] : null;
-  } catch {
-    return null;
-  }
+  schema: Schema<T>,
+): (Pick<Statement, 'signed' | 'key'> & Omit<T, 'format'>) | null {
+  const signed = tryParse(signedText, value);
+  if (signed === undefined || signed.text.length + signed.signature.length > maxSignedLength) return null;
+  const key = signingKey(signed.signature);
+  const read = v.safeParse(schema, tryParseJson(signed.text), { abortEarly: true });
+  if (key === undefined || !read.success) return null;
+  const { format: _format, ...fields } = read.output;
+  return { signed, key, ...fields };
 }
 
 export function isCount(value: unknown, max: number = Number.MAX_SAFE_INTEGER): value is number {

@@ -1,20 +1,11 @@
-import { isImagePath } from '../image/path.ts';
-import { isCount, readStatement, type Statement } from './statement.ts';
+import { readStatement, type StatementOf } from './statement.ts';
+import { formatNames, ticketFields } from './stored.ts';
 
-const format = 'stellwerk-ticket 1';
-const modes = ['append', 'replace', 'remove'] as const;
+const format = formatNames.ticket;
 export const maxIndexBytes = 256 * 1024 * 1024;
 
 /** A signed statement that an image belongs at a path. */
-export interface Ticket extends Statement {
-  readonly path: string;
-  readonly mode: (typeof modes)[number];
-  /** Digest of the index; empty for `remove`. */
-  readonly id: string;
-  readonly bytes: number;
-  /** Lets a node limit what it reads from a peer before it can verify the index. */
-  readonly indexBytes: number;
-}
+export type Ticket = StatementOf<typeof ticketFields>;
 
 export type TicketFields = Omit<Ticket, 'signed' | 'key'>;
 
@@ -24,13 +15,8 @@ export function ticketText({ cluster, path, mode, id, bytes, indexBytes, time }:
 
 /** Does not verify the signature. Null: the ticket is malformed. */
 export function readTicket(value: unknown): Ticket | null {
-  const read = readStatement(value, format);
-  if (read === null) return null;
-  const [statement, { path, mode: given, id, bytes, indexBytes }] = read;
-  const mode = modes.find((each) => each === given);
-  if (mode === undefined || !isImagePath(path) || !isCount(bytes) || !isCount(indexBytes, maxIndexBytes)) return null;
-  if (typeof id !== 'string' || !(mode === 'remove' ? /^$/ : /^[0-9a-f]{64}$/).test(id)) return null;
-  return { ...statement, path, mode, id, bytes, indexBytes };
+  const ticket = readStatement(value, ticketFields);
+  return ticket !== null && ticket.indexBytes <= maxIndexBytes ? ticket : null;
 }
 
 export function readTickets(values: readonly unknown[]): readonly Ticket[] {
