@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { hostFaultFindings } from '../../src/agent/problems/host-faults.ts';
+import { parse } from '../../src/base/schema.ts';
 import { vaggaFinding } from '../../src/cli/host/doctor/vagga.ts';
-import { kernelHasMemoryController, memoryFault, parseFaults } from '../../src/lithos/tree/host-faults.ts';
+import { kernelHasMemoryController, memoryFault } from '../../src/lithos/tree/host-faults.ts';
+import { hostFaults } from '../../src/lithos/tree/messages.ts';
 
 describe('a missing memory controller', () => {
   const master = { path: '/etc/lithos/master.yaml', cgroupName: 'lithos.slice', cgroupControllers: [] };
@@ -60,8 +62,8 @@ describe('the faults of a host', () => {
   });
 
   it('are validated by the tree', () => {
-    expect(parseFaults([{ ...fault, detail: 'it\nfails' }])).toEqual([fault]);
-    expect(() => parseFaults([{ feature: 'vagga' }])).toThrow('[0]: expected the texts');
-    expect(() => parseFaults({})).toThrow('expected a list');
+    expect(parse(hostFaults, [{ ...fault, detail: 'it\nfails' }])).toEqual([fault]);
+    expect(() => parse(hostFaults, [{ feature: 'vagga' }])).toThrow('0.detail: is missing');
+    expect(() => parse(hostFaults, {})).toThrow('expected a list');
   });
 });

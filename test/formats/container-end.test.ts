@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
+import { parse } from '../../src/base/schema.ts';
 import { presentEnd } from '../../src/formats/container-end.ts';
-import { failedEnd, parseEnd } from '../../src/lithos/tree/status.ts';
+import { failedEnd } from '../../src/lithos/tree/status.ts';
+import { containerEnd } from '../../src/lithos/tree/stored.ts';
 
 const limits = (name: string) =>
   `limits do not hold: controller ${name} is not available; to start anyway, set limits-required: false in master.yaml`;
@@ -15,11 +17,13 @@ it.each([
   const present = presentEnd(stored);
   expect(present).toEqual({ ...stored, failure: { ...stored.failure, code } });
   expect(presentEnd(present)).toBe(present);
-  expect(parseEnd(stored)?.failure?.code).toBe(code);
+  expect(parse(containerEnd, stored).failure?.code).toBe(code);
 });
 
 it('keeps a stored code, whatever the message says', () => {
-  expect(parseEnd(failedEnd('web', 'other words', 7, { code: 'interrupted' }))?.failure?.code).toBe('interrupted');
+  expect(parse(containerEnd, failedEnd('web', 'other words', 7, { code: 'interrupted' })).failure?.code).toBe(
+    'interrupted',
+  );
 });
 
 it('leaves other ends as they are', () => {

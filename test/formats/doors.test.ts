@@ -5,7 +5,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { presentDoors } from '../../src/formats/doors.ts';
 import { readSavedDoors } from '../../src/lithos/doors/saved.ts';
 
-const stored = { table: null, leases: [{ name: 'box/db.0', pid: 7 }], cursor: 1, uplinks: [], hasAgent: true };
+const wish = { door: null, doors: [], networks: [], hostPorts: [], resolvConf: '' };
+const lease = { name: 'box/db.0', sandbox: 'box', address: '10.82.1.1', link: 'lithos-1', wish, pid: 7 };
+const stored = { table: null, leases: [lease], cursor: 1, uplinks: [], hasAgent: true };
 
 it('reads the doors of version 0.2.0 without names and ports', () => {
   const folder = mkdtempSync(join(tmpdir(), 'doors-'));
@@ -15,7 +17,7 @@ it('reads the doors of version 0.2.0 without names and ports', () => {
   expect(readSavedDoors(file, expect.fail)).toEqual({
     ...stored,
     ...{ names: {}, allowed: {}, unreachable: [], nameServers: [] },
-    leases: [{ name: 'box/db.0', pid: 7, ports: [], isReady: false }],
+    leases: [{ ...lease, ports: [], isReady: false }],
   });
 });
 

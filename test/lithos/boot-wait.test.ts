@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, describe, expect, it } from 'vitest';
+import { parse } from '../../src/base/schema.ts';
 import { admissionOf } from '../../src/lithos/floating/admission.ts';
 import { confirmationWait } from '../../src/lithos/supervise/confirmation.ts';
-import { parseConfirmation } from '../../src/lithos/tree/boot-wait.ts';
+import { confirmation as confirmationSchema } from '../../src/lithos/tree/messages.ts';
 
 const top = mkdtempSync(join(tmpdir(), 'boot-wait-'));
 afterAll(() => rmSync(top, { recursive: true }));
@@ -118,6 +119,6 @@ describe('the wait for a confirmation', () => {
   });
 
   it('refuses a confirmation without the setting', () => {
-    expect(() => parseConfirmation({})).toThrow('the body is {"waitsAtBoot"');
+    expect(() => parse(confirmationSchema, {})).toThrow('waitsAtBoot: is missing');
   });
 });

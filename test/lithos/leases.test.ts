@@ -2,7 +2,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { bootClockMs, extendLeases, leaseWords, parseLeaseEnds } from '../../src/lithos/tree/leases.ts';
+import { parse } from '../../src/base/schema.ts';
+import { bootClockMs, extendLeases, leaseWords } from '../../src/lithos/tree/leases.ts';
+import { leaseEnds } from '../../src/lithos/tree/messages.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'leases-'));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -28,7 +30,11 @@ describe('the lease of a volume', () => {
     expect(readFileSync(wordsFor('long')[1]!, 'utf8')).toBe(`${endMs}\n`);
   });
 
-  it.each([{ wall: Date.now() }, { '../a': 1 }, { a: '1' }])('is refused as %j', (ends) => {
-    expect(() => parseLeaseEnds(ends)).toThrow('milliseconds since the boot');
+  it.each([
+    [{ wall: Date.now() }, 'milliseconds since the boot'],
+    [{ '../a': 1 }, 'the id of a volume'],
+    [{ a: '1' }, 'milliseconds since the boot'],
+  ])('is refused as %j', (ends, message) => {
+    expect(() => parse(leaseEnds, ends)).toThrow(message);
   });
 });

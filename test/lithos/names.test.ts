@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { parse } from '../../src/base/schema.ts';
 import type { DoorTable, Publication } from '../../src/lithos/doors/api.ts';
 import { freePlace, type Lease, noRun, shouldBeReady, shouldOpen } from '../../src/lithos/doors/lease.ts';
+import { doorTable } from '../../src/lithos/doors/messages.ts';
 import { hostsEntries, placeNames, reachOf, withHostsEntries } from '../../src/lithos/doors/names.ts';
 import { firstSeenAfter, lastingPorts, parsePort } from '../../src/lithos/doors/ports.ts';
 import { allowedAfter, judgePublications } from '../../src/lithos/doors/publishing.ts';
-import { parseDoorTable } from '../../src/lithos/doors/requests.ts';
 import { routesOf } from '../../src/lithos/doors/routes.ts';
 
 const wish = { door: null, doors: [], networks: [], hostPorts: [], resolvConf: '' };
@@ -75,7 +76,7 @@ describe('a name', () => {
   });
 
   it('cannot add lines to a hosts file', () => {
-    expect(() => parseDoorTable(tableOf('db\n192.0.2.1 bank'))).toThrow('names[0]: expected names of letters');
+    expect(() => parse(doorTable, tableOf('db\n192.0.2.1 bank'))).toThrow('names.0.name: expected names of letters');
   });
 
   it('leads only to ready containers of its own sandbox', () => {

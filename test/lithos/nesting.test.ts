@@ -3,7 +3,7 @@ import { parseJson } from '../../src/base/json.ts';
 import { checkRules } from '../../src/cantal/query/rule.ts';
 import { parseBody } from '../../src/http/body.ts';
 import { parseKnotStatus } from '../../src/lithos/instance/knot-status.ts';
-import { parseJournal } from '../../src/lithos/tree/journal.ts';
+import { journalFile } from '../../src/lithos/tree/stored.ts';
 
 const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
 
@@ -23,7 +23,7 @@ describe('very deeply nested JSON', () => {
       error: 'the body is not JSON: nested too deeply; expected at most 200 levels',
     });
     expect(parseKnotStatus(nested(30_000))).toBeNull();
-    expect(parseJournal(nested(30_000))).toBeNull();
+    expect(() => journalFile.parse(nested(30_000))).toThrow('nested too deeply');
     expect(checkRules(JSON.parse(nested(100)))).toMatchObject({ kind: 'bad' });
   });
 });

@@ -2,10 +2,11 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatDuration } from '../../src/base/durations.ts';
 import { formatBytes } from '../../src/base/quantities.ts';
+import { tryParse } from '../../src/base/schema.ts';
 import { surveyJson } from '../../src/lithos/ps/json.ts';
+import { type Told, toldStatus } from '../../src/lithos/ps/messages.ts';
 import { painter, printable, wantsColor } from '../../src/lithos/ps/paint.ts';
 import type { SurveyedContainer, SurveyedProgram, SurveyedTree } from '../../src/lithos/ps/survey.ts';
-import { parseTold, type Told } from '../../src/lithos/ps/told.ts';
 import { treesText } from '../../src/lithos/ps/tree-text.ts';
 
 const program: SurveyedProgram = {
@@ -38,6 +39,8 @@ const tree: SurveyedTree = {
 };
 
 const instance = (name: string, more: Readonly<Record<string, unknown>>): unknown => ({ name, image: 'app', ...more });
+
+const parseTold = (value: unknown): Told | null => tryParse(toldStatus, value) ?? null;
 
 function told(containers: readonly unknown[], problems: readonly unknown[] = []): Told {
   const parsed = parseTold({ version: '1.2.3', containers, problems });

@@ -430,7 +430,22 @@ describe('the last valid definition', () => {
     const instance = { ...wanted('box/web.0'), secrets };
     expect(parseDefinition(encodeDefinition(instance), instance.name)).toEqual(instance);
     expect(parseDefinition(encodeDefinition(instance), 'box/web.1')).toBeNull();
-    expect(parseDefinition('null', instance.name)).toBeNull();
+    expect(() => parseDefinition('null', instance.name)).toThrow('expected an object');
+  });
+
+  describe('with a variable that refers to a secret', () => {
+    const template = { variable: 'URL', text: `db://\${A}@db`, values: new Map([['A', ['sealed']]]) };
+    const secrets = { keyFile: '/key', namespaces: [''], values: new Map(), templates: [template] };
+    const instance = { ...wanted('box/web.0'), secrets };
+
+    it('keeps the ciphertexts', () => {
+      expect(parseDefinition(encodeDefinition(instance), instance.name)).toEqual(instance);
+    });
+
+    it('is still read from version 0.5.0, which has dropped them, but cannot be opened', () => {
+      const text = JSON.stringify({ format: 1, instance: { ...instance, secrets: { ...secrets, values: [] } } });
+      expect(parseDefinition(text, instance.name)?.secrets?.templates?.[0]?.values).toEqual(new Map([['URL', []]]));
+    });
   });
 });
 

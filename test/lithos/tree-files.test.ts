@@ -19,7 +19,7 @@ import { parseStartTime, startTimeOf } from '../../src/lithos/instance/process-i
 import { findKnots, planValues } from '../../src/lithos/instance/state-dirs.ts';
 import { configLog } from '../../src/lithos/logs/config-log.ts';
 import { type Instance, initialState } from '../../src/lithos/supervise/state.ts';
-import { encodeJournal, parseJournal } from '../../src/lithos/tree/journal.ts';
+import { emptyJournal, encodeJournal, type Journal, readJournal } from '../../src/lithos/tree/journal.ts';
 import { type Metric, metricsFile, metricsOf, openMetrics } from '../../src/lithos/tree/metrics.ts';
 
 const noLimits: InstanceLimits = {
@@ -257,20 +257,31 @@ describe('the journal of a tree', () => {
   const instance = { name: 'box/web.0', restarts: 4, lastStartMs: 7, gapMs: 250, lastEnd: end, failing } as Instance;
   const counts = new Map([['box.web', { started: 5, deaths: 4, failures: 3, oomKills: 1 }]]);
 
+  function journalOf(text: string, warn: (line: string) => void = () => {}): Journal {
+    writeFileSync(join(dir, 'journal.json'), text);
+    return readJournal(join(dir, 'journal.json'), warn);
+  }
+
+  it('is moved aside and reported if it is damaged', () => {
+    const lines: string[] = [];
+    expect(journalOf('{"version":1,"treeSt', (line) => lines.push(line))).toBe(emptyJournal);
+    expect(lines).toEqual([expect.stringContaining('it is kept as')]);
+    expect(readFileSync(join(dir, 'damaged-1.journal.json'), 'utf8')).toBe('{"version":1,"treeSt');
+  });
+
   it('round-trips', () => {
     const state = { ...initialState, counts, instances: new Map([[instance.name, instance]]) };
     const { name, ...remembered } = instance;
-    expect(parseJournal(encodeJournal(state, 9))).toEqual({
+    expect(journalOf(encodeJournal(state, 9))).toEqual({
       treeStarts: 9,
       counts,
       instances: new Map([[name, remembered]]),
     });
   });
 
-  it('parses to null or a usable value for any text', async () => {
+  it('is usable for any text', async () => {
     const look = (text: string): void => {
-      const journal = parseJournal(text);
-      if (journal === null) return;
+      const journal = journalOf(text);
       expect(Number.isSafeInteger(journal.treeStarts)).toBe(true);
       for (const each of journal.counts.values()) expect(Object.values(each).every(Number.isSafeInteger)).toBe(true);
       for (const { restarts } of journal.instances.values()) expect(Number.isSafeInteger(restarts)).toBe(true);

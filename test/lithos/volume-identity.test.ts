@@ -3,7 +3,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { claimVolume, identityProblem, isSuperseded, noteUse, parseClaim } from '../../src/lithos/volumes/identity.ts';
+import { BadInput, parse } from '../../src/base/schema.ts';
+import { volumeClaim } from '../../src/lithos/tree/messages.ts';
+import { claimVolume, identityProblem, isSuperseded, noteUse } from '../../src/lithos/volumes/identity.ts';
 import { inspectFolder, inspectVolume, recordPathOf } from '../../src/lithos/volumes/record.ts';
 
 let dir = '';
@@ -101,6 +103,6 @@ describe('the identity of a volume', () => {
 
   it.each([null, { ...first }, { ...first, content: 'delete' }, { id: '../a', generation: 1, content: 'keep' }])(
     'refuses the claim %j',
-    (claim) => expect(() => parseClaim(claim)).toThrow('the body is'),
+    (claim) => expect(() => parse(volumeClaim, claim)).toThrow(BadInput),
   );
 });

@@ -1,8 +1,10 @@
 import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isObject, parseJson } from '../../base/json.ts';
+import { isObject, tryParseJson } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
 import { namePattern } from '../config/common.ts';
 import { imageNameProblem } from '../config/process.ts';
+import { imageUse } from '../instance/stored.ts';
 
 /** One line of a config log: the processes configured for a sandbox from a given time on. */
 export interface ConfigLogEntry {
@@ -54,18 +56,14 @@ export function parseConfigLogLine(line: string): ConfigLogEntry | { readonly pr
   const time = blank < 0 ? line : line.slice(0, blank);
   const timeMs = timeOf(time);
   if (timeMs === null) return { problem: 'expected an RFC 3339 time, a blank and JSON' };
-  let value: unknown;
-  try {
-    value = parseJson(line.slice(time.length));
-  } catch {
-    return { problem: 'invalid JSON after the time' };
-  }
+  const value = tryParseJson(line.slice(time.length));
+  if (value === undefined) return { problem: 'invalid JSON after the time' };
   if (!isObject(value)) return { problem: 'expected a JSON object of processes' };
   const images = new Map<string, string>();
   for (const [name, definition] of Object.entries(value)) {
     if (!namePattern.test(name)) return { problem: `${JSON.stringify(name)} is not a valid process name` };
-    const image = isObject(definition) ? definition.image : undefined;
-    if (typeof image !== 'string') return { problem: `process ${name} has no image` };
+    const image = tryParse(imageUse, definition)?.image;
+    if (image === undefined) return { problem: `process ${name} has no image` };
     const problem = plainImageProblem(image);
     if (problem !== null) return { problem: `process ${name}: ${problem}` };
     images.set(name, image);

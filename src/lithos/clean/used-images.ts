@@ -1,10 +1,12 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson } from '../../base/json.ts';
+import { tryParseJson } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { imageNameProblem, type ProcessConfig } from '../config/process.ts';
 import { planValues } from '../instance/state-dirs.ts';
+import { imageUse } from '../instance/stored.ts';
 import { type HistoryRule, keptVersions, plainImageProblem, readHistory, readText } from './config-log-reader.ts';
 
 /** The image settings of a sandbox config. Paths are absolute. */
@@ -156,14 +158,10 @@ function runningImage(stateDir: string, sandbox: string, leaf: string): RunningI
 
 /** The image in an instance.json. */
 export function parseInstanceImage(text: string): string | { readonly problem: string } {
-  let value: unknown;
-  try {
-    value = parseJson(text);
-  } catch {
-    return { problem: 'not JSON' };
-  }
-  const image = typeof value === 'object' && value !== null && 'image' in value ? value.image : undefined;
-  if (typeof image !== 'string') return { problem: 'has no image' };
+  const value = tryParseJson(text);
+  if (value === undefined) return { problem: 'not JSON' };
+  const image = tryParse(imageUse, value)?.image;
+  if (image === undefined) return { problem: 'has no image' };
   const problem = plainImageProblem(image);
   return problem === null ? image : { problem };
 }

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../base/error-text.ts';
-import { parseJson } from '../../base/json.ts';
+import { isObject, parseJson } from '../../base/json.ts';
 import { readConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { namePattern, sandboxNamePattern } from '../config/common.ts';
@@ -139,10 +139,8 @@ function readInstanceJson(name: string, text: string) {
   } catch (error) {
     return { problems: [`--config: no JSON: ${(error as Error).message}`] };
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    return { problems: ['--config: expected a JSON object'] };
-  }
-  const { ip_address: address, environ_digest: _digest, ...rest } = value as Readonly<Record<string, unknown>>;
+  if (!isObject(value)) return { problems: ['--config: expected a JSON object'] };
+  const { ip_address: address, environ_digest: _digest, ...rest } = value;
   const entry = address === undefined ? rest : { ...rest, ip_addresses: [address] };
   const processes = readConfig('--config', Buffer.from(JSON.stringify({ [name]: entry })), processesSchema);
   if (processes.kind === 'refused') return { problems: processes.problems.map(formatProblem) };

@@ -1,13 +1,10 @@
 // A boot empties runtime-dir. With a copy of the table on disk, the host serves all apps before its agent has started.
 
 import { join } from 'node:path';
-import { parseJson } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import { writeDurably } from '../../base/replace-file.ts';
-import { numberedText, withoutNumber } from '../../formats/numbered.ts';
-import { readStoredFile } from '../../formats/stored-file.ts';
 import type { DoorTable } from './api.ts';
-import { parseDoorTable } from './requests.ts';
+import { bootDoorsFile } from './stored.ts';
 
 export interface BootTable {
   read(): DoorTable | null;
@@ -25,14 +22,14 @@ export function bootTable(processesDir: string, warn: (message: string) => void)
   const writer = repeater(
     async () => {
       // The hosts that are down now may be up after the boot.
-      await writeDurably(file, numberedText('doors', { ...wanted, version: 'boot', lost: [] }), 0o600);
+      if (wanted !== null)
+        await writeDurably(file, bootDoorsFile.text({ ...wanted, version: 'boot', lost: [] }), 0o600);
       return null;
     },
     (problem) => warn(`after a boot, the doors will wait for the agent: ${problem}`),
   );
   return {
-    // The agent can write to this folder, so the file is validated like a request.
-    read: () => readStoredFile(file, (bytes) => parseDoorTable(withoutNumber('doors', parseJson(`${bytes}`))), warn),
+    read: () => bootDoorsFile.read(file, warn),
     keep(table) {
       wanted = table;
       writer.wake();

@@ -3,7 +3,7 @@ import type { DesiredInstance } from '../instance/desired.ts';
 import type { CheckVerdicts } from './api.ts';
 import { freePlace, type Lease, noRun, shouldBeReady, shouldOpen } from './lease.ts';
 import { type NameAddresses, placeNames, type Reach } from './names.ts';
-import type { SavedDoors } from './saved.ts';
+import type { SavedDoors } from './stored.ts';
 import type { NetworkWish } from './wish.ts';
 
 /** The addresses of the instances, and whether their doors are open. */

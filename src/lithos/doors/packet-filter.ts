@@ -25,8 +25,9 @@ import { allowedAfter, judgePublications, type LoadedPorts, type Publishing, pub
 import { reuseByRounds } from './reuse.ts';
 import { liveHosts, routesOf, type UdpTargets, udpTargets } from './routes.ts';
 import { refusedSet, rulesetOf } from './ruleset.ts';
-import { type SavedDoors, saveDoors } from './saved.ts';
+import { saveDoors } from './saved.ts';
 import { abandonedWays, type DoorWay, stalledWatch } from './stalled.ts';
+import type { SavedDoors } from './stored.ts';
 
 export interface PacketFilterOptions {
   /** doors.json */

@@ -5,11 +5,8 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { joinAddr, splitAddr } from '../../base/address.ts';
 import { findProgram } from '../../base/find-program.ts';
-import { isObject, parseJson } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
 import { writeDurably } from '../../base/replace-file.ts';
-import { readStoredFile, textToStore } from '../../formats/stored-file.ts';
-import { knownFormat } from '../../formats/table.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
 import { answeredByOthers } from '../machine/answers.ts';
@@ -26,7 +23,7 @@ import {
 import { keepalivedConfig } from './config.ts';
 import { keepalivedIn } from './keepalived.ts';
 import { linkAround, linkOf } from './links.ts';
-import { parseFloatingTable } from './requests.ts';
+import { floatingFile } from './stored.ts';
 import { strangerWatch, vrrpProber } from './vrrp.ts';
 
 export interface Floating {
@@ -54,7 +51,7 @@ export function floatingAddresses(
   const [prober, watch] = [vrrpProber(), strangerWatch()];
   // A backup has the file too, and the host of a drill must not take the address of the original.
   const machine = readIfThere('/etc/machine-id')?.trim() ?? '';
-  let table = readStoredFile(file, (bytes) => storedTable(`${bytes}`, machine), warn);
+  let table = storedTable(file, machine, warn);
   let stored = table;
   /** Without a table, a running keepalived continues until the agent has sent one. */
   let isKnown = table !== null;
@@ -98,7 +95,7 @@ export function floatingAddresses(
   async function store(wanted: FloatingTable | null): Promise<void> {
     if (wanted === stored || !existsSync(folder)) return;
     if (wanted === null) rmSync(file, { force: true });
-    else await writeDurably(file, textToStore('floating', { machine, ...wanted }), 0o600);
+    else await writeDurably(file, floatingFile.text({ machine, ...wanted }), 0o600);
     stored = wanted;
   }
 
@@ -156,9 +153,9 @@ export function floatingAddresses(
   };
 }
 
-function storedTable(text: string, machine: string): FloatingTable | null {
-  const value = parseJson(text);
-  if (!isObject(value)) throw new Error('it is not an object');
-  knownFormat('floating', value.version);
-  return value.machine === machine ? parseFloatingTable(value) : null;
+function storedTable(file: string, own: string, warn: (message: string) => void): FloatingTable | null {
+  const stored = floatingFile.read(file, warn);
+  if (stored === null) return null;
+  const { machine, ...table } = stored;
+  return machine === own ? table : null;
 }

@@ -1,9 +1,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { formats, knownFormat } from '../../formats/table.ts';
 import type { DesiredInstance } from './desired.ts';
+import { definitionFile } from './stored.ts';
 
 export function definitionFileOf(dir: string): string {
   return join(dir, 'definition.json');
@@ -17,10 +16,10 @@ export function writeDefinition(dir: string, instance: DesiredInstance): void {
 }
 
 export function encodeDefinition({ secrets, ...instance }: DesiredInstance): string {
-  return JSON.stringify({
-    format: formats.instance.number,
-    instance: { ...instance, secrets: secrets && { ...secrets, values: [...secrets.values] } },
-  });
+  if (secrets === null) return definitionFile.text({ instance: { ...instance, secrets } });
+  const { values, templates, ...rest } = secrets;
+  const listed = templates && { templates: templates.map((each) => ({ ...each, values: [...each.values] })) };
+  return definitionFile.text({ instance: { ...instance, secrets: { ...rest, values: [...values], ...listed } } });
 }
 
 /** Returns null if the file is missing or unreadable. A tree does not start beside one of a newer format. */
@@ -33,16 +32,15 @@ export function readDefinition(dir: string, name: string): DesiredInstance | nul
 }
 
 export function parseDefinition(text: string, name: string): DesiredInstance | null {
-  const read = parseJson(text) as {
-    readonly format?: unknown;
-    readonly instance?: Omit<DesiredInstance, 'secrets'> & {
-      readonly secrets: { readonly values: readonly [string, readonly string[]][] } | null;
-    };
-  } | null;
-  knownFormat('instance', read?.format);
-  if (read?.instance?.name !== name) return null;
-  const { secrets, ...instance } = read.instance;
-  return { ...instance, secrets: secrets && { ...secrets, values: new Map(secrets.values) } } as DesiredInstance;
+  const { secrets, ...instance } = definitionFile.parse(text).instance;
+  if (instance.name !== name) return null;
+  if (secrets === null) return { ...instance, secrets };
+  const { values, templates, ...rest } = secrets;
+  // A template that has lost its ciphertexts must refuse the start, or the program would get its text as a secret.
+  const mapped = templates && {
+    templates: templates.map((each) => ({ ...each, values: new Map(each.values ?? [[each.variable, []]]) })),
+  };
+  return { ...instance, secrets: { ...rest, values: new Map(values), ...mapped } };
 }
 
 /** Removes the definition of an unwanted instance so that no later tree starts it again. */

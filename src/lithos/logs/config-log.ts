@@ -1,5 +1,6 @@
 import { appendFileSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { objectOf, parseJson } from '../../base/json.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
 
 /** A file of this size is renamed, and a new one is started. */
@@ -18,7 +19,7 @@ export function configLog(dir: string): (instances: readonly DesiredInstance[], 
     }
     for (const [sandbox, processes] of bySandbox) {
       const entries = [...processes].map(([name, all]) => {
-        const definition = JSON.parse(all[0]?.instanceJson ?? '{}') as Readonly<Record<string, unknown>>;
+        const definition = objectOf(parseJson(all[0]?.instanceJson ?? '{}'));
         return [name, { ...definition, instances: all.length }] as const;
       });
       const text = JSON.stringify(Object.fromEntries(entries));

@@ -3,24 +3,11 @@
 
 import { join } from 'node:path';
 import { splitAddr } from '../../base/address.ts';
-import { isObject, parseJson } from '../../base/json.ts';
-import { readStoredFile, textToStore } from '../../formats/stored-file.ts';
-import { knownFormat } from '../../formats/table.ts';
+import { machineRecordFile } from './stored.ts';
 
 export const machineFileName = '.machine.json';
 
-export interface MachineRecord {
-  /** The text of /etc/machine-id. */
-  readonly machineId: string;
-  /** The address of an interface on which the agent listens. Null: it knows only that of a NAT. */
-  readonly address: string | null;
-  /** The MAC address of that interface, and the UUID of the board. Providers give a copy other ones. */
-  readonly hardware: readonly string[];
-  /** As the cluster knows the host. */
-  readonly host: { readonly id: string; readonly hostname: string; readonly addr: string };
-  /** The agents of the other hosts, as `IP:PORT`. */
-  readonly members: readonly string[];
-}
+export type MachineRecord = ReturnType<typeof machineRecordFile.parse>;
 
 /** The machine that runs now. */
 export interface Machine {
@@ -34,24 +21,12 @@ export function machineFile(processesDir: string): string {
 }
 
 export function machineText(record: MachineRecord): string {
-  return textToStore('machine', record);
+  return machineRecordFile.text(record);
 }
 
 /** Null: no agent has written it yet. */
 export function readMachineRecord(processesDir: string, warn: (line: string) => void): MachineRecord | null {
-  return readStoredFile(machineFile(processesDir), (bytes) => parseRecord(parseJson(`${bytes}`)), warn);
-}
-
-function parseRecord(value: unknown): MachineRecord {
-  const { version, machineId, address, hardware, host, members } = isObject(value) ? value : {};
-  knownFormat('machine', version);
-  const { id, hostname, addr } = isObject(host) ? host : {};
-  const areTexts = (list: unknown): boolean => Array.isArray(list) && list.every((each) => typeof each === 'string');
-  const isValid =
-    [[machineId, address ?? '', id, hostname, addr], hardware, members].every(areTexts) &&
-    (members as string[]).every((each) => splitAddr(each) !== null);
-  if (!isValid) throw new Error('it is incomplete');
-  return value as unknown as MachineRecord;
+  return machineRecordFile.read(machineFile(processesDir), warn);
 }
 
 /** Why the machine is not the recorded one, or null. New hardware alone is a repair, and a new address alone a move. */

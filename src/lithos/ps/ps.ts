@@ -1,15 +1,16 @@
 import { join, resolve } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
+import { parse } from '../../base/schema.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
 import { loadMaster } from '../config/master.ts';
 import { treeClient } from '../tree/client.ts';
 import { usualMaster } from './forest.ts';
 import { surveyJson } from './json.ts';
+import { toldStatus } from './messages.ts';
 import { monitor } from './monitor.ts';
 import { type ColorOption, painter, printable, wantsColor } from './paint.ts';
 import { openProc, type Proc } from './proc.ts';
 import { type SurveyedTree, survey } from './survey.ts';
-import { parseTold } from './told.ts';
 import { type Answer, treesText } from './tree-text.ts';
 
 export interface PsOptions {
@@ -61,8 +62,7 @@ async function printOnce(proc: Proc, { config, json, color }: PsOptions): Promis
 async function ask({ pid, socket }: SurveyedTree): Promise<Answer> {
   if (pid === null || socket === null) return null;
   try {
-    const told = parseTold(await treeClient(socket, answerMs).status());
-    return told === null ? { kind: 'silent', reason: `${socket}: its answer is not a status` } : { kind: 'told', told };
+    return { kind: 'told', told: parse(toldStatus, await treeClient(socket, answerMs).status()) };
   } catch (error) {
     return { kind: 'silent', reason: errorText(error) };
   }

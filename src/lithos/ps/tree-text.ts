@@ -1,9 +1,9 @@
 import { formatDuration } from '../../base/durations.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import { formatProblem } from '../../config/problem.ts';
+import type { Told, ToldContainer } from './messages.ts';
 import type { Paint } from './paint.ts';
 import type { SurveyedContainer, SurveyedProgram, SurveyedTree } from './survey.ts';
-import type { Told, ToldContainer } from './told.ts';
 
 /** The result of querying a tree. Null if there is no tree or its socket is unknown. */
 export type Answer =

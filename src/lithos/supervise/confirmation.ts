@@ -3,7 +3,6 @@ import { errorText } from '../../base/error-text.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import {
   bootStageOf,
-  type Confirmation,
   type Folders,
   isRefused,
   noteEndOfBootWait,
@@ -11,6 +10,7 @@ import {
   setWaitAtBoot,
   waitsAtBoot,
 } from '../tree/boot-wait.ts';
+import type { Confirmation } from '../tree/messages.ts';
 import type { BootStatus } from '../tree/status.ts';
 import type { Event } from './state.ts';
 

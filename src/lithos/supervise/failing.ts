@@ -37,12 +37,3 @@ export function stillFailing(failing: Failing | null, startedAtMs: number | null
   if (failing === null || startedAtMs === null) return failing;
   return nowMs - startedAtMs >= failing.settledMs ? null : failing;
 }
-
-/** Parses a stored Failing. Returns null if it is invalid. */
-export function parseFailing(value: unknown): Failing | null {
-  if (typeof value !== 'object' || value === null) return null;
-  const { sinceMs, ends, settledMs } = value as Readonly<Record<string, unknown>>;
-  return typeof sinceMs === 'number' && typeof ends === 'number' && typeof settledMs === 'number'
-    ? { sinceMs, ends, settledMs }
-    : null;
-}

@@ -8,10 +8,10 @@ import type { ExecTarget } from '../instance/exec.ts';
 import { findKnots } from '../instance/state-dirs.ts';
 import { copyAdvice } from '../machine/record.ts';
 import { BadRequest } from '../tree/bad-request.ts';
-import { bootWaitMs, type Confirmation, endOfBoot } from '../tree/boot-wait.ts';
+import { bootWaitMs, endOfBoot } from '../tree/boot-wait.ts';
 import { logCheck } from '../tree/check-log.ts';
-import type { ReloadAnswer } from '../tree/client.ts';
 import { memoryFault, readKernelCgroups } from '../tree/host-faults.ts';
+import type { ConfigAnswer, Confirmation, ReloadAnswer } from '../tree/messages.ts';
 import type { HostFault, RestartAnswer, TreeStatus } from '../tree/status.ts';
 import { diskMeter, volumePlaces } from '../volumes/disks.ts';
 import { busyTickMs, type Chores, type ChoresOptions, treeChores } from './chores.ts';
@@ -30,7 +30,7 @@ export interface Supervisor
     VolumeRequests {
   status(): TreeStatus;
   /** Returns the master config and the state derived from the other configs. */
-  config(): unknown;
+  config(): ConfigAnswer;
   /** With `only`, the other sandboxes stay as they were loaded. */
   reload(only?: string): ReloadAnswer;
   /** Stops an instance so that it restarts. Returns null if it does not exist or could not be started again. */

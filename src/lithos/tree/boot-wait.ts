@@ -1,19 +1,15 @@
 // While a host is off, its volumes may continue on other hosts. After a boot, its process configs may therefore name
 // outdated folders, and a program would accept writes that the volume never gets.
+
 import { spawn } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { isObject } from '../../base/json.ts';
 import { removeFile, replaceFile } from '../../base/replace-file.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
-import { BadRequest } from './bad-request.ts';
+import type * as messages from './messages.ts';
 
-/** PUT /v1/confirmation of tree.sock: the process configs are current. */
-export interface Confirmation {
-  /** Whether the tree is to wait for a confirmation after each boot. */
-  readonly waitsAtBoot: boolean;
-}
+export type Confirmation = messages.Confirmation;
 
 /** A survivor that reaches nobody must still run its programs. */
 export const bootWaitMs = 60_000;
@@ -40,11 +36,6 @@ const settingOf = ({ processesDir }: Folders): string => join(processesDir, '.wa
 /** A boot empties this folder, and a restart of the tree does not. */
 const endOf = ({ runtimeDir }: Folders): string => join(runtimeDir, 'boot-wait-ended');
 const refusalOf = ({ runtimeDir }: Folders): string => join(runtimeDir, 'boot-refused');
-
-export function parseConfirmation(value: unknown): Confirmation {
-  if (isObject(value) && typeof value.waitsAtBoot === 'boolean') return { waitsAtBoot: value.waitsAtBoot };
-  throw new BadRequest('the body is {"waitsAtBoot": true or false}');
-}
 
 export function waitsAtBoot(folders: Folders): boolean {
   return existsSync(settingOf(folders));

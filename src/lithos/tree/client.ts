@@ -1,31 +1,41 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
-import { parseJson } from '../../base/json.ts';
-import type { ConfigProblem } from '../../config/problem.ts';
+import type * as v from 'valibot';
+import { errorText } from '../../base/error-text.ts';
+import { type Json, tryParseJson } from '../../base/json.ts';
+import { type Parsed, parse, tryParse } from '../../base/schema.ts';
 import { presentEnd } from '../../formats/container-end.ts';
 import { type UnixRequest, unixRequest } from '../../http/unix-request.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
 import type { FloatingStatus, FloatingTable, VrrpCount, VrrpProbe } from '../floating/api.ts';
+import { floatingStatus, vrrpCount } from '../floating/messages.ts';
 import type { LocalBlockage } from '../paths/api.ts';
 import type { VolumeClaim } from '../volumes/identity.ts';
-import type { Confirmation } from './boot-wait.ts';
-import type { ConnectionSweep } from './connections.ts';
 import type { LeaseEnds } from './leases.ts';
+import {
+  type ConfigAnswer,
+  type Confirmation,
+  type ConnectionSweep,
+  configAnswer,
+  pathsAnswer,
+  type ReloadAnswer,
+  reloadAnswer,
+  restartAnswer,
+  sweepAnswer,
+  treeRefusal,
+  treeStatus,
+  volumeCopies,
+  volumeSizes,
+} from './messages.ts';
 import type { HostFault, RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
-
-export interface ReloadAnswer {
-  /** Instances that were started, stopped or replaced. */
-  readonly changed: readonly string[];
-  readonly problems: readonly ConfigProblem[];
-}
 
 export interface TreeClient {
   status(): Promise<TreeStatus>;
   /** Calls `changed` at once, and whenever a container or its door has changed. Resolves when the connection has ended. */
   watch(changed: () => void, signal: AbortSignal): Promise<void>;
   /** Returns the instances that should run according to the last loaded configs. */
-  wanted(): Promise<readonly { readonly name: string; readonly instanceJson: string }[]>;
+  wanted(): Promise<ConfigAnswer['instances']>;
   /** Makes the tree reload its configs now. With `only`, it keeps the other sandboxes as they were loaded. */
   reload(only?: string): Promise<ReloadAnswer>;
   /** Restarts `SANDBOX/PROCESS.N`; does not wait for it. `by` goes into the tree's log. */
@@ -82,19 +92,25 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
         .on('timeout', () => asked.destroy(new TreeBusy(`supervisor at ${socketPath}: no answer for ${timeoutMs} ms`)))
         .end(JSON.stringify(body)),
     ).catch(explained);
-  async function ask(method: string, path: string, body?: unknown): Promise<unknown> {
+  async function ask(method: string, path: string, body?: unknown): Promise<Json> {
     const reply = await open({ method, path, isRoutine: routine.has(path) }, body);
     const text = await textOf(reply).catch(explained);
     if (reply.statusCode !== 200) throw new Error(`supervisor at ${socketPath}: ${errorIn(text)}`);
+    const value = tryParseJson(text);
+    if (value === undefined) throw new Error(`supervisor at ${socketPath}: its answer is not JSON`);
+    return value;
+  }
+  async function read<S extends v.GenericSchema>(schema: S, ...request: Parameters<typeof ask>): Promise<Parsed<S>> {
+    const value = await ask(...request);
     try {
-      return parseJson(text);
-    } catch {
-      throw new Error(`supervisor at ${socketPath}: its answer is not JSON`);
+      return parse(schema, value);
+    } catch (error) {
+      throw new Error(`supervisor at ${socketPath}: its answer is invalid: ${errorText(error)}`);
     }
   }
   return {
     async status() {
-      const status = (await ask('GET', '/v1/status')) as TreeStatus;
+      const status = await read(treeStatus, 'GET', '/v1/status');
       const containers = status.containers.map((each) =>
         each.lastEnd?.failure ? { ...each, lastEnd: presentEnd(each.lastEnd) } : each,
       );
@@ -108,14 +124,9 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
         // The next request for the status reports the reason.
       }
     },
-    wanted: async () => {
-      const { instances } = (await ask('GET', '/v1/config')) as { instances: { name: string; instanceJson: string }[] };
-      return instances;
-    },
-    reload: async (only) =>
-      (await ask('POST', only === undefined ? '/v1/reload' : `/v1/reload/${only}`)) as ReloadAnswer,
-    restart: async (name, by) =>
-      (await ask('POST', `/v1/restart/${name}?${new URLSearchParams({ by })}`)) as RestartAnswer,
+    wanted: async () => (await read(configAnswer, 'GET', '/v1/config')).instances,
+    reload: (only) => read(reloadAnswer, 'POST', only === undefined ? '/v1/reload' : `/v1/reload/${only}`),
+    restart: (name, by) => read(restartAnswer, 'POST', `/v1/restart/${name}?${new URLSearchParams({ by })}`),
     async exec(name, by) {
       const headers = { connection: 'upgrade', upgrade: 'stellwerk-exec' };
       const reply = await open({ path: `/v1/exec/${name}?${new URLSearchParams({ by })}`, headers });
@@ -126,8 +137,8 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
     putChecks: async (verdicts) => void (await ask('PUT', '/v1/checks', verdicts)),
     putReadiness: async (verdicts) => void (await ask('PUT', '/v1/readiness', verdicts)),
     logCheck: async (name, problem) => void (await ask('POST', `/v1/checks/${name}`, { problem })),
-    volumes: async () => (await ask('GET', '/v1/volumes')) as VolumeSizes,
-    copies: async () => (await ask('GET', '/v1/copies')) as VolumeCopies,
+    volumes: () => read(volumeSizes, 'GET', '/v1/volumes'),
+    copies: () => read(volumeCopies, 'GET', '/v1/copies'),
     claimVolume: async (sandbox, volume, claim) => void (await ask('PUT', `/v1/volumes/${sandbox}/${volume}`, claim)),
     removeVolumes: async (sandbox) => void (await ask('DELETE', `/v1/volumes/${sandbox}`)),
     extendLeases: async (ends) => void (await ask('PUT', '/v1/leases', ends)),
@@ -137,12 +148,11 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
         : ask('PUT', '/v1/confirmation', confirmation))),
     startWaiting: async () => void (await ask('POST', '/v1/confirmation')),
     putFaults: async (faults) => void (await ask('PUT', '/v1/faults', faults)),
-    floating: async () => (await ask('GET', '/v1/floating')) as FloatingStatus,
+    floating: () => read(floatingStatus, 'GET', '/v1/floating'),
     putFloating: async (table) => void (await ask('PUT', '/v1/floating', table)),
-    probeVrrp: async (probe) => (await ask('POST', '/v1/vrrp', probe)) as VrrpCount,
-    testPaths: async () => ((await ask('POST', '/v1/paths')) as { readonly blocked: LocalBlockage | null }).blocked,
-    sweepConnections: async (sweep) =>
-      ((await ask('POST', '/v1/connections', sweep)) as { readonly open: readonly string[] }).open,
+    probeVrrp: (probe) => read(vrrpCount, 'POST', '/v1/vrrp', probe),
+    testPaths: async () => (await read(pathsAnswer, 'POST', '/v1/paths')).blocked,
+    sweepConnections: async (sweep) => (await read(sweepAnswer, 'POST', '/v1/connections', sweep)).open,
     shutdown: async () => {
       await ask('POST', '/v1/shutdown').catch((error: NodeJS.ErrnoException) => {
         // A tree with nothing to stop can exit before it has answered.
@@ -152,15 +162,9 @@ export function treeClient(socketPath: string, timeoutMs = answerTimeoutMs): Tre
   };
 }
 
-/** Extracts TEXT from {"error": TEXT}. Returns any other input unchanged. */
+/** A knot refuses in plain text. */
 function errorIn(text: string): string {
-  try {
-    const { error } = parseJson(text) as { readonly error?: unknown };
-    if (typeof error === 'string') return error;
-  } catch {
-    // A knot answers in plain text.
-  }
-  return text.trim();
+  return tryParse(treeRefusal, tryParseJson(text))?.error ?? text.trim();
 }
 
 function explain(socketPath: string, error: NodeJS.ErrnoException): Error {

@@ -1,23 +1,9 @@
 // Resets connections of the router for the agent, which lacks the capability for that.
+
 import { isIP, SocketAddress } from 'node:net';
-import { isObject } from '../../base/json.ts';
 import { withNetlink } from '../netlink/socket.ts';
 import { abortSocket, ownerOf, tcpSockets } from '../netlink/tcp-sockets.ts';
-import { BadRequest } from './bad-request.ts';
-
-/** A connection is `LOCAL-PORT PEER-ADDRESS PEER-PORT`. */
-export interface ConnectionSweep {
-  readonly ended: readonly string[];
-  readonly kept: readonly string[];
-}
-
-export function parseSweep(value: unknown): ConnectionSweep {
-  const { ended, kept } = isObject(value) ? value : {};
-  const isList = (list: unknown): list is readonly string[] =>
-    Array.isArray(list) && list.every((each) => typeof each === 'string');
-  if (!isList(ended) || !isList(kept)) throw new BadRequest('ended, kept: expected lists of connections');
-  return { ended, kept };
-}
+import type { ConnectionSweep } from './messages.ts';
 
 /** An IPv6 address has several notations. */
 function normal(connection: string): string {

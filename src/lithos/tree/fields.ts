@@ -1,22 +1,33 @@
-// Reads the fields of a request to the tree.
-import { BadRequest } from './bad-request.ts';
+// Building blocks for the schemas of what a tree receives and stores.
+import { isIP } from 'node:net';
+import * as v from 'valibot';
+import { type Schema, whole } from '../../base/schema.ts';
 
-export function expect(holds: boolean, key: string, what: string): asserts holds {
-  if (!holds) throw new BadRequest(`${key}: expected ${what}`);
+/** Any other value than `true` counts as absent. */
+export const mark = v.fallback(v.optional(v.literal(true)), undefined);
+
+/** Any other value than `true` counts as false. */
+export const isTrue = v.fallback(v.boolean(), false);
+
+export const portNumber = whole(1, 65_535);
+
+/** A missing or invalid value counts as null. */
+export function orNull<S extends v.GenericSchema>(schema: S): Schema<v.InferOutput<S> | null> {
+  return v.fallback(v.nullable<v.GenericSchema<unknown, v.InferOutput<S>>>(schema), null);
 }
 
-export function fieldsOf(value: unknown, key: string): Readonly<Record<string, unknown>> {
-  expect(typeof value === 'object' && value !== null && !Array.isArray(value), key, 'an object');
-  return value as Readonly<Record<string, unknown>>;
+/** `what` completes "expected". */
+export function textThat(holds: (text: string) => boolean, what: string): v.GenericSchema<string> {
+  return v.pipe(v.string(`expected ${what}`), v.check(holds, `expected ${what}`));
 }
 
-export function integerOf(value: unknown, key: string, first: number, last: number): number {
-  const holds = typeof value === 'number' && Number.isInteger(value) && value >= first && value <= last;
-  expect(holds, key, `an integer from ${first} to ${last}`);
-  return value;
-}
+/** It has no zone, which may contain any character. */
+export const plainAddress = textThat((text) => isIP(text) !== 0 && !text.includes('%'), 'an IP address');
 
-export function listOf<T>(value: unknown, key: string, read: (each: unknown, key: string) => T): readonly T[] {
-  expect(Array.isArray(value), key, 'a list');
-  return value.map((each, index) => read(each, `${key}[${index}]`));
+/**
+ * For a large value that only a tree writes. It needs no more than the fields of `outline`, and passes without a copy,
+ * with all the fields that its version has.
+ */
+export function outlined<T>(outline: v.GenericSchema, what: string): v.GenericSchema<T> {
+  return v.custom<T>((value) => v.is(outline, value), `expected ${what}`);
 }

@@ -1,28 +1,8 @@
 // What keeps containers from working on this host. The tree lists it in its status, and the agent reports it.
 import { type Advice, advice, adviceText, command } from '../../base/advice.ts';
-import { isObject, type Json } from '../../base/json.ts';
 import type { MasterConfig } from '../config/master-config.ts';
 import { readIfThere } from '../instance/state-dirs.ts';
-import { BadRequest } from './bad-request.ts';
 import type { HostFault } from './status.ts';
-
-const maxFaults = 20;
-const maxLength = 2_000;
-
-/** The body of PUT /v1/faults, in which `stellwerk doctor` sends what it has found. */
-export function parseFaults(value: unknown): readonly HostFault[] {
-  if (!Array.isArray(value) || value.length > maxFaults) {
-    throw new BadRequest(`expected a list of at most ${maxFaults} faults`);
-  }
-  return (value as readonly Json[]).map((each, index) => {
-    const { feature, detail, fix, stopsApps } = isObject(each) ? each : ({} as Record<string, Json>);
-    if (typeof feature !== 'string' || typeof detail !== 'string' || typeof fix !== 'string') {
-      throw new BadRequest(`[${index}]: expected the texts feature, detail and fix`);
-    }
-    const line = (text: string): string => text.replace(/\p{Cc}+/gu, ' ').slice(0, maxLength);
-    return { feature: line(feature), detail: line(detail), fix: line(fix), stopsApps: stopsApps === true };
-  });
-}
 
 export interface KernelCgroups {
   /** The text of /proc/cgroups. */

@@ -1,11 +1,14 @@
 // `records-dir/jobs/SANDBOX/PROCESS.N` reaches the disk before a Job starts. It holds `null`, and later how the Job ended.
+
 import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseJson } from '../../base/json.ts';
+import { tryParseJson } from '../../base/json.ts';
 import { replaceFile, syncFolder } from '../../base/replace-file.ts';
+import { tryParse } from '../../base/schema.ts';
 import { knotHolds, readIfThere, readStatus } from '../instance/state-dirs.ts';
 import { endOf } from '../supervise/step.ts';
-import { type ContainerEnd, failedEnd, parseEnd } from './status.ts';
+import { type ContainerEnd, failedEnd } from './status.ts';
+import { containerEnd } from './stored.ts';
 
 export function recordJob(record: string, end: ContainerEnd | null): void {
   const created = mkdirSync(dirname(record), { recursive: true, mode: 0o755 });
@@ -24,12 +27,9 @@ export function recordJobStart(record: string): void {
 export function earlierEnd(record: string, dir: string, nowMs: number): ContainerEnd | null {
   const text = readIfThere(record);
   if (text === null || knotHolds(dir)) return null;
-  try {
-    const recorded = parseEnd(parseJson(text));
-    if (recorded !== null) return recorded;
-  } catch {
-    // A damaged record still shows that the Job has started.
-  }
+  const recorded = tryParse(containerEnd, tryParseJson(text));
+  if (recorded !== undefined) return recorded;
+  // A damaged record still shows that the Job has started.
   const status = readStatus(dir);
   if (status?.phase === 'ended') return endOf(status, status.endedAtMs);
   const message = 'interrupted before its result was recorded, for example by a restart of the host';

@@ -3,17 +3,11 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { isObject } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
-import { volumeIdPattern } from '../volumes/record.ts';
-import { BadRequest } from './bad-request.ts';
 
 /** PUT /v1/leases of tree.sock: the end of each lease on the boot clock. */
 export type LeaseEnds = Readonly<Record<string, number>>;
-
-/** A client with another clock must not switch the protection off. */
-const longestMs = 60_000;
 
 /** CLOCK_BOOTTIME: it cannot be set, and continues during a suspend. */
 export function bootClockMs(): number {
@@ -31,13 +25,6 @@ function endIn(file: string): number {
   } catch {
     return 0;
   }
-}
-
-export function parseLeaseEnds(value: unknown): LeaseEnds {
-  const isValid = ([name, endMs]: readonly [string, unknown]): boolean =>
-    volumeIdPattern.test(name) && Number.isSafeInteger(endMs) && (endMs as number) <= bootClockMs() + longestMs;
-  if (isObject(value) && Object.entries(value).every(isValid)) return value as LeaseEnds;
-  throw new BadRequest(`the body is {NAME: END}, in milliseconds since the boot and at most ${longestMs} from now`);
 }
 
 /** A lease never gets shorter. */

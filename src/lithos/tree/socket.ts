@@ -1,35 +1,46 @@
 import { chmodSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import { parseJson } from '../../base/json.ts';
+import type * as v from 'valibot';
+import { tryParseJson } from '../../base/json.ts';
+import { BadInput, type Parsed, parse } from '../../base/schema.ts';
 import { containerAddon, isFailure } from '../../native/container.ts';
 import type { CheckVerdicts, DoorTable } from '../doors/api.ts';
-import { parseDoorTable, parseVerdicts } from '../doors/requests.ts';
-import type { FloatingTable, VrrpProbe } from '../floating/api.ts';
-import { parseFloatingTable, parseVrrpProbe } from '../floating/requests.ts';
+import { checkVerdicts, doorTable } from '../doors/messages.ts';
+import type { FloatingStatus, FloatingTable, VrrpCount, VrrpProbe } from '../floating/api.ts';
+import { floatingTable, vrrpProbe } from '../floating/messages.ts';
 import { checkSender } from '../instance/check-sender.ts';
 import type { ExecRefusal } from '../instance/exec.ts';
-import { parseClaim, type VolumeClaim } from '../volumes/identity.ts';
+import type { VolumeClaim } from '../volumes/identity.ts';
 import { BadRequest } from './bad-request.ts';
-import { type Confirmation, parseConfirmation } from './boot-wait.ts';
 import type { ChangeFeed } from './change-feed.ts';
-import { parseCheckProblem } from './check-log.ts';
-import { type ConnectionSweep, parseSweep } from './connections.ts';
-import { parseFaults } from './host-faults.ts';
-import { type LeaseEnds, parseLeaseEnds } from './leases.ts';
-import type { HostFault } from './status.ts';
+import type { LeaseEnds } from './leases.ts';
+import {
+  type ConfigAnswer,
+  type Confirmation,
+  type ConnectionSweep,
+  checkProblem,
+  confirmation,
+  connectionSweep,
+  hostFaults,
+  leaseEnds,
+  type PathsAnswer,
+  type ReloadAnswer,
+  volumeClaim,
+} from './messages.ts';
+import type { HostFault, RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
 
 export interface SocketHandlers {
   readonly changes: Pick<ChangeFeed, 'add'>;
-  status(): unknown;
-  config(): unknown;
-  reload(only?: string): unknown;
+  status(): TreeStatus;
+  config(): ConfigAnswer;
+  reload(only?: string): ReloadAnswer;
   putDoors(table: DoorTable): void;
   putChecks(verdicts: CheckVerdicts): void;
   putReadiness(verdicts: CheckVerdicts): void;
   logCheck(name: string, problem: string): void;
-  volumes(): unknown;
-  copies(): unknown;
+  volumes(): Promise<VolumeSizes>;
+  copies(): VolumeCopies;
   claimVolume(name: string, claim: VolumeClaim): void;
   removeVolumes(sandbox: string): void;
   extendLeases(ends: LeaseEnds): void;
@@ -37,14 +48,14 @@ export interface SocketHandlers {
   refuseConfirmation(): void;
   startWaiting(): void;
   putFaults(faults: readonly HostFault[]): void;
-  floating(): unknown;
+  floating(): FloatingStatus;
   putFloating(table: FloatingTable): void;
-  probeVrrp(probe: VrrpProbe): unknown;
-  testPaths(): unknown;
+  probeVrrp(probe: VrrpProbe): VrrpCount;
+  testPaths(): Promise<PathsAnswer>;
   sweepConnections(sweep: ConnectionSweep): readonly string[];
-  shutdown(): unknown;
+  shutdown(): object;
   /** Null: there is no such instance. */
-  restart(name: string, by: string): unknown;
+  restart(name: string, by: string): RestartAnswer | null;
   rouse(name: string): Promise<void>;
   /** Takes over the connection, or returns why it does not. */
   exec(name: string, by: string, socket: Socket): ExecRefusal | null;
@@ -70,7 +81,7 @@ export function serveSocket(path: string, controlUsers: readonly number[], handl
     if (handler === undefined) return answer(405, { error: `${asked.method} is not one of ${Object.keys(methods)}` });
     bodyOf(asked)
       .then(async (body) => answer(200, (await handler(body)) ?? {}))
-      .catch((error: Error) => answer(error instanceof BadRequest ? error.status : 500, { error: error.message }));
+      .catch((error: Error) => answer(statusOf(error), { error: error.message }));
   });
   server.on('upgrade', async (asked: IncomingMessage, socket: Socket, head: Buffer) => {
     socket.on('error', () => socket.destroy());
@@ -113,7 +124,7 @@ type Methods = Readonly<Record<string, (body: string) => unknown>>;
 function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
   const [path = '', query = ''] = url.split('?', 2);
   const [, route = '', name = ''] = /^(\/v1\/\w+\/?)(.*)$/.exec(path) ?? [];
-  const restart = (): unknown => {
+  const restart = (): RestartAnswer => {
     const found = handlers.restart(name, senderOf(query));
     if (found === null) throw new BadRequest(`there is no ${name} to restart`, 404);
     return found;
@@ -125,25 +136,25 @@ function routeOf(handlers: SocketHandlers, url: string): Methods | undefined {
     '/v1/reload/NAME': { POST: () => handlers.reload(name) },
     '/v1/restart/NAME': { POST: restart },
     '/v1/shutdown': { POST: handlers.shutdown },
-    '/v1/doors': { PUT: (body) => handlers.putDoors(parseDoorTable(jsonOf(body))) },
-    '/v1/checks': { PUT: (body) => handlers.putChecks(parseVerdicts(jsonOf(body))) },
-    '/v1/checks/NAME': { POST: (body) => handlers.logCheck(name, parseCheckProblem(jsonOf(body))) },
-    '/v1/readiness': { PUT: (body) => handlers.putReadiness(parseVerdicts(jsonOf(body))) },
+    '/v1/doors': { PUT: (body) => handlers.putDoors(read(doorTable, body)) },
+    '/v1/checks': { PUT: (body) => handlers.putChecks(read(checkVerdicts, body)) },
+    '/v1/checks/NAME': { POST: (body) => handlers.logCheck(name, read(checkProblem, body).problem) },
+    '/v1/readiness': { PUT: (body) => handlers.putReadiness(read(checkVerdicts, body)) },
     '/v1/volumes': { GET: handlers.volumes },
     '/v1/volumes/NAME': {
-      PUT: (body) => handlers.claimVolume(name, parseClaim(jsonOf(body))),
+      PUT: (body) => handlers.claimVolume(name, read(volumeClaim, body)),
       DELETE: () => handlers.removeVolumes(name),
     },
-    '/v1/leases': { PUT: (body) => handlers.extendLeases(parseLeaseEnds(jsonOf(body))) },
+    '/v1/leases': { PUT: (body) => handlers.extendLeases(read(leaseEnds, body)) },
     '/v1/confirmation': {
-      PUT: (body) => handlers.confirm(parseConfirmation(jsonOf(body))),
+      PUT: (body) => handlers.confirm(read(confirmation, body)),
       DELETE: () => handlers.refuseConfirmation(),
       POST: () => handlers.startWaiting(),
     },
-    '/v1/faults': { PUT: (body) => handlers.putFaults(parseFaults(jsonOf(body))) },
-    '/v1/floating': { GET: handlers.floating, PUT: (body) => handlers.putFloating(parseFloatingTable(jsonOf(body))) },
-    '/v1/vrrp': { POST: (body) => handlers.probeVrrp(parseVrrpProbe(jsonOf(body))) },
-    '/v1/connections': { POST: (body) => ({ open: handlers.sweepConnections(parseSweep(jsonOf(body))) }) },
+    '/v1/faults': { PUT: (body) => handlers.putFaults(read(hostFaults, body)) },
+    '/v1/floating': { GET: handlers.floating, PUT: (body) => handlers.putFloating(read(floatingTable, body)) },
+    '/v1/vrrp': { POST: (body) => handlers.probeVrrp(read(vrrpProbe, body)) },
+    '/v1/connections': { POST: (body) => ({ open: handlers.sweepConnections(read(connectionSweep, body)) }) },
     '/v1/paths': { POST: handlers.testPaths },
     '/v1/copies': { GET: handlers.copies },
   };
@@ -164,12 +175,15 @@ async function bodyOf(asked: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString('utf8');
 }
 
-function jsonOf(body: string): unknown {
-  try {
-    return parseJson(body);
-  } catch {
-    throw new BadRequest('the body is not JSON');
-  }
+function read<S extends v.GenericSchema>(schema: S, body: string): Parsed<S> {
+  const value = tryParseJson(body);
+  if (value === undefined) throw new BadRequest('the body is not JSON');
+  return parse(schema, value);
+}
+
+function statusOf(error: Error): number {
+  if (error instanceof BadRequest) return error.status;
+  return error instanceof BadInput ? 400 : 500;
 }
 
 /** Returns the sender named by the agent, sanitised to a single line for the log. */

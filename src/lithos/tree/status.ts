@@ -1,5 +1,4 @@
 import type { ConfigProblem } from '../../config/problem.ts';
-import { presentEnd } from '../../formats/container-end.ts';
 import type { Freeze } from '../daemons/api.ts';
 import type { DoorsStatus, InstanceNetwork, PublishingStatus } from '../doors/api.ts';
 import type { PathsStatus } from '../paths/api.ts';
@@ -156,28 +155,6 @@ export function awaitsKeeper(end: Pick<ContainerEnd, 'failure'> | null): boolean
   return end?.failure?.call === keeperCall;
 }
 
-/** Parses a stored ContainerEnd. Returns null if it is invalid. */
-export function parseEnd(value: unknown): ContainerEnd | null {
-  if (typeof value !== 'object' || value === null) return null;
-  const { atMs, exitCode, signal, failure, oomKilled, memoryPressure } = presentEnd(value) as Readonly<
-    Record<string, unknown>
-  >;
-  if (typeof atMs !== 'number') return null;
-  const { message, code } = (failure ?? {}) as { readonly message?: unknown; readonly code?: unknown };
-  const known = failureCodes.find((each) => each === code);
-  return {
-    atMs,
-    exitCode: typeof exitCode === 'number' ? exitCode : null,
-    signal: typeof signal === 'number' ? signal : null,
-    failure:
-      typeof message === 'string'
-        ? { step: '', call: '', subject: '', errno: 0, message, ...(known && { code: known }) }
-        : null,
-    oomKilled: oomKilled === true,
-    memoryPressure: typeof memoryPressure === 'string' ? memoryPressure : null,
-  };
-}
-
 /** A container that did not end within its kill-timeout. */
 export interface Kill extends Pick<ContainerStatus, 'name' | 'sandbox' | 'process'> {
   readonly atMs: number;
@@ -213,7 +190,7 @@ export interface StartFailure {
  * - `interrupted`: a Job has started, and its end is unknown.
  * - `no-memory-controller`: its memory limit cannot be set on this host.
  */
-const failureCodes = ['interrupted', 'no-memory-controller'] as const;
+export const failureCodes = ['interrupted', 'no-memory-controller'] as const;
 
 /** What programs can tell about a refused start. */
 export type FailureKind = Partial<Pick<StartFailure, 'call' | 'code'>>;

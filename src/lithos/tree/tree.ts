@@ -107,13 +107,13 @@ async function run(master: MasterConfig, options: TreeOptions): Promise<number> 
   const finished = new Promise<'stopped' | 'left'>((resolveFinished) => {
     finish = resolveFinished;
   });
-  const before = readJournal(join(master.runtimeDir, 'journal.json'));
+  const warn = (message: string): void => log.warn(message);
+  const before = readJournal(join(master.runtimeDir, 'journal.json'), warn);
   const sockets = listeners();
   sockets.adopt(containerAddon().ownSockets());
   // From here on, cgroups need cleanup. The start is synchronous, so the handler runs after it.
   for (const signal of ['SIGTERM', 'SIGINT'] as const)
     process.on(signal, () => manager.needsTime(shutdown() + cleanUpMs));
-  const warn = (message: string): void => log.warn(message);
   const machine = machineGuard({ master, warn, machine: presentMachine, againMs: 1_000 });
   const floating = floatingAddresses(master, warn, () => admissionOf(master, machine.doubt()));
   const shutdown = (): number => {

@@ -1,9 +1,12 @@
 // Gives volumes their identity, and checks it before a container gets one.
+
 import { existsSync, mkdirSync, renameSync, rmdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { syncFolder } from '../../base/replace-file.ts';
+import type { Parsed } from '../../base/schema.ts';
 import type { OwnVolume } from '../instance/desired.ts';
 import { BadRequest } from '../tree/bad-request.ts';
+import type { volumeClaim } from '../tree/messages.ts';
 import { backingOf, bindPlain, lockPathOf, renameFolder, rootOf, unbindPlain, unmountedProblem } from './pool.ts';
 import {
   contentOf,
@@ -14,31 +17,10 @@ import {
   recordPathOf,
   refuseNewerRecord,
   type VolumeCopy,
-  type VolumeIdentity,
-  volumeIdPattern,
   writeVolumeRecord,
 } from './record.ts';
 
-/** PUT /v1/volumes/SANDBOX/NAME of tree.sock. Repeating a claim changes nothing. */
-export interface VolumeClaim extends VolumeIdentity {
-  /**
-   * - `keep`: the existing folder becomes the volume.
-   * - `empty`: the volume starts empty. Existing files are set aside as `NAME@TIME`.
-   * - `create`: like `keep` for a folder without a record or a restored one, otherwise like `empty`.
-   */
-  readonly content: 'keep' | 'empty' | 'create';
-  /** A new folder is to be on the host's own file system, without snapshots. */
-  readonly plain?: true;
-}
-
-export function parseClaim(value: unknown): VolumeClaim {
-  const { id, generation, content, plain } = (value ?? {}) as Readonly<Record<string, unknown>>;
-  const isContent = content === 'keep' || content === 'empty' || content === 'create';
-  const isGeneration = typeof generation === 'number' && Number.isSafeInteger(generation) && generation > 0;
-  if (typeof id === 'string' && volumeIdPattern.test(id) && isGeneration && isContent)
-    return { id, generation, content, ...(plain === true && { plain }) };
-  throw new BadRequest('the body is {"id": NAME, "generation": N, "content": "keep", "empty" or "create"}');
-}
+export type VolumeClaim = Parsed<typeof volumeClaim>;
 
 export interface ClaimContext {
   /** The container that has the folder now. */

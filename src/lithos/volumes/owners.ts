@@ -8,7 +8,7 @@ export interface Ownership {
   /** The user for whom it was last prepared. */
   readonly owner?: Owner;
   /** A program has started as root since then, and may have left files of other users. */
-  readonly hadRoot?: true;
+  readonly hadRoot?: true | undefined;
   /** Users whose files are still to be given to `owner`. */
   readonly former?: readonly Owner[];
 }

@@ -3,10 +3,10 @@
 
 import { lstatSync, opendirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { numberedText, refuseNewerFile, withoutNumber } from '../../formats/numbered.ts';
+import { refuseNewerFile } from '../../formats/numbered.ts';
 import type { Ownership } from './owners.ts';
+import { volumeRecordFile } from './stored.ts';
 
 export interface VolumeIdentity {
   /** Chosen once, when the volume is created. */
@@ -22,18 +22,7 @@ export interface ExpectedVolume extends VolumeIdentity {
   readonly lease?: string | undefined;
 }
 
-export interface VolumeRecord extends VolumeIdentity, Ownership {
-  /** The last start or end of a container with the volume. Each of them increases it. */
-  readonly usedAtMs: number;
-  /** The `stamp` of the folder. Null until the first start creates the folder. */
-  readonly folder: string | null;
-  /** Set by `stellwerk hosts restore`: the folder is a complete copy, and the operator wants it. */
-  readonly restored?: true;
-  /** The volume is new, and is still to get the files of an image. */
-  readonly fresh?: true;
-  /** The folder is to be on the host's own file system, without snapshots. */
-  readonly plain?: true;
-}
+export type VolumeRecord = ReturnType<typeof volumeRecordFile.parse>;
 
 export interface VolumeFolder {
   /** Survives renaming and mounting elsewhere, but not copying. */
@@ -79,12 +68,7 @@ function isAbsent(error: unknown): boolean {
 /** Null: there is none. One of a newer format is unreadable, and cannot be replaced. */
 export function readVolumeRecord(folder: string): VolumeRecord | 'unreadable' | null {
   try {
-    const read = withoutNumber('volume-record', parseJson(readFileSync(recordPathOf(folder), 'utf8'))) as VolumeRecord;
-    const hasNumbers = Number.isSafeInteger(read.generation) && Number.isSafeInteger(read.usedAtMs);
-    const hasFolder = read.folder === null || typeof read.folder === 'string';
-    const owners = [...(read.owner === undefined ? [] : [read.owner]), ...(read.former ?? [])];
-    const hasOwners = owners.every((ids) => ids.length === 2 && ids.every(Number.isSafeInteger));
-    return typeof read.id === 'string' && hasNumbers && hasFolder && hasOwners ? read : 'unreadable';
+    return volumeRecordFile.parse(readFileSync(recordPathOf(folder)));
   } catch (error) {
     return isAbsent(error) ? null : 'unreadable';
   }
@@ -104,7 +88,7 @@ export function refuseNewerRecord(folder: string): void {
 
 export function writeVolumeRecord(folder: string, record: VolumeRecord): void {
   refuseNewerRecord(folder);
-  replaceFile(recordPathOf(folder), numberedText('volume-record', record), { mode: 0o644, durable: true });
+  replaceFile(recordPathOf(folder), volumeRecordFile.text(record), { mode: 0o644, durable: true });
 }
 
 /** Null: there is no such folder, or its disk does not answer. */

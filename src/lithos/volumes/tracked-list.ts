@@ -1,6 +1,9 @@
 // The list of the files in a volume that follow the image. `deploy` writes it, and the tree reads it.
+
 import { createHash } from 'node:crypto';
-import { isObject } from '../../base/json.ts';
+import { tryParseJson } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
+import { trackedDigests } from './stored.ts';
 
 /** Beside the files, in the image and in the volume. */
 export const trackedListName = '.stellwerk-tracked';
@@ -21,18 +24,10 @@ export function trackedListText(list: TrackedList): string {
 
 /** A container can write the list in its volume, so this omits each path that could leave the folder. Null: unreadable. */
 export function readTrackedList(text: string): TrackedList | null {
-  try {
-    const found: unknown = JSON.parse(text);
-    if (!isObject(found)) return null;
-    const isPlain = (path: string): boolean =>
-      Buffer.from(path, 'latin1').toString('latin1') === path &&
-      path.split('/').every((name) => !/^\.{0,2}$|\0/.test(name));
-    return new Map(
-      Object.entries(found).flatMap(([path, digest]) =>
-        isPlain(path) && typeof digest === 'string' && digest !== '' ? [[path, digest]] : [],
-      ),
-    );
-  } catch {
-    return null;
-  }
+  const found = tryParse(trackedDigests, tryParseJson(text));
+  if (found === undefined) return null;
+  const isPlain = (path: string): boolean =>
+    Buffer.from(path, 'latin1').toString('latin1') === path &&
+    path.split('/').every((name) => !/^\.{0,2}$|\0/.test(name));
+  return new Map(Object.entries(found).filter(([path, digest]) => isPlain(path) && digest !== ''));
 }

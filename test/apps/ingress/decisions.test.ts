@@ -5,10 +5,11 @@ import type { DnsStatus, IngressView, RouterView } from '../../../src/apps/ingre
 import { isOnDuty } from '../../../src/apps/ingress/duty.ts';
 import { addressesOn, namesOn, removedRouterLines } from '../../../src/apps/ingress/leaving.ts';
 import { type Observed, routerViews } from '../../../src/apps/ingress/routers.ts';
+import { parse as parseInput } from '../../../src/base/schema.ts';
 import { domainFindings } from '../../../src/cli/host/doctor/domain-findings.ts';
 import { drainResult } from '../../../src/cli/install/reboot/drain-result.ts';
 import { linkAround } from '../../../src/lithos/floating/links.ts';
-import { parseFloatingTable } from '../../../src/lithos/floating/requests.ts';
+import { floatingTable } from '../../../src/lithos/floating/messages.ts';
 import { router } from './router.ts';
 
 const ip = '192.0.2.80';
@@ -97,7 +98,7 @@ it('a new floating address must be free, reachable and possible on all routers',
 it('the tree refuses values that would change the meaning of the configuration', () => {
   const table = { own: '10.0.0.1', peers: ['10.0.0.2', 'fd00::2'], port: 80, isDrained: false };
   const parse = (changed: object) => () =>
-    parseFloatingTable({ ...table, addresses: [{ ip, id: 1, password: 'abcdefgh', ...changed }] });
+    parseInput(floatingTable, { ...table, addresses: [{ ip, id: 1, password: 'abcdefgh', ...changed }] });
   expect(parse({})().peers).toEqual(['10.0.0.2']);
   for (const bad of ['10.0.0.2', '10.82.0.1', '127.0.0.1', 'fe80::1', '2001:db8::1%\n}', `${ip}/8`])
     expect(parse({ ip: bad })).toThrow();

@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
+import { parse } from '../../../src/base/schema.ts';
+import { doorTable } from '../../../src/lithos/doors/messages.ts';
 import { packetSizes } from '../../../src/lithos/doors/mtu.ts';
-import { parseDoorTable } from '../../../src/lithos/doors/requests.ts';
 import { isTunnelKey, newTunnelKey, publicKeyOf } from '../../../src/lithos/tunnel/keys.ts';
 import { configText, keysInSession } from '../../../src/lithos/tunnel/wg.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';
@@ -10,7 +11,7 @@ const noWg = missingPrograms('wg');
 const key = newTunnelKey();
 const peer = { address: '10.83.0.2', endpoint: '192.0.2.2', key };
 const tableWith = (...peers: object[]) =>
-  parseDoorTable({ version: '', hosts: ['10.83.0.2'], doors: [], tunnel: { address: '10.83.0.1', peers } });
+  parse(doorTable, { version: '', hosts: ['10.83.0.2'], doors: [], tunnel: { address: '10.83.0.1', peers } });
 
 describe('the tunnel of the tree', () => {
   it.skipIf(skipped(noWg === null, 'keys of wg', noWg ?? ''))('derives the same public key as wg', () => {
@@ -25,7 +26,7 @@ describe('the tunnel of the tree', () => {
     [{ address: '192.0.2.7' }, 'address'],
     [{ address: '10.83.0.0/21' }, 'address'],
   ])('refuses a peer with %o', (wrong, field) => {
-    expect(() => tableWith({ ...peer, ...wrong })).toThrow(`tunnel.peers[0].${field}: expected`);
+    expect(() => tableWith({ ...peer, ...wrong })).toThrow(`tunnel.peers.0.${field}: expected`);
   });
 
   it('writes IPv6 endpoints in brackets, and leaves out peers without a key', () => {

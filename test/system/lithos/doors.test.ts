@@ -508,7 +508,7 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     expect(await judged(pid, false)).toBe(refused);
     await b.instance('shop/web');
     const ssh = { port: 22, sandbox: 'app@shop', name: 'web', remote: {} };
-    await expect(putDoors(b, 0, { doors: [ssh] })).rejects.toThrow('doors[0].port: expected an integer from 20000');
+    await expect(putDoors(b, 0, { doors: [ssh] })).rejects.toThrow('doors.0.port: expected a whole number from 20000');
   });
 
   it('announces that a door has shut and that a container has ended', async () => {
