@@ -1,5 +1,5 @@
 // Puts the parts of the builder together. It knows no other part of the agent, so tests can run it alone.
-import { builderRecord } from '../../apps/builder/api.ts';
+
 import type { TaskOrder, TaskService } from '../../apps/builder/task.ts';
 import type { Clock } from '../../base/clock.ts';
 import { RequestFailure, type Route } from '../../http/route.ts';
@@ -10,8 +10,8 @@ import { builderHosts, type HostOptions } from './hosts.ts';
 import { settingsObstacle } from './placement.ts';
 import type { Builder } from './ports.ts';
 import { BuildQueue, lostText } from './queue.ts';
+import { settingsOf } from './records.ts';
 import { buildRoutes } from './routes.ts';
-import { settingsIn } from './settings.ts';
 import { type SettingsRouteOptions, settingsRoutes, untrustedKeyText } from './settings-routes.ts';
 import type { BuildStore } from './store.ts';
 
@@ -42,7 +42,7 @@ export interface RunningBuilder extends Builder {
 export function openBuilder(options: BuilderOptions): RunningBuilder {
   const { peers, records, service, store, people, clock, addr, candidates } = options;
   const host = peers.self.hostname;
-  const settings = () => settingsIn(records.get(builderRecord));
+  const settings = () => settingsOf(records);
   const orderOf = (reaches: readonly string[] | null): Pick<TaskOrder, 'limits' | 'network'> => {
     const { memoryBytes, diskBytes, timeMs, reaches: allowed } = settings();
     const network = reaches && { hosts: options.addresses(), reaches: [...allowed, ...reaches] };

@@ -1,12 +1,12 @@
 // Deletes the sources and caches that a later build must not find: those of a removed app, whose name somebody else may
 // take, and all after a theft, because the thief may have prepared them.
-import { readFileSync } from 'node:fs';
-import { errorText } from '../../base/error-text.ts';
-import { isObject, parseJson } from '../../base/json.ts';
-import { replaceFile } from '../../base/replace-file.ts';
 
-/** By the name of an app that has used the builder of this host. */
-export type Caches = Readonly<Record<string, { readonly wasDeployed: boolean; readonly thefts: number }>>;
+import { errorText } from '../../base/error-text.ts';
+import { parseJson } from '../../base/json.ts';
+import { replaceFile } from '../../base/replace-file.ts';
+import { parse } from '../../base/schema.ts';
+import { readStoredFile } from '../../formats/stored-file.ts';
+import { type Caches, cachesSchema, staleCache } from './stored.ts';
 
 export interface CacheFacts {
   /** Null: this host has no schedule. */
@@ -51,7 +51,7 @@ export interface CacheKeeper {
 }
 
 export function cacheKeeper({ file, facts, forget, warn }: CacheOptions): CacheKeeper {
-  let caches = storedCaches(file);
+  let caches = readStoredFile(file, (bytes) => parse(cachesSchema, parseJson(bytes.toString())), warn) ?? {};
   const deletions = new Map<string, Promise<void>>();
   const failed = new Set<string>();
 
@@ -84,7 +84,7 @@ export function cacheKeeper({ file, facts, forget, warn }: CacheOptions): CacheK
       deletion.catch((error: unknown) => {
         // The next task of that app tries again.
         failed.add(app);
-        store({ ...caches, [app]: { wasDeployed: false, thefts: -1 } });
+        store({ ...caches, [app]: staleCache });
         warn(`the build cache of ${app} is not deleted: ${errorText(error)}`);
       });
     }
@@ -100,13 +100,4 @@ export function cacheKeeper({ file, facts, forget, warn }: CacheOptions): CacheK
       follow(app);
     },
   };
-}
-
-function storedCaches(file: string): Caches {
-  try {
-    const value = parseJson(readFileSync(file, 'utf8'));
-    return isObject(value) ? (value as Caches) : {};
-  } catch {
-    return {};
-  }
 }

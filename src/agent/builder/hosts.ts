@@ -1,9 +1,11 @@
 // Finds out which hosts can build.
+
 import type { BuilderHost, BuilderRefusalCode, BuilderSettings } from '../../apps/builder/api.ts';
 import type { TaskService } from '../../apps/builder/task.ts';
 import { json, RequestFailure } from '../../http/route.ts';
 import type { Starter } from '../operations/state.ts';
 import type { HostCalls } from './calls.ts';
+import { hostCall } from './messages.ts';
 import { type Candidate, ranked, settingsObstacle } from './placement.ts';
 
 export interface HostOptions {
@@ -30,8 +32,8 @@ const askMs = 3_000;
 
 export function builderHosts({ calls, service, settings, candidates, ownLack, builds }: HostOptions): BuilderHosts {
   const ask = calls.onHost(
-    'host',
-    async (needsGit: boolean) =>
+    hostCall,
+    async (needsGit) =>
       json({
         obstacle: ownLack() ?? service.lack('deploy', settings()) ?? (needsGit ? service.lack('git') : null),
         builds: builds(),
@@ -41,10 +43,9 @@ export function builderHosts({ calls, service, settings, candidates, ownLack, bu
 
   async function stateOf(candidate: Candidate, needsGit: boolean): Promise<BuilderHost> {
     const { host } = candidate;
-    const reply = await ask(host, needsGit, anybody);
-    const told = ('json' in reply ? reply.json : {}) as Partial<BuilderHost & { readonly reason: string }>;
-    const lack = reply.status === 200 ? (told.obstacle ?? null) : (told.reason ?? 'it does not answer');
-    return { host, obstacle: settingsObstacle(settings(), candidate) ?? lack, builds: told.builds ?? 0 };
+    const { json: told } = await ask(host, needsGit, anybody);
+    const [lack, builds] = 'error' in told ? [told.reason ?? 'it does not answer', 0] : [told.obstacle, told.builds];
+    return { host, obstacle: settingsObstacle(settings(), candidate) ?? lack, builds };
   }
 
   function requireEnabled(): void {

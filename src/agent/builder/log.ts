@@ -1,8 +1,10 @@
 // The log of one running build, with its limits.
+
 import type { BuildEvent } from '../../apps/builder/api.ts';
-import { outputEvent } from '../../apps/builder/messages.ts';
+import { eventSchema, outputEvent } from '../../apps/builder/messages.ts';
 import { tryParseJson } from '../../base/json.ts';
 import { formatBytes } from '../../base/quantities.ts';
+import { tryParse } from '../../base/schema.ts';
 
 const mebibyte = 1024 * 1024;
 /** After the limit for output, there is still room for the steps of the deployment. */
@@ -56,6 +58,8 @@ export function pageOf(
 ): { readonly events: readonly BuildEvent[]; readonly next: number; readonly isComplete: boolean } {
   let [next, bytes] = [from, 0];
   for (; next < lines.length && bytes < pageBytes; next++) bytes += lines[next]?.length ?? 0;
-  const events = lines.slice(from, next).map((line) => tryParseJson(line) ?? outputEvent('[a damaged line]'));
-  return { events: events as readonly BuildEvent[], next, isComplete: next >= lines.length };
+  const events = lines
+    .slice(from, next)
+    .map((line) => tryParse(eventSchema, tryParseJson(line)) ?? outputEvent('[a damaged line]'));
+  return { events, next, isComplete: next >= lines.length };
 }

@@ -1,11 +1,24 @@
 // What git push and webhooks use of the builder.
+
 import type { BuildRequest, BuildSummary } from '../../apps/builder/api.ts';
 import type { Task, TaskListener } from '../../apps/builder/task.ts';
-import type { HttpReply } from '../../http/route.ts';
+import type { Parsed } from '../../base/schema.ts';
+import type { JsonReply, Refusal } from '../../http/route.ts';
 import type { Starter } from '../operations/state.ts';
+import type { HostCall } from './messages.ts';
+
+/** `reason` says why a host does not answer. */
+export type HostReply<C extends HostCall> =
+  JsonReply<Parsed<C['answer']>> | JsonReply<Refusal & { readonly reason?: string }>;
 
 /** Handles a call on the host that it is for. It may throw a RequestFailure. */
-export type HostHandler<Body> = (body: Body, sender: Starter) => Promise<HttpReply>;
+export type HostHandler<C extends HostCall> = (body: Parsed<C['body']>, sender: Starter) => Promise<HostReply<C>>;
+
+export type HostCaller<C extends HostCall> = (
+  host: string,
+  body: Parsed<C['body']>,
+  sender: Starter,
+) => Promise<HostReply<C>>;
 
 export interface Builder {
   /**
@@ -14,13 +27,10 @@ export interface Builder {
    */
   hostFor(app: string, needsGit: boolean): Promise<string>;
   /**
-   * Registers a handler under a name, and returns the function that calls it on any host. The body is JSON of at most
+   * Registers the handler of a call, and returns the function that calls it on any host. The body is JSON of at most
    * 2 MiB, the reply is JSON, and the handler has 30 s. A host that does not answer gives the status 502.
    */
-  onHost<Body>(
-    name: string,
-    handle: HostHandler<Body>,
-  ): (host: string, body: Body, sender: Starter) => Promise<HttpReply>;
+  onHost<C extends HostCall>(call: C, handle: HostHandler<C>): HostCaller<C>;
   /** Runs the program `git` for an app on this host, outside the queue. `reaches` gives it a network and these private addresses. */
   gitTask(app: string, reaches: readonly string[] | null, listener: TaskListener): Task;
   /** Queues a build on this host. Throws a RequestFailure, also if the starter may not act on the app. */

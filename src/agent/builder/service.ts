@@ -1,30 +1,18 @@
 // The agent's client of the builder's service (src/apps/builder/service).
+
 import { connect } from 'node:net';
 import { allocatedBytes } from '../../apps/builder/service/disk.ts';
 import { lackOf, ownFiles } from '../../apps/builder/service/lack.ts';
+import { type ServiceRequest, taskEndSchema } from '../../apps/builder/service/messages.ts';
 import { socketPath } from '../../apps/builder/service/places.ts';
-import { marks, readLines, type ServiceRequest } from '../../apps/builder/service/protocol.ts';
+import { marks, readLines } from '../../apps/builder/service/protocol.ts';
 import { maxLineBytes, type Task, type TaskEnd, type TaskListener, type TaskService } from '../../apps/builder/task.ts';
-import { fields, nullable, oneOf, text, whole } from '../../base/checks.ts';
+import { tryParseJson } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
 import { shortHostname } from '../../base/short-hostname.ts';
 
 /** The service ends a task at once, unless it is stuck. */
 const stopMs = 30_000;
-
-const isEnd = fields({
-  exit: nullable(whole(0, 255)),
-  cause: oneOf(null, 'memory', 'disk', 'time', 'unavailable', 'lost', 'cancelled'),
-  text: nullable(text(/^/)),
-});
-
-function endIn(line: string): TaskEnd | null {
-  try {
-    const end: unknown = JSON.parse(line);
-    return isEnd(end) ? (end as TaskEnd) : null;
-  } catch {
-    return null;
-  }
-}
 
 function ask(path: string, request: ServiceRequest, listener: TaskListener): Task {
   const socket = connect(path);
@@ -46,7 +34,7 @@ function ask(path: string, request: ServiceRequest, listener: TaskListener): Tas
       else if (mark === marks.error) listener.errorLine(rest);
       else if (mark === marks.room) senders.shift()?.();
       else if (mark === marks.end) {
-        end = endIn(rest) ?? end;
+        end = tryParse(taskEndSchema, tryParseJson(rest)) ?? end;
         socket.destroy();
       }
     },

@@ -1,14 +1,14 @@
 // Keeps the recent builds of this host. Each has ID.json with its summary, and ID.log with one event in each line.
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+
+import { appendFileSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { BuildSummary } from '../../apps/builder/api.ts';
-import { fields, nullable, text, whole } from '../../base/checks.ts';
 import { errorText } from '../../base/error-text.ts';
-import { objectOf, parseJson } from '../../base/json.ts';
+import { entriesOf } from '../../base/folder-entries.ts';
 import { replaceFile } from '../../base/replace-file.ts';
-import { textToStore } from '../../formats/stored-file.ts';
-import { knownFormat, NewerFormat } from '../../formats/table.ts';
+import { keptFilesIn } from '../../formats/stored-file.ts';
+import { buildFile } from './stored.ts';
 
 export interface BuildStore {
   /** The newest comes first. */
@@ -20,8 +20,6 @@ export interface BuildStore {
 }
 
 export const keptBuilds = { perApp: 20, total: 200, bytes: 64 * 1024 * 1024 } as const;
-
-const isSummary = fields({ id: text(/^[0-9a-f]{12}$/), app: text(/./), queuedMs: whole(0), exit: nullable(whole(0)) });
 
 /** `builds` has the newest first. */
 export function expired(builds: readonly BuildSummary[], bytesOf: (id: string) => number): readonly BuildSummary[] {
@@ -63,7 +61,7 @@ export function openBuildStore(folder: string, warn: (line: string) => void): Bu
     save(build) {
       builds.set(build.id, build);
       write(() =>
-        replaceFile(join(folder, `${build.id}.json`), textToStore('build', build), { durable: build.exit !== null }),
+        replaceFile(join(folder, `${build.id}.json`), buildFile.text(build), { durable: build.exit !== null }),
       );
       if (build.exit !== null)
         expired(list(), (id) => statSync(logOf(id), { throwIfNoEntry: false })?.size ?? 0).map(drop);
@@ -75,20 +73,17 @@ export function openBuildStore(folder: string, warn: (line: string) => void): Bu
   };
 }
 
-/** A record is only history, so one that is damaged or unreadable must not keep the agent from starting. */
+/** A record is only history, so not even a newer format keeps the agent from starting. */
 function storedIn(folder: string, warn: (line: string) => void): readonly BuildSummary[] {
-  const names = statSync(folder, { throwIfNoEntry: false }) ? readdirSync(folder) : [];
-  return names
-    .filter((name) => name.endsWith('.json'))
-    .flatMap((name) => {
-      const file = join(folder, name);
+  const kept = new Set(keptFilesIn(folder).map(({ path }) => path));
+  return entriesOf(folder)
+    .map(({ name }) => join(folder, name))
+    .filter((file) => file.endsWith('.json') && !kept.has(file))
+    .flatMap((file) => {
       try {
-        const { version, ...value } = objectOf(parseJson(readFileSync(file, 'utf8')));
-        knownFormat('build', version);
-        if (!isSummary(value)) throw new Error('it is not the record of a build');
-        return [value as unknown as BuildSummary];
+        return buildFile.read(file, warn) ?? [];
       } catch (error) {
-        warn(`${file} is skipped${error instanceof NewerFormat ? '' : ', and can be deleted'}: ${errorText(error)}`);
+        warn(`a build is skipped: ${errorText(error)}`);
         return [];
       }
     });

@@ -4,8 +4,6 @@
 export const builderRecord = 'builder/settings';
 export const builderPath = '/v1/builder';
 export const buildsPath = '/v1/builds';
-/** A build has no key, so its host signs its uploads. */
-export const signPath = '/v1/builder/sign';
 
 export interface BuilderLimits {
   /** Null: what the host can spare when the build starts. */

@@ -1,19 +1,14 @@
 // Starts a build in the cluster, and follows it.
-import { accepted, errorOf } from '../../client/agent.ts';
+
+import { errorOf } from '../../client/agent.ts';
+import { ask, call } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import type { ClusterApi } from '../../client/cluster.ts';
 import { AgentUnreachable, errorWith } from '../../client/exits.ts';
+import type { Target } from '../../http/endpoint.ts';
 import { patiently } from '../deployment/cluster/requests.ts';
 import type { ReportSink } from '../deployment/report.ts';
-import {
-  type BuildName,
-  type BuildQuestion,
-  type BuildRequest,
-  type BuildSummary,
-  type BuildView,
-  buildPath,
-  buildsPath,
-} from './api.ts';
+import type { BuildName, BuildQuestion, BuildRequest, BuildSummary, BuildView } from './api.ts';
 import type { BuildInput } from './messages.ts';
 
 type Api = Pick<ClusterApi, 'get' | 'post' | 'clock'>;
@@ -27,16 +22,12 @@ const patienceMs = 30_000;
 /** How often a step that is under way is shown without a terminal. */
 const reminderMs = 10_000;
 
-export async function startBuild(
-  cluster: Api & Pick<ClusterApi, 'user'>,
-  request: BuildRequest,
-): Promise<BuildSummary> {
-  const reply = await cluster.post(buildsPath, { ...request, by: cluster.user }, { timeoutMs: requestMs });
-  return accepted(reply) as BuildSummary;
+export function startBuild(cluster: Api & Pick<ClusterApi, 'user'>, request: BuildRequest): Promise<BuildSummary> {
+  return call(cluster, 'POST /v1/builds', { body: { ...request, by: cluster.user }, timeoutMs: requestMs });
 }
 
-export async function cancelBuild(cluster: Api, build: BuildName): Promise<BuildSummary> {
-  return accepted(await cluster.post(`${buildPath(build)}/cancel`, {}, { timeoutMs: requestMs })) as BuildSummary;
+export function cancelBuild(cluster: Api, { host, id }: BuildName): Promise<BuildSummary> {
+  return call(cluster, 'POST /v1/builds/:host/:id/cancel', { params: { host, id }, timeoutMs: requestMs });
 }
 
 /** Writes the whole log to the sink. Returns the exit code of the deployment, or throws its error. */
@@ -49,7 +40,7 @@ export async function followBuild(
   const clock = clockOf(cluster);
   let [from, seen, answered, printedMs] = [0, -1, 0, clock.nowMs()];
   for (;;) {
-    const view = await viewOf(cluster, build, `?from=${from}&seen=${seen}${answer ? '&answers' : ''}`);
+    const view = await viewOf(cluster, build, { from, seen, answers: answer !== undefined });
     [from, seen] = [view.next, view.version];
     for (const { event, lines, isAside } of view.events) sink.write(event, lines, isAside);
     if (view.events.length > 0) printedMs = clock.nowMs();
@@ -71,8 +62,12 @@ export async function followBuild(
 
 /** The cluster drops a build whose client falls silent, so this one keeps asking while its person thinks. */
 async function reply(cluster: Api, build: BuildName, answer: () => Promise<void>): Promise<void> {
-  const query = `?from=${Number.MAX_SAFE_INTEGER}&answers&brief`;
-  const timer = setInterval(() => void cluster.get(buildPath(build) + query).catch(() => {}), reminderMs);
+  const params = { host: build.host, id: build.id };
+  const query = { from: Number.MAX_SAFE_INTEGER, answers: true, brief: true };
+  const timer = setInterval(
+    () => void ask(cluster, 'GET /v1/builds/:host/:id', { params, query }).catch(() => {}),
+    reminderMs,
+  );
   try {
     await answer();
   } catch (error) {
@@ -84,10 +79,13 @@ async function reply(cluster: Api, build: BuildName, answer: () => Promise<void>
   }
 }
 
-async function viewOf(cluster: Api, build: BuildName, query: string): Promise<BuildView> {
-  const { host, id } = build;
-  const get = () => cluster.get(buildPath(build) + query, requestMs);
-  const reply = await patiently(clockOf(cluster), get, patienceMs).catch((error: Error) => {
+function viewOf(
+  cluster: Api,
+  { host, id }: BuildName,
+  query: NonNullable<Target<'GET /v1/builds/:host/:id'>['query']>,
+): Promise<BuildView> {
+  const get = (path: string) => patiently(clockOf(cluster), () => cluster.get(path, requestMs), patienceMs);
+  return call({ get }, 'GET /v1/builds/:host/:id', { params: { host, id }, query }).catch((error: Error) => {
     if (!(error instanceof AgentUnreachable)) throw error;
     throw new AgentUnreachable(
       `the connection to build ${id} on ${host} is lost: ${error.message}\n` +
@@ -95,16 +93,19 @@ async function viewOf(cluster: Api, build: BuildName, query: string): Promise<Bu
         'To see whether the cluster has accepted its release:  stellwerk status',
     );
   });
-  return accepted(reply) as BuildView;
 }
 
 /** Its log has the reason. */
 class BuildEnded extends Error {}
 
-function inputSender(cluster: Api, build: BuildName): (input: BuildInput) => Promise<void> {
+function inputSender(cluster: Api, { host, id }: BuildName): (input: BuildInput) => Promise<void> {
   return async (input) => {
-    const reply = await cluster.post(`${buildPath(build)}/input`, input, { timeoutMs: requestMs });
+    const reply = await ask(cluster, 'POST /v1/builds/:host/:id/input', {
+      params: { host, id },
+      body: input,
+      timeoutMs: requestMs,
+    });
     if (reply.status === 409) throw new BuildEnded();
-    if (reply.status !== 200) throw new Error(`the builder on ${build.host} has not got its input: ${errorOf(reply)}`);
+    if (reply.status !== 200) throw new Error(`the builder on ${host} has not got its input: ${errorOf(reply)}`);
   };
 }

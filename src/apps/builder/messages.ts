@@ -1,41 +1,82 @@
 // The lines between the agent and the program `deploy`.
-import { fields, oneOf, text } from '../../base/checks.ts';
-import { isObject, tryParseJson } from '../../base/json.ts';
-import type { BuildEvent, BuildQuestion, BuildRequest } from './api.ts';
+import * as v from 'valibot';
+import { tryParseJson } from '../../base/json.ts';
+import { type Parsed, schemaOf, text, tryParse, whole } from '../../base/schema.ts';
+import type { BuildEvent, BuildOptions, BuildSource } from './api.ts';
 
-/** The first line to the program. */
-export interface DeployOrder extends Pick<BuildRequest, 'app' | 'source' | 'options'> {
-  readonly host: string;
-  readonly by: string;
+/** For a list from a sender who is not trusted. */
+export function shortList<S extends v.GenericSchema>(
+  item: S,
+  max = 1000,
+): v.GenericSchema<v.InferInput<S>[], v.InferOutput<S>[]> {
+  return v.pipe(v.array(item), v.maxLength(max));
 }
 
-/** What the client sends in reply to a question. The source arrives in parts, and the last one is null. */
-export type BuildInput = { readonly part: string | null } | { readonly answer: string };
+const label = '[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?';
+export const appSchema = text(new RegExp(`^${label}(?:_${label})?$`), 'a name such as shop or shop_staging');
 
-export type DeployMessage =
-  | BuildEvent
-  | { readonly progress: string }
-  | { readonly question: Omit<BuildQuestion, 'number'> }
-  | { readonly error: string };
+const choice = v.optional(v.boolean());
+
+export const optionsSchema = schemaOf<BuildOptions>()(
+  v.object({
+    ...{ plan: choice, yes: choice, strict: choice, json: choice, wait: choice, isInteractive: choice },
+    ...{ allowUnrelatedHistories: choice, allowVersionChange: choice, force: choice, pull: choice },
+    allowFailedSnapshot: choice,
+    takeFrom: v.optional(shortList(appSchema)),
+    dataFrom: v.optional(appSchema),
+    expires: v.optional(v.union([v.literal('never'), whole(1)], 'expected milliseconds or "never"')),
+  }),
+);
+
+/** Pushes and webhooks allow more names of branches than a request for a build does. */
+export const sourceSchema = schemaOf<BuildSource>()(
+  v.variant('kind', [
+    v.object({ kind: v.literal('files') }),
+    v.object({ kind: v.literal('commit'), commit: v.string(), branch: v.string(), folder: v.optional(v.string()) }),
+  ]),
+);
+
+export const orderSchema = v.object({
+  app: v.string(),
+  host: v.string(),
+  by: v.string(),
+  source: sourceSchema,
+  options: optionsSchema,
+});
+
+/** The first line to the program. */
+export type DeployOrder = Parsed<typeof orderSchema>;
+
+export const partSchema = v.object({
+  part: v.pipe(v.nullable(v.string()), v.description('The next part of the source in Base64, or null after the last')),
+});
+export const answerSchema = v.object({ answer: v.string() });
+export const inputSchema = v.union([partSchema, answerSchema]);
+
+/** What the client sends in reply to a question. */
+export type BuildInput = Parsed<typeof inputSchema>;
+
+export const eventSchema = v.object({
+  event: v.looseObject({ kind: v.string() }),
+  lines: v.array(v.string()),
+  isAside: v.boolean(),
+});
+export const questionSchema = v.object({ kind: v.picklist(['source', 'confirm', 'line']), text: v.string() });
+
+const messageSchema = v.union([
+  v.strictObject(eventSchema.entries),
+  v.strictObject({ progress: v.string() }),
+  v.strictObject({ question: questionSchema }),
+  v.strictObject({ error: v.string() }),
+]);
+
+export type DeployMessage = Parsed<typeof messageSchema>;
 
 /** The programs of a build share the standard output, so a message has its own line and a mark. */
 const mark = '\x1e';
 
 export function messageLine(message: DeployMessage): string {
   return `\n${mark}${JSON.stringify(message)}\n`;
-}
-
-const anyText = text(/^/);
-const shapes = {
-  event: fields({ event: fields({ kind: anyText }), isAside: oneOf(true, false), lines: isLines }),
-  progress: fields({ progress: anyText }),
-  question: fields({ question: fields({ kind: oneOf('source', 'confirm', 'line'), text: anyText }) }),
-  error: fields({ error: anyText }),
-};
-
-/** A plan may have more lines than `list` allows. */
-function isLines(value: unknown): boolean {
-  return Array.isArray(value) && value.every(anyText);
 }
 
 export function outputEvent(line: string): BuildEvent {
@@ -45,7 +86,6 @@ export function outputEvent(line: string): BuildEvent {
 /** A line that is no message is output. Null: it is empty. */
 export function readMessage(line: string): DeployMessage | null {
   if (line === '') return null;
-  const value = line.startsWith(mark) ? tryParseJson(line.slice(1)) : null;
-  const present = isObject(value) ? Object.entries(shapes).filter(([key]) => key in value) : [];
-  return present.length === 1 && present[0]?.[1](value) ? (value as unknown as DeployMessage) : outputEvent(line);
+  const message = line.startsWith(mark) ? tryParse(messageSchema, tryParseJson(line.slice(1))) : undefined;
+  return message ?? outputEvent(line);
 }

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { pageOf } from '../../../src/agent/builder/log.ts';
@@ -13,21 +13,26 @@ it('the half message of a killed build is output', () => {
 });
 
 it('a damaged line of a log hides no other', () => {
-  const { events } = pageOf(['{"event', JSON.stringify(outputEvent('next'))], 0);
-  expect(events.flatMap(({ lines }) => lines)).toEqual(['[a damaged line]', 'next']);
+  const { events } = pageOf(['{"event', '{}', JSON.stringify(outputEvent('next'))], 0);
+  expect(events.flatMap(({ lines }) => lines)).toEqual(['[a damaged line]', '[a damaged line]', 'next']);
 });
 
 it('a text that is no JSON gets no signature', () => {
   expect(signingRefusal('shop', '', 0)).toBe('expected a ticket');
 });
 
-it.each(['', '{"id": "0123', '\0\0\0', 'null'])('the record %j is skipped and named', (text) => {
+it.each(['', '{"id": "0123', '\0\0\0', 'null'])('the record %j is set aside and named once', (text) => {
   const { dir, remove } = scratchFolder('builds-');
   onTestFinished(remove);
-  const sound = { id: 'a'.repeat(12), app: 'shop', queuedMs: 1, exit: 0 };
+  const sound = {
+    ...{ id: 'a'.repeat(12), host: 'web1', app: 'shop', by: 'anna', source: { kind: 'files' } },
+    ...{ queuedMs: 1, startedMs: 2, endedMs: 3, exit: 0, error: null, cause: null, release: 1 },
+  };
   writeFileSync(join(dir, `${sound.id}.json`), JSON.stringify(sound));
   writeFileSync(join(dir, 'damaged.json'), text);
   const warnings: string[] = [];
-  expect(openBuildStore(dir, (line) => warnings.push(line)).list()).toEqual([sound]);
+  const list = () => openBuildStore(dir, (line) => warnings.push(line)).list();
+  expect([list(), list()]).toEqual([[sound], [sound]]);
+  expect(readdirSync(dir)).toContain('damaged-1.damaged.json');
   expect(warnings).toEqual([expect.stringContaining(join(dir, 'damaged.json'))]);
 });

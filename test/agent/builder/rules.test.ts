@@ -4,8 +4,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { signedBy } from '../../../src/agent/access/signed-releases.ts';
 import { cacheKeeper } from '../../../src/agent/builder/caches.ts';
 import { ranked } from '../../../src/agent/builder/placement.ts';
+import { settingsOf } from '../../../src/agent/builder/records.ts';
 import { buildGrant, signingRefusal } from '../../../src/agent/builder/rights.ts';
-import { settingsIn } from '../../../src/agent/builder/settings.ts';
 import { idLength } from '../../../src/apps/model/missing-images.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { fingerprintOf, keyText } from '../../../src/ssh/public-key.ts';
@@ -58,7 +58,7 @@ it('settings that this version cannot read leave the builder off', () => {
     [
       { isEnabled: true, later: 1 },
       { isEnabled: true, hosts: 'web1' },
-    ].map((each) => settingsIn(each).isEnabled),
+    ].map((each) => settingsOf({ get: () => each }).isEnabled),
   ).toEqual([true, false]);
 });
 

@@ -2,7 +2,6 @@
 
 import { json } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
-import { signPath } from '../../../src/apps/builder/api.ts';
 import type { Link } from '../../../src/client/link.ts';
 import { type Grant, mayAct, mayReadOutput, maySee } from '../../../src/http/access/rights.ts';
 
@@ -21,9 +20,14 @@ const bodies: Readonly<Record<string, object>> = {
   '/v1/action': { button: { role: 'APP', action: 'none' } },
   '/v1/wait_action': { button: { role: 'APP', action: 'none' } },
   '/v1/apps/:app/plan': { release: {} },
+  '/v1/apps/:app/secrets': { secrets: {} },
+  '/v1/apps/:app/secret-release': { secrets: {} },
   '/v1/apps/:app/verify-images': { images: [] },
   '/v1/operations': { id: 'OPERATION_OF_APP', kind: 'db-reindex', input: { app: 'APP', name: 'none' } },
   '/v1/builds': { app: 'APP', source: { kind: 'files' }, options: {} },
+  '/v1/builder/sign': { text: '' },
+  '/v1/git/:app/pushes/:host/:id/commands': { updates: [], shallow: [], options: [] },
+  '/v1/git/:app/pushes/:host/:id/pack': { data: null },
   '/v1/silence': { app: 'APP', for: '1s' },
   '/graphql': { query: '{ local { processes { name command } } }' },
 };
@@ -129,7 +133,7 @@ export async function tryAll(link: Link, grant: Grant, { routes, streams }: Inde
         const asked = forApp(pattern, app);
         const isRefused = path.includes(':app') && !maySee(grant, app);
         // Only the token of a running build gets a signature, and no person does.
-        const mayAsk = access === 'act' && path !== signPath && rightFor(path, app);
+        const mayAsk = access === 'act' && path !== '/v1/builder/sign' && rightFor(path, app);
         const isAllowed = access === 'read' ? (isRefused ? false : null) : mayAsk;
         // No build exists here. test/agent/builder/queue.test.ts has the rights for one that does.
         const isOfBuild = path.startsWith('/v1/builds/');

@@ -1,8 +1,8 @@
 // The agent's end of a task of the program `git`. That program reads foreign data, so its answers are checked.
-import { commitPattern } from '../../../apps/builder/git/api.ts';
-import type { GitAnswer, GitOrder } from '../../../apps/builder/git/messages.ts';
-import { fields, list, oneOf, text } from '../../../base/checks.ts';
+
+import { type GitAnswer, type GitOrder, gitAnswerSchema } from '../../../apps/builder/git/messages.ts';
 import { tryParseJson } from '../../../base/json.ts';
+import { tryParse } from '../../../base/schema.ts';
 import { shortened } from '../../../base/shortened.ts';
 import type { Builder } from '../ports.ts';
 
@@ -16,11 +16,7 @@ export interface GitTask {
 }
 
 const maxErrorLetters = 3_000;
-const answerChecks = [
-  fields({ kind: oneOf('haves', 'stored'), commits: list(text(commitPattern)) }),
-  fields({ kind: oneOf('gone') }),
-  fields({ kind: oneOf('failed'), text: text(/^/) }),
-];
+const invalidAnswer: GitAnswer = { kind: 'failed', text: "the builder's task for git has sent an invalid answer" };
 
 export function startGitTask(builder: Builder, app: string, reaches: readonly string[] | null): GitTask {
   let take: (answer: GitAnswer) => void = () => {};
@@ -32,7 +28,7 @@ export function startGitTask(builder: Builder, app: string, reaches: readonly st
   };
   const task = builder.gitTask(app, reaches, {
     line(line) {
-      const answer = answerIn(line);
+      const answer = tryParse(gitAnswerSchema, tryParseJson(line)) ?? invalidAnswer;
       if (answer.kind === 'failed') fail(answer.text);
       else take(answer);
     },
@@ -55,10 +51,4 @@ export function startGitTask(builder: Builder, app: string, reaches: readonly st
       task.stop();
     },
   };
-}
-
-function answerIn(line: string): GitAnswer {
-  const value = tryParseJson(line);
-  if (answerChecks.some((check) => check(value))) return value as GitAnswer;
-  return { kind: 'failed', text: "the builder's task for git has sent an invalid answer" };
 }

@@ -1,25 +1,24 @@
-// The shared record of an app's previews. One record has them all, because each removed record leaves a tombstone.
+// Reads and changes the shared record of an app's previews.
+
 import { isStillPreview, type Preview } from '../../../apps/builder/git/branches.ts';
-import { fields, flag, text, whole } from '../../../base/checks.ts';
-import { type Json, objectOf } from '../../../base/json.ts';
+import type { Json } from '../../../base/json.ts';
+import { previewRecords } from '../records.ts';
 import type { GitPorts } from './ports.ts';
 
 /** By the name of the stage's app. */
 export type Previews = Readonly<Record<string, Preview>>;
 
-const kind = 'git-previews';
-const isPreview = fields({ branch: text(/./), revision: whole(0), byWebhook: flag });
-
 function previewsIn(value: Json): Previews {
-  return Object.fromEntries(Object.entries(objectOf(value)).filter(([, each]) => isPreview(each))) as Previews;
+  const entries = Object.entries(previewRecords.read(value) ?? {});
+  return Object.fromEntries(entries.flatMap(([stage, preview]) => (preview === null ? [] : [[stage, preview]])));
 }
 
 export function previewsOf({ records }: GitPorts, app: string): Previews {
-  return previewsIn(records.get(`${kind}/${app}`));
+  return previewsIn(records.get(previewRecords.key(app)));
 }
 
 export function storePreview({ records }: GitPorts, app: string, stage: string, preview: Preview): Promise<void> {
-  return records.advance(`${kind}/${app}`, (value) => ({ ...previewsIn(value), [stage]: preview }));
+  return records.advance(previewRecords.key(app), (value) => ({ ...previewsIn(value), [stage]: preview }));
 }
 
 /** For the leader, whose schedule is never behind the record. */
@@ -30,6 +29,6 @@ export async function forgetEndedPreviews({ records, state }: GitPorts): Promise
     if (left.length === all.length) return undefined;
     return left.length === 0 ? null : Object.fromEntries(left);
   };
-  for (const [app, value] of records.all(kind))
-    if (withoutEnded(value) !== undefined) await records.advance(`${kind}/${app}`, withoutEnded);
+  for (const [app, value] of records.all(previewRecords.kind))
+    if (withoutEnded(value) !== undefined) await records.advance(previewRecords.key(app), withoutEnded);
 }

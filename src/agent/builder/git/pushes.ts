@@ -1,21 +1,16 @@
 // The pushes that this host is receiving.
+
 import { randomBytes } from 'node:crypto';
-import type { OpenedPush, PackPiece, PushCommands, PushView } from '../../../apps/builder/git/api.ts';
+import type { OpenedPush, PushView } from '../../../apps/builder/git/api.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { json, RequestFailure } from '../../../http/route.ts';
 import type { Starter } from '../../operations/state.ts';
+import type { pushCall } from '../messages.ts';
 import type { HostHandler } from '../ports.ts';
 import type { Deployer } from './deployer.ts';
 import { startGitTask } from './git-task.ts';
 import type { GitPorts } from './ports.ts';
 import { type Push, receivedPush } from './push.ts';
-
-export type PushCall = { readonly app: string } & (
-  | { readonly verb: 'open' }
-  | { readonly verb: 'follow' | 'close'; readonly id: string }
-  | { readonly verb: 'commands'; readonly id: string; readonly commands: PushCommands }
-  | { readonly verb: 'pack'; readonly id: string; readonly piece: PackPiece }
-);
 
 interface Entry {
   readonly app: string;
@@ -30,7 +25,7 @@ const followMs = 10_000;
 /** A client follows its push all the time, also while git is busy with a hook or with the pack. */
 const silenceMs = 45_000;
 
-export function pushHandler({ builder, hostname }: GitPorts, deployer: Deployer): HostHandler<PushCall> {
+export function pushHandler({ builder, hostname }: GitPorts, deployer: Deployer): HostHandler<typeof pushCall> {
   const entries = new Map<string, Entry>();
 
   function close(id: string): void {

@@ -1,28 +1,20 @@
 // Takes the deliveries of an app to one host, which handles them in order. A delivery is in the shared record from its
 // arrival, so the leader can hand it out again after the loss of that host.
+
 import { randomBytes } from 'node:crypto';
 import type { BuilderRefusalCode } from '../../../apps/builder/api.ts';
 import { stageAppOf } from '../../../apps/builder/git/branches.ts';
 import { type Delivery, isPending } from '../../../apps/builder/git/hook-api.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { type Json, objectOf } from '../../../base/json.ts';
 import { KeyedQueue } from '../../../base/keyed-queue.ts';
 import { shortened } from '../../../base/shortened.ts';
 import { json, RequestFailure } from '../../../http/route.ts';
 import type { Deployer } from '../git/deployer.ts';
+import { deliveryCall } from '../messages.ts';
+import { hookRecords, type Ledger, ledgerRecords } from '../records.ts';
 import { followBranch, hookStarter, type Progress } from './follow-branch.ts';
-import {
-  hostsOfPending,
-  type Ledger,
-  ledgerIn,
-  ledgersKind,
-  maxPending,
-  maxPendingOfBranch,
-  maxTextLetters,
-  withDelivery,
-} from './ledger.ts';
+import { hostsOfPending, ledgerIn, maxPending, maxPendingOfBranch, maxTextLetters, withDelivery } from './ledger.ts';
 import type { HookPorts } from './ports.ts';
-import { storedHook } from './stored.ts';
 
 export interface Deliveries {
   /** Returns at once, because a forge waits only for seconds. Throws a RequestFailure if too many are pending. */
@@ -37,10 +29,7 @@ export const resumeAfterMs = 20_000;
 const giveUpAfterMs = 6 * 3_600_000;
 
 function mayNotBuild(error: unknown): boolean {
-  return (
-    error instanceof RequestFailure &&
-    objectOf(error.reply.json as Json).code === ('no-builder' satisfies BuilderRefusalCode)
-  );
+  return error instanceof RequestFailure && error.reply.json.code === ('no-builder' satisfies BuilderRefusalCode);
 }
 
 export function hookDeliveries(ports: HookPorts, deployer: Deployer): Deliveries {
@@ -49,7 +38,7 @@ export function hookDeliveries(ports: HookPorts, deployer: Deployer): Deliveries
   const handing = new KeyedQueue();
   /** The ids of those that this host is handling. */
   const taken = new Set<string>();
-  const ledgerOf = (app: string): Ledger => ledgerIn(records.get(`${ledgersKind}/${app}`));
+  const ledgerOf = (app: string): Ledger => ledgerIn(records.get(ledgerRecords.key(app)));
   const of: Deliveries['of'] = (app) => ledgerOf(app).deliveries;
 
   /** A deployment does not depend on its entry. */
@@ -57,8 +46,8 @@ export function hookDeliveries(ports: HookPorts, deployer: Deployer): Deliveries
     const { text } = delivery;
     const entry = { ...delivery, ...(text !== undefined && { text: shortened(text, maxTextLetters) }) };
     return records
-      .advance(`${ledgersKind}/${app}`, (value) => {
-        const hook = storedHook(ports, app);
+      .advance(ledgerRecords.key(app), (value) => {
+        const hook = hookRecords.get(records, app);
         if (hook === null) return undefined;
         const stage = entry.branch === hook.branch ? null : stageAppOf(app, entry.branch);
         const numbered = stage === null ? undefined : ports.state()?.apps[stage]?.numbered;
@@ -91,15 +80,12 @@ export function hookDeliveries(ports: HookPorts, deployer: Deployer): Deliveries
     return host !== hostname && isTakenBy(host, app, delivery);
   }
 
-  const send = builder.onHost<{ readonly app: string; readonly delivery: Delivery }>(
-    'git-delivery',
-    async ({ app, delivery }) => {
-      const hasEnded = of(app).some((each) => each.id === delivery.id && !isPending(each));
-      // A forge does not repeat a delivery, so it stays pending during an upgrade, and the leader hands it out again.
-      if (!hasEnded && !taken.has(delivery.id) && ports.acceptsChanges()) await take(app, delivery);
-      return json({});
-    },
-  );
+  const send = builder.onHost(deliveryCall, async ({ app, delivery }) => {
+    const hasEnded = of(app).some((each) => each.id === delivery.id && !isPending(each));
+    // A forge does not repeat a delivery, so it stays pending during an upgrade, and the leader hands it out again.
+    if (!hasEnded && !taken.has(delivery.id) && ports.acceptsChanges()) await take(app, delivery);
+    return json({});
+  });
 
   const isTakenBy = (host: string, app: string, delivery: Delivery): Promise<boolean> =>
     send(host, { app, delivery }, hookStarter(app, false)).then(
@@ -130,14 +116,14 @@ export function hookDeliveries(ports: HookPorts, deployer: Deployer): Deliveries
       // The newest of these has not fetched yet, so it will find this push too.
       const same = pending.filter((each) => each.branch === branch);
       if (same[0] !== undefined && same.length >= maxPendingOfBranch) return same[0];
-      if (pending.length >= maxPending && branch !== storedHook(ports, app)?.branch)
+      if (pending.length >= maxPending && branch !== hookRecords.get(records, app)?.branch)
         throw new RequestFailure(429, `${maxPending} deliveries for ${app} are pending. Deliver this one again later`);
       const delivery: Delivery = { id: randomBytes(6).toString('hex'), atMs: Date.now(), branch, state: 'waiting' };
       void note(app, delivery).then(() => handOut(app, delivery));
       return delivery;
     },
     async resume() {
-      const pending = [...records.all(ledgersKind).keys()].flatMap((app) =>
+      const pending = [...ledgerRecords.all(records).keys()].flatMap((app) =>
         of(app)
           .filter(isPending)
           .map((delivery) => ({ app, delivery })),

@@ -1,14 +1,16 @@
 // Brings the app of a branch to the tip that the forge has now. A delivery only says when to look.
+
 import { parseForgeUrl } from '../../../apps/builder/git/forge-url.ts';
 import type { Delivery } from '../../../apps/builder/git/hook-api.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Starter } from '../../operations/state.ts';
 import type { Branch, Deployer } from '../git/deployer.ts';
 import { startGitTask } from '../git/git-task.ts';
+import { ledgerRecords, type StoredHook } from '../records.ts';
 import { forgeAddress } from './forge-address.ts';
-import { ledgerIn, ledgersKind, repetitionText } from './ledger.ts';
+import { activeHook, secretsOf } from './hook.ts';
+import { ledgerIn, repetitionText } from './ledger.ts';
 import type { HookPorts } from './ports.ts';
-import { activeHook, type StoredHook, secretsOf } from './stored.ts';
 
 export type Progress = Pick<Delivery, 'state' | 'commit' | 'build' | 'text'>;
 
@@ -39,7 +41,7 @@ export async function followBranch(
     const { isKept, text } = await deployer.remove(branch);
     return { state: isKept ? 'skipped' : 'removed', text };
   }
-  const ledger = ledgerIn(ports.records.get(`${ledgersKind}/${app}`));
+  const ledger = ledgerIn(ports.records.get(ledgerRecords.key(app)));
   const repetition = repetitionText({ branch: name, commit }, ledger, ports.state()?.apps[target]);
   if (repetition !== null) return { state: 'skipped', commit, text: repetition };
   const queued = deployer.deploy(branch, { commit, folder: hook.folder, options: {} });

@@ -1,23 +1,9 @@
 // What the webhook of an app has done: its last deliveries, and the last tip of each branch that it has deployed or found deployed.
+
 import { type Delivery, isPending } from '../../../apps/builder/git/hook-api.ts';
 import type { AppState } from '../../../apps/model/state.ts';
-import { fields, list, optional, text, whole } from '../../../base/checks.ts';
 import type { Json } from '../../../base/json.ts';
-
-export const ledgersKind = 'git-deliveries';
-
-export type Ledger = {
-  /** The newest comes first, in both lists. */
-  readonly deliveries: readonly Delivery[];
-  readonly tips: readonly Tip[];
-};
-
-type Tip = {
-  readonly branch: string;
-  readonly commit: string;
-  /** Only for a stage: the highest number of its releases at the time. */
-  readonly numbered?: number;
-};
+import { type Ledger, ledgerRecords } from '../records.ts';
 
 export const maxTextLetters = 600;
 /** With the longest names and texts, the record still has room. Those for production may exceed it. */
@@ -26,14 +12,8 @@ export const maxPendingOfBranch = 3;
 const maxEnded = 10;
 const maxTips = 40;
 
-const some = text(/./);
-const isLedger = fields({
-  deliveries: list(fields({ id: some, atMs: whole(0), branch: some, state: some })),
-  tips: list(fields({ branch: some, commit: some, numbered: optional(whole(0)) })),
-});
-
 export function ledgerIn(value: Json): Ledger {
-  return isLedger(value) ? (value as Ledger) : { deliveries: [], tips: [] };
+  return ledgerRecords.read(value) ?? { deliveries: [], tips: [] };
 }
 
 /**
@@ -74,7 +54,7 @@ export function withDelivery(
  * is no longer kept.
  */
 export function repetitionText(
-  { branch, commit }: Tip,
+  { branch, commit }: Ledger['tips'][number],
   { tips }: Ledger,
   app: Pick<AppState, 'releases' | 'removed' | 'removing'> | undefined,
 ): string | null {

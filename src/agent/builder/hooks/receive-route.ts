@@ -1,11 +1,14 @@
 // The route that a forge calls.
-import { failable, json, problem, type Route } from '../../../http/route.ts';
-import { webhooksPath } from '../../../http/webhook.ts';
+
+import { route } from '../../../http/implement.ts';
+import { json, problem, type Route } from '../../../http/route.ts';
+import { builderContract as contract } from '../contract.ts';
+import type { StoredHook } from '../records.ts';
 import type { Deliveries } from './deliveries.ts';
 import { hookStarter } from './follow-branch.ts';
+import { activeHook, secretsOf } from './hook.ts';
 import { eventOf, isAuthentic } from './payload.ts';
 import type { HookPorts } from './ports.ts';
-import { activeHook, type StoredHook, secretsOf } from './stored.ts';
 
 export function receiveRoute(ports: HookPorts, deliveries: Deliveries): Route {
   /** By app. Anybody can call the route, and opening a sealed value takes milliseconds of the control loop. */
@@ -17,26 +20,19 @@ export function receiveRoute(ports: HookPorts, deliveries: Deliveries): Route {
     opened.set(app, { sealed: hook.sealed, secret });
     return secret;
   };
-  return {
-    method: 'POST',
-    path: `${webhooksPath}/:app`,
-    access: 'open',
-    isWebhook: true,
-    summary: 'the signed push event of GitHub, GitLab, Forgejo or Gitea → deploys the tip of its branch',
-    handle: failable(async ({ params: { app = '' }, delivery }) => {
-      const hook = activeHook(ports, app);
-      // One answer for both, so that strangers do not learn which apps exist.
-      if (hook === null || delivery === undefined || !isAuthentic(delivery, secretOf(app, hook)))
-        return problem(401, 'the secret is wrong, or this app has no webhook. See:  stellwerk ci status');
-      const { principal } = hookStarter(app, false);
-      const event = eventOf(delivery);
-      if (event.kind === 'invalid') return { ...problem(400, event.text), principal };
-      // GitLab switches a webhook off that answers with errors.
-      if (event.kind !== 'branch') return { ...json({ text: event.text }), principal };
-      if (event.branch !== hook.branch && !hook.hasPreviews)
-        return { ...json({ text: `Only the branch ${hook.branch} is deployed.` }), principal };
-      const { id } = deliveries.accept(app, event.branch);
-      return { ...json({ id, text: `Accepted. See:  stellwerk ci status ${app}` }, 202), principal };
-    }),
-  };
+  return route(contract, 'POST /v1/webhooks/:app', ({ params: { app }, delivery }) => {
+    const hook = activeHook(ports, app);
+    // One answer for both, so that strangers do not learn which apps exist.
+    if (hook === null || delivery === undefined || !isAuthentic(delivery, secretOf(app, hook)))
+      return problem(401, 'the secret is wrong, or this app has no webhook. See:  stellwerk ci status');
+    const { principal } = hookStarter(app, false);
+    const event = eventOf(delivery);
+    if (event.kind === 'invalid') return { ...problem(400, event.text), principal };
+    // GitLab switches a webhook off that answers with errors.
+    if (event.kind !== 'branch') return { ...json({ text: event.text }), principal };
+    if (event.branch !== hook.branch && !hook.hasPreviews)
+      return { ...json({ text: `Only the branch ${hook.branch} is deployed.` }), principal };
+    const { id } = deliveries.accept(app, event.branch);
+    return { ...json({ id, text: `Accepted. See:  stellwerk ci status ${app}` }, 202), principal };
+  });
 }

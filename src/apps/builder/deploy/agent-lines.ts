@@ -1,12 +1,16 @@
 // The program's end of the lines in messages.ts.
+
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
+import type * as v from 'valibot';
+import { tryParseJson } from '../../../base/json.ts';
+import { type Parsed, parse } from '../../../base/schema.ts';
 import type { ReportSink } from '../../deployment/report.ts';
 import type { BuildQuestion } from '../api.ts';
-import { type BuildInput, type DeployMessage, messageLine } from '../messages.ts';
+import { answerSchema, type DeployMessage, messageLine, partSchema } from '../messages.ts';
 
 export interface AgentLines {
-  next<T>(): Promise<T>;
+  next<S extends v.GenericSchema>(schema: S): Promise<Parsed<S>>;
   /** The parts of the source. */
   parts(): AsyncIterable<Buffer>;
   send(message: DeployMessage): void;
@@ -20,17 +24,17 @@ export function agentLines(input: Readable, write: (text: string) => void): Agen
   const lines = reader[Symbol.asyncIterator]();
   const send = (message: DeployMessage): void => write(messageLine(message));
 
-  async function next<T>(): Promise<T> {
+  async function next<S extends v.GenericSchema>(schema: S): Promise<Parsed<S>> {
     const { done, value } = await lines.next();
     if (done) throw new Error('the agent has ended');
-    return JSON.parse(value) as T;
+    return parse(schema, tryParseJson(value));
   }
 
   return {
     next,
     send,
     async *parts() {
-      for (let input = await next<BuildInput>(); 'part' in input && input.part !== null; input = await next())
+      for (let input = await next(partSchema); input.part !== null; input = await next(partSchema))
         yield Buffer.from(input.part, 'base64');
     },
     sink(isInteractive, answers) {
@@ -38,7 +42,7 @@ export function agentLines(input: Readable, write: (text: string) => void): Agen
         // The same question may concern other findings the second time, unless it asks for a choice.
         if (kind === 'line' && Object.hasOwn(answers, text)) return answers[text] ?? '';
         send({ question: { kind, text } });
-        return (await next<{ readonly answer: string }>()).answer;
+        return (await next(answerSchema)).answer;
       };
       const confirm = async (text: string): Promise<void> => {
         if ((await ask('confirm', text)) !== 'yes') throw new Error('nothing was changed');

@@ -1,5 +1,5 @@
 // Gives the library of deployments the cluster of a build.
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { linkOver } from '../../../client/link.ts';
@@ -8,7 +8,6 @@ import type { Signed } from '../../../ssh/signature.ts';
 import type { Report } from '../../deployment/report.ts';
 import type { Connect, Connections, SessionOptions } from '../../deployment/session.ts';
 import { stageOf } from '../../model/stages.ts';
-import { signPath } from '../api.ts';
 import type { DeployOrder } from '../messages.ts';
 
 export function connectionsOver(tunnel: Tunnel, order: DeployOrder, folder: string, report: Report): Connections {
@@ -17,7 +16,7 @@ export function connectionsOver(tunnel: Tunnel, order: DeployOrder, folder: stri
     ...{ user: order.by, get: link.get, post: link.post, targets: () => [order.host], link: async () => link },
     ...{ disconnect() {}, close() {} },
   };
-  const sign = async (text: string): Promise<Signed> => accepted(await cluster.post(signPath, { text })) as Signed;
+  const sign = (text: string): Promise<Signed> => call(cluster, 'POST /v1/builder/sign', { body: { text } });
   // With `to`, a project with several sites deploys only this one.
   const options: SessionOptions = {
     json: false,

@@ -14,7 +14,7 @@ import { BuildCache } from '../../project/cache.ts';
 import type { ProjectSource } from '../../project/deploy-request.ts';
 import { ManifestError } from '../../project/failure.ts';
 import { taskFolder } from '../folders.ts';
-import type { DeployOrder } from '../messages.ts';
+import { type DeployOrder, orderSchema } from '../messages.ts';
 import { listingOf } from '../source/entries.ts';
 import type { Surroundings } from '../source/header.ts';
 import { disagreementText, readingOf } from '../source/reading.ts';
@@ -31,7 +31,7 @@ export async function runDeployTask(): Promise<number> {
   tunnel.catch(() => {});
   let isCommit = false;
   try {
-    const order = await lines.next<DeployOrder>();
+    const order = await lines.next(orderSchema);
     isCommit = order.source.kind === 'commit';
     const sources = join(taskFolder('workspace'), 'source');
     const given = await sourceOf(order, sources, lines);

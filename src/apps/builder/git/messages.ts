@@ -1,27 +1,41 @@
 // The lines between the agent and a task of the program `git`. A task does one push or one fetch, and then ends.
+import * as v from 'valibot';
+import { type Parsed, text } from '../../../base/schema.ts';
+import { shortList } from '../messages.ts';
+import { commitPattern } from './api.ts';
 
-export interface Forge {
-  readonly url: string;
+export const commitSchema = text(commitPattern, 'the id of a commit');
+
+const forge = v.object({
+  url: v.string(),
   /** The IPv4 address that the task may reach. Null: the URL names no host. */
-  readonly address: string | null;
+  address: v.nullable(v.string()),
   /** For ssh. */
-  readonly privateKey: string | null;
+  privateKey: v.nullable(v.string()),
   /** Lines of known_hosts. */
-  readonly hostKeys: readonly string[];
-}
+  hostKeys: v.array(v.string()),
+});
 
-export type GitOrder =
+export type Forge = Parsed<typeof forge>;
+
+export const gitOrderSchema = v.variant('kind', [
   /** Begins a push. The answer is `haves`. */
-  | { readonly kind: 'open' }
+  v.object({ kind: v.literal('open') }),
   /** The pack follows as `data`. The answer is `stored`. */
-  | { readonly kind: 'receive'; readonly commits: readonly string[]; readonly shallow: readonly string[] }
-  | { readonly kind: 'data'; readonly data: string | null }
+  v.object({ kind: v.literal('receive'), commits: v.array(commitSchema), shallow: v.array(commitSchema) }),
+  v.object({ kind: v.literal('data'), data: v.nullable(v.string()) }),
   /** The answer is `stored` or `gone`. */
-  | { readonly kind: 'fetch'; readonly forge: Forge; readonly branch: string };
+  v.object({ kind: v.literal('fetch'), forge, branch: v.string() }),
+]);
 
-/** `failed` can take the place of any other. */
-export type GitAnswer =
+export type GitOrder = Parsed<typeof gitOrderSchema>;
+
+export const gitAnswerSchema = v.variant('kind', [
   /** `stored` has a commit for each one of the order. They differ if the client has pushed a tag to a branch. */
-  | { readonly kind: 'haves' | 'stored'; readonly commits: readonly string[] }
-  | { readonly kind: 'gone' }
-  | { readonly kind: 'failed'; readonly text: string };
+  v.object({ kind: v.picklist(['haves', 'stored']), commits: shortList(commitSchema) }),
+  v.object({ kind: v.literal('gone') }),
+  /** It can take the place of any other. */
+  v.object({ kind: v.literal('failed'), text: v.string() }),
+]);
+
+export type GitAnswer = Parsed<typeof gitAnswerSchema>;

@@ -1,9 +1,12 @@
 // The program `git` of the builder. It is the only place where the cluster reads what a git client or a forge sends.
+
 import { errorText } from '../../../base/error-text.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { parse } from '../../../base/schema.ts';
 import { exits } from '../../../client/exits.ts';
 import { taskFolder } from '../folders.ts';
 import { fetchBranch } from './fetch.ts';
-import type { GitAnswer, GitOrder } from './messages.ts';
+import { type GitAnswer, type GitOrder, gitOrderSchema } from './messages.ts';
 import { receivePack } from './receive-pack.ts';
 import { completeCommits, joinHistories, prepareRepository, tidyRepository } from './repository.ts';
 
@@ -50,7 +53,7 @@ async function* ordersIn(input: NodeJS.ReadStream): Orders {
     const lines = (chunk as string).split('\n');
     lines[0] = rest + lines[0];
     rest = lines.pop() ?? '';
-    for (const line of lines) yield JSON.parse(line) as GitOrder;
+    for (const line of lines) yield parse(gitOrderSchema, tryParseJson(line));
   }
 }
 

@@ -1,8 +1,10 @@
 // The network of a task. slirp4netns(1) makes its connections from the host, and nf_tables decides which.
+
 import { closeSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { type FloatingTable, floatingFolder } from '../../../lithos/floating/api.ts';
+import { floatingFolder } from '../../../lithos/floating/api.ts';
+import { floatingFile } from '../../../lithos/floating/stored.ts';
 import { nftTable } from '../../../lithos/netlink/nft-table.ts';
 import { openNetlinkIn } from '../../../lithos/netlink/socket.ts';
 import { containerAddon, must } from '../../../native/container.ts';
@@ -18,7 +20,7 @@ const [readyFd, netFd] = [3, 4];
 function floatingAddresses(): readonly string[] {
   const file = join(floatingFolder('/etc/lithos/master.yaml'), 'table.json');
   if (!existsSync(file)) return [];
-  return (JSON.parse(readFileSync(file, 'utf8')) as FloatingTable).addresses.map(({ ip }) => ip);
+  return floatingFile.parse(readFileSync(file)).addresses.map(({ ip }) => ip);
 }
 
 function trackingTableSize(): number | null {

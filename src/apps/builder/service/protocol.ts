@@ -1,16 +1,10 @@
 // What agent and service say on the socket. The agent sends a request, and then the input of the program. It ends its side
 // to stop the task. Each line of the service begins with a mark.
-import type { Readable } from 'node:stream';
-import { type Check, fields, list, nullable, oneOf, text, whole } from '../../../base/checks.ts';
-import { appNamePattern } from '../../model/names.ts';
-import type { TaskOrder } from '../task.ts';
 
-export type ServiceRequest =
-  | { readonly kind: 'task'; readonly order: TaskOrder }
-  /** Deletes the caches of an app. */
-  | { readonly kind: 'forget'; readonly app: string }
-  /** Deletes the caches that are too old, or whose space the host needs. */
-  | { readonly kind: 'trim' };
+import type { Readable } from 'node:stream';
+import { tryParseJson } from '../../../base/json.ts';
+import { tryParse } from '../../../base/schema.ts';
+import { type ServiceRequest, serviceRequestSchema } from './messages.ts';
 
 export const marks = {
   output: 'o',
@@ -21,26 +15,11 @@ export const marks = {
   end: 'x',
 } as const;
 
-const app = text(appNamePattern);
-const addresses = list(text(/^[\w.:/%[\]-]{1,255}$/));
-const order = fields({
-  program: oneOf('deploy', 'git'),
-  app,
-  limits: fields({ memoryBytes: nullable(whole(1)), diskBytes: nullable(whole(1)), timeMs: whole(1) }),
-  network: nullable(fields({ hosts: addresses, reaches: addresses })),
-  api: nullable(fields({ addr: text(/^\S{1,255}$/), secret: text(/^\S{1,8192}$/) })),
-});
-const requests: readonly Check[] = [
-  fields({ kind: oneOf('task'), order }),
-  fields({ kind: oneOf('forget'), app }),
-  fields({ kind: oneOf('trim') }),
-];
-
 /** Root acts on the result, and does not trust the agent. */
 export function parseRequest(line: string): ServiceRequest {
-  const request: unknown = JSON.parse(line);
-  if (!requests.some((check) => check(request))) throw new Error('the request of the agent is invalid');
-  return request as ServiceRequest;
+  const request = tryParse(serviceRequestSchema, tryParseJson(line));
+  if (request === undefined) throw new Error('the request of the agent is invalid');
+  return request;
 }
 
 export interface LineReader {

@@ -9,9 +9,10 @@ import { claim, claimedCaches, exclusively } from './claims.ts';
 import { openConnection } from './connection.ts';
 import { allocatedBytes, mountDisk, removeDisk } from './disk.ts';
 import { cachesOfApp } from './eviction.ts';
+import type { ServiceRequest } from './messages.ts';
 import { stateFolder } from './places.ts';
 import { type Account, builderAccount, leaveRoot } from './processes.ts';
-import { parseRequest, type ServiceRequest } from './protocol.ts';
+import { parseRequest } from './protocol.ts';
 import { runTask, type TaskContext } from './run-task.ts';
 import { makeRoom } from './watch.ts';
 

@@ -1,13 +1,17 @@
 // Makes the folder of the sources equal to what the client has.
+
 import * as fs from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { toBytes } from '../../../base/byte-text.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { parse } from '../../../base/schema.ts';
 import type { BuildCache } from '../../project/cache.ts';
 import { readFolder } from '../../project/image/read-folder.ts';
 import { type Entry, type HashedEntry, hashed, maxComparedEntries } from './entries.ts';
 import type { SourceHeader } from './header.ts';
+import { headerSchema } from './messages.ts';
 
 /** vagga keeps its containers in the project. */
 export const keptName = '.vagga';
@@ -33,15 +37,14 @@ export async function unpackSource(
   present: readonly HashedEntry[],
   parts: AsyncIterable<Buffer>,
 ): Promise<SourceHeader> {
-  let header: SourceHeader | undefined;
-  await pipeline(Readable.from(parts), createGunzip(), async (chunks: AsyncIterable<Buffer>) => {
+  return pipeline(Readable.from(parts), createGunzip(), async (chunks: AsyncIterable<Buffer>) => {
     const reader = new Reader(chunks[Symbol.asyncIterator]());
-    header = JSON.parse(await reader.line()) as SourceHeader;
+    const header = parse(headerSchema, tryParseJson(await reader.line()));
     removeDropped(folder, present, header);
     for (const entry of header.added) await write(folder, entry, reader);
     await reader.end();
+    return header;
   });
-  return header as SourceHeader;
 }
 
 function removeDropped(folder: string, present: readonly HashedEntry[], { dropped, added }: SourceHeader): void {

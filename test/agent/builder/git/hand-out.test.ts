@@ -1,10 +1,12 @@
 // Two hosts that share their records. Each fetch waits until the test lets it fail, so no build is needed.
+
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { branchDeployer } from '../../../../src/agent/builder/git/deployer.ts';
 import { hookDeliveries, resumeAfterMs } from '../../../../src/agent/builder/hooks/deliveries.ts';
 import type { HookPorts } from '../../../../src/agent/builder/hooks/ports.ts';
-import { hooksKind, type StoredHook } from '../../../../src/agent/builder/hooks/stored.ts';
-import type { Builder, HostHandler } from '../../../../src/agent/builder/ports.ts';
+import type { Builder } from '../../../../src/agent/builder/ports.ts';
+import { hookRecords, type StoredHook } from '../../../../src/agent/builder/records.ts';
+import type { Starter } from '../../../../src/agent/operations/state.ts';
 import { openRecords } from '../../../../src/agent/records/store.ts';
 import type { TaskEnd } from '../../../../src/apps/builder/task.ts';
 import { problem, RequestFailure } from '../../../../src/http/route.ts';
@@ -24,18 +26,20 @@ async function twoHosts() {
     ...{ http: { postJson: unused }, nowMs: Date.now, random: Math.random, log() {} },
   });
   onTestFinished(() => records.stop());
-  await records.set({ [`${hooksKind}/shop`]: hook });
+  await records.set(hookRecords.change('shop', hook));
   const cluster = { preferred: 'a', silent: '', excluded: '', isUpgrading: false };
-  const handlers = new Map<string, HostHandler<never>>();
+  const handlers = new Map<string, (body: never, sender: Starter) => Promise<unknown>>();
   const fetches: { readonly host: string; end(): void }[] = [];
 
   function start(hostname: string) {
     const builder: Builder = {
       hostFor: async () => cluster.preferred,
-      onHost(_name, handle) {
+      onHost(_call, handle) {
         handlers.set(hostname, handle);
         return async (host, body, sender) =>
-          host === cluster.silent ? problem(502, 'no answer') : (handlers.get(host) ?? unused)(body as never, sender);
+          host === cluster.silent
+            ? problem(502, 'no answer')
+            : ((handlers.get(host) ?? unused)(body as never, sender) as never);
       },
       gitTask() {
         if (hostname === cluster.excluded) throw new RequestFailure(409, 'it is excluded', { code: 'no-builder' });

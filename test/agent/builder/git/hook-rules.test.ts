@@ -1,9 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import {
-  type Ledger,
   ledgerIn,
-  ledgersKind,
   maxPending,
   maxPendingOfBranch,
   maxTextLetters,
@@ -11,6 +9,7 @@ import {
   withDelivery,
 } from '../../../../src/agent/builder/hooks/ledger.ts';
 import { eventOf, isAuthentic } from '../../../../src/agent/builder/hooks/payload.ts';
+import { type Ledger, ledgerRecords } from '../../../../src/agent/builder/records.ts';
 import { newRecord } from '../../../../src/agent/records/merge.ts';
 import type { Delivery } from '../../../../src/apps/builder/git/hook-api.ts';
 import type { KeptRelease } from '../../../../src/apps/model/state.ts';
@@ -101,5 +100,5 @@ it('the ledger fits into its record, and keeps the pending deliveries and the ti
   ].reduce((all: Ledger, each) => withDelivery(all, each, 'main', 100_000), ledgerIn(null));
   expect(ledger.deliveries.filter(({ state }) => state === 'building')).toHaveLength(most);
   expect(ledger.tips.map(({ branch }) => branch)).toContain('main');
-  expect(() => newRecord([], new Map(), `${ledgersKind}/shop`, ledger, 1)).not.toThrow();
+  expect(() => newRecord([], new Map(), ledgerRecords.key('shop'), ledger, 1)).not.toThrow();
 });

@@ -2,8 +2,8 @@ import { createHmac } from 'node:crypto';
 import { request } from 'node:http';
 import { describe, expect, it } from 'vitest';
 import { sealedAgain } from '../../../../src/agent/access/convert-keys.ts';
-import { ledgersKind, maxPending } from '../../../../src/agent/builder/hooks/ledger.ts';
-import { hooksKind, type StoredHook } from '../../../../src/agent/builder/hooks/stored.ts';
+import { maxPending } from '../../../../src/agent/builder/hooks/ledger.ts';
+import { hookRecords, ledgerRecords, type StoredHook } from '../../../../src/agent/builder/records.ts';
 import { type BuildView, buildPath } from '../../../../src/apps/builder/api.ts';
 import { isLive } from '../../../../src/apps/builder/git/branches.ts';
 import { type HookView, hookPath, isPending } from '../../../../src/apps/builder/git/hook-api.ts';
@@ -16,7 +16,7 @@ import { generateKey, keysOfText, privateKeyText } from '../../../../src/ssh/pri
 import { until } from '../../../support/until.ts';
 import { gitRig } from './rig.ts';
 
-const [path, key] = [hookPath('shop'), `${hooksKind}/shop`];
+const [path, key] = [hookPath('shop'), hookRecords.key('shop')];
 const wish = { url: 'https://forge.test/shop.git', branch: 'main', hasPreviews: true, hostKeys: [] };
 
 /** The project's own repository stands for the forge. No route accepts a folder, so it goes into the record. */
@@ -154,7 +154,7 @@ describe('a webhook', { timeout: 120_000 }, () => {
     const { records, send, view } = await hookRig();
     const waiting = (branches: readonly string[]) => {
       const deliveries = branches.map((branch, at) => ({ id: `${at}`, atMs: Date.now(), branch, state: 'waiting' }));
-      return records.advance(`${ledgersKind}/shop`, () => ({ deliveries, tips: [] }));
+      return records.advance(ledgerRecords.key('shop'), () => ({ deliveries, tips: [] }));
     };
     const others = Array.from({ length: maxPending }, (_, at) => `fix-${at}`);
     await waiting([...others, 'main', 'main', 'main']);
@@ -168,11 +168,11 @@ describe('a webhook', { timeout: 120_000 }, () => {
   it('continues a delivery whose host is lost, and ends with its app', async () => {
     const { records, ended, commands, send, tellSchedule } = await hookRig();
     const delivery = { id: 'a', atMs: Date.now() - 60_000, branch: 'main', state: 'building', host: 'lost' };
-    await records.advance(`${ledgersKind}/shop`, () => ({ deliveries: [delivery], tips: [] }));
+    await records.advance(ledgerRecords.key('shop'), () => ({ deliveries: [delivery], tips: [] }));
     expect(await ended(1)).toMatchObject([{ state: 'deployed', host: 'h1' }]);
     await commands.exits(0, 'apps remove shop');
     expect(await send({ ref: 'refs/heads/main' })).toBe(401);
     tellSchedule();
-    await until(() => records.all(hooksKind).size + records.all(ledgersKind).size === 0);
+    await until(() => records.all(hookRecords.kind).size + records.all(ledgerRecords.kind).size === 0);
   });
 });

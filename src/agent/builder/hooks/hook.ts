@@ -1,42 +1,23 @@
-// The shared record of a webhook. `keys replace` converts its field `sealed`, like that of any record.
+// Whether an app has a webhook, and the credentials of that.
+
 import { randomBytes } from 'node:crypto';
+import * as v from 'valibot';
 import { wasRemovedAfter } from '../../../apps/builder/git/branches.ts';
-import type { HookSettings } from '../../../apps/builder/git/hook-api.ts';
 import { openCredentials, sealCredentials } from '../../../apps/model/credentials.ts';
-import { fields, list, oneOf, optional, text, whole } from '../../../base/checks.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { type Parsed, parse } from '../../../base/schema.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { generateKey, privateKeyText, publicLineOf } from '../../../ssh/private-key.ts';
+import { hookRecords, type StoredHook } from '../records.ts';
 import type { HookPorts } from './ports.ts';
 
-export const hooksKind = 'git-hooks';
+const secretsSchema = v.object({ secret: v.string(), privateKey: v.string() });
 
-export type StoredHook = HookSettings & {
-  /** `HookSecrets` as JSON. */
-  readonly sealed: string;
-  readonly deployKey: string;
-  /** That of the app when the hook was stored. */
-  readonly revision: number;
-};
-
-export interface HookSecrets {
-  readonly secret: string;
-  readonly privateKey: string;
-}
-
-const some = text(/./);
-const isHook = fields({
-  ...{ url: some, branch: some, folder: optional(some), hasPreviews: oneOf(true, false), hostKeys: list(some) },
-  ...{ sealed: some, deployKey: some, revision: whole(0) },
-});
-
-export function storedHook({ records }: HookPorts, app: string): StoredHook | null {
-  const value = records.get(`${hooksKind}/${app}`);
-  return isHook(value) ? (value as StoredHook) : null;
-}
+type HookSecrets = Parsed<typeof secretsSchema>;
 
 /** A hook ends with its app. Otherwise the next push would bring the app back, or replace another one of that name. */
 export function activeHook(ports: HookPorts, app: string): StoredHook | null {
-  const hook = storedHook(ports, app);
+  const hook = hookRecords.get(ports.records, app);
   return hook === null || wasRemovedAfter(ports.state()?.apps[app], hook.revision) ? null : hook;
 }
 
@@ -50,5 +31,5 @@ export function newCredentials(
 }
 
 export function secretsOf({ sealed }: StoredHook, keyFile: string): HookSecrets {
-  return JSON.parse(openCredentials('webhook', sealed, keyFile)) as HookSecrets;
+  return parse(secretsSchema, tryParseJson(openCredentials('webhook', sealed, keyFile)));
 }
