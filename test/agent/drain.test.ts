@@ -91,6 +91,14 @@ test('a stored drain without the field is migrated', async () => {
   expect(rebootMarks(records, peers)).toEqual({ web2: { boot: null } });
 });
 
+test('a drain and a removal count even if their records have another form', async () => {
+  const { records, peers } = cluster();
+  await records.set({ 'drained/2': true });
+  expect(drainedNodes(records, peers)).toEqual({ web2: '' });
+  await records.set({ 'forgotten/2': true });
+  expect(drainedNodes(records, peers)).toEqual({});
+});
+
 test('an unknown node is refused with the names of the others', async () => {
   expect(await cluster().post({ node: 'web9' })).toMatchObject({
     status: 404,

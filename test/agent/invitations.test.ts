@@ -1,8 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { admit, clockProblem, freeName, type InvitationRecord, validMs } from '../../src/agent/invitations/admit.ts';
-import { answerJoin, askToJoin, knowsSecret, readJoinRequest } from '../../src/agent/invitations/exchange.ts';
+import { admit, clockProblem, freeName, validMs } from '../../src/agent/invitations/admit.ts';
+import { answerJoin, askToJoin, knowsSecret } from '../../src/agent/invitations/exchange.ts';
+import { joinRequestSchema } from '../../src/agent/invitations/messages.ts';
+import type { InvitationRecord } from '../../src/agent/invitations/records.ts';
 import { type InvitationOptions, invitationRoutes } from '../../src/agent/invitations/routes.ts';
 import {
   invitationText,
@@ -13,6 +15,7 @@ import {
 } from '../../src/agent/invitations/text.ts';
 import { keyChangeFile } from '../../src/apps/setup/key-change.ts';
 import type { Json } from '../../src/base/json.ts';
+import { tryParse } from '../../src/base/schema.ts';
 import { PeerError } from '../../src/http/peers/peer-http.ts';
 import type { HttpReply, Route } from '../../src/http/route.ts';
 import type { Leadership, Member } from '../../src/verwalter/ports.ts';
@@ -56,7 +59,7 @@ describe('the exchange', () => {
 
   it('hands the content to the one who asked', () => {
     const asking = askToJoin({ name: '7k', secret }, joining('a'));
-    const request = readJoinRequest(sent(asking.request));
+    const request = tryParse(joinRequestSchema, sent(asking.request));
     expect(request).toEqual(asking.request);
     expect(knowsSecret(secret, request!)).toBe(true);
     expect(asking.open(sent(answerJoin(secret, request!, content)))).toEqual(content);
@@ -88,7 +91,7 @@ describe('the exchange', () => {
   it('refuses requests that are none', () => {
     const { request } = askToJoin({ name: '7k', secret }, joining('a'));
     for (const odd of [null, [], {}, { ...request, version: 2 }, { ...request, point: 'ab' }, { ...request, mac: 1 }]) {
-      expect(readJoinRequest(odd)).toBeNull();
+      expect(tryParse(joinRequestSchema, odd)).toBeUndefined();
     }
   });
 });

@@ -1,4 +1,4 @@
-import { drillKey } from '../../apps/model/drill.ts';
+import { drillRecord } from '../../apps/model/records.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
@@ -8,6 +8,7 @@ import { type DirectAccess, LinkPort } from '../../datacenters/port.ts';
 import { relay, relayedStream } from '../../datacenters/relay.ts';
 import { keeperOf, LinkKeeper } from '../../datacenters/shell.ts';
 import { targetResolver } from '../../datacenters/targets.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { PeerStream } from '../../http/peers/peer-streams.ts';
@@ -16,9 +17,11 @@ import type { Datacenters } from '../../verwalter/ports.ts';
 import { openToAll } from '../access/secret-files.ts';
 import type { Stops } from '../daemon.ts';
 import type { RecordStore } from '../records/store.ts';
+import { datacentersContract as contract } from './contract.ts';
 import { linkMetrics } from './metrics.ts';
 import { OwnSite } from './own-facts.ts';
-import { type LinkOptions, linkPortOf, linkRecord, optionSettings, readStored, storedSettings } from './settings.ts';
+import { linkRecord, unlinked } from './records.ts';
+import { type LinkOptions, linkPortOf, optionSettings, storedSettings } from './settings.ts';
 import { usageEveryMs } from './usage.ts';
 
 export interface DatacenterSources {
@@ -49,7 +52,6 @@ export interface DatacenterPart extends Datacenters {
   reload(): void;
 }
 
-export const keeperPath = '/v1/peer/datacenters';
 const askMs = 700;
 const maxViewBytes = 4 * 1024 * 1024;
 const factsEveryMs = 5_000;
@@ -60,7 +62,7 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
   const site = new OwnSite(cluster);
   const resolve = targetResolver();
   let byOptions = optionSettings(options);
-  let stored = readStored(null);
+  let stored = unlinked;
   let settings = byOptions;
   let keeper: LinkKeeper | null = null;
   /** Null: this node, or nobody. */
@@ -82,9 +84,9 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
   }
 
   function configure(): void {
-    stored = readStored(records.get(linkRecord));
+    stored = linkRecord.get(records) ?? unlinked;
     // Other sites would take a drill for its original.
-    settings = records.get(drillKey) ? null : (byOptions ?? storedSettings(stored));
+    settings = drillRecord.get(records) ? null : (byOptions ?? storedSettings(stored));
     cluster.setDatacenter(settings?.name ?? null);
     if (settings === null) port.close();
     else port.open(settings.keys, settings.keySource);
@@ -183,7 +185,8 @@ export function startDatacenters(sources: DatacenterSources, { stops, warn }: St
       const own = ownView();
       if (settings === null || keeperAddr === null) return own;
       try {
-        return (await sources.http.getJson(keeperAddr, keeperPath, askMs, maxViewBytes)) as DatacentersView;
+        const request = { addr: keeperAddr, timeoutMs: askMs, maxBytes: maxViewBytes };
+        return await askPeer(sources.http, contract, 'GET /v1/peer/datacenters', request);
       } catch (error) {
         const problem = `the host that keeps the links does not answer: ${(error as Error).message}`;
         return { ...own, problems: [problem, ...own.problems] };

@@ -1,16 +1,19 @@
 // Connects the clients of `stellwerk apps forward` to the door of a process.
+
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AppsState } from '../../apps/model/state.ts';
 import { errorText } from '../../base/error-text.ts';
 import { isOwnAddress } from '../../base/own-address.ts';
+import { parse } from '../../base/schema.ts';
 import type { Audit } from '../../http/access/audit.ts';
 import { subjectOf } from '../../http/answers/streams.ts';
 import type { Stream, StreamClient, StreamSocket } from '../../http/route.ts';
 import { doorAddress } from '../../lithos/doors/api.ts';
 import { type Bridge, bridge, forwardPath } from './bridge.ts';
 import { wayTo } from './door.ts';
+import { clientMessage } from './messages.ts';
 
 export interface ForwardOptions {
   readonly state: () => AppsState | null;
@@ -92,7 +95,7 @@ function serve(options: ForwardOptions, query: URLSearchParams, socket: StreamSo
     receive(text) {
       try {
         if (joined === null) throw new Error('data was sent before the connection was ready');
-        joined.receive(JSON.parse(text));
+        joined.receive(parse(clientMessage, JSON.parse(text)));
       } catch (error) {
         fail(error);
       }

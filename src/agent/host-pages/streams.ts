@@ -20,6 +20,8 @@ export function relayStream(hosts: Hosts, link: Pick<PeerSocketOptions, 'keys' |
   const pattern = `${relayPrefix}*`;
   return {
     path: pattern,
+    // The stream that is passed on decides what a limited reader sees.
+    shows: {},
     summary: 'WebSocket: HOST/v1/stream or HOST/v1/live of another host; needs a token',
     open(query, _send, socket) {
       const [host = '', ...rest] = subjectOf(pattern, socket.path, query).split('/');

@@ -1,30 +1,13 @@
-import { isObject, type Json } from '../../base/json.ts';
+import type { Json } from '../../base/json.ts';
 import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
+import type { Answer, BodyOf } from '../../http/endpoint.ts';
+import { type InvitationRecord, invitationRecords } from './records.ts';
 import { newName } from './text.ts';
 
-/** The value of a record `invitation/NAME`. */
-export interface InvitationRecord {
-  /** Milliseconds since the epoch. */
-  readonly expires: number;
-  /** Number of hosts that may join with it. */
-  readonly uses: number;
-  /** Machine ids of the hosts that have joined. */
-  readonly hosts: readonly string[];
-}
-
 export const validMs = 3_600_000;
-/** The ids of all hosts must fit into one shared record. */
-export const maxHosts = 100;
 /** Records are never fully deleted. Once this many exist, the names of expired invitations are reused. */
 const maxNames = 32;
 const maxValid = 200;
-
-export function readInvitationRecord(value: Json): InvitationRecord | null {
-  if (!isObject(value)) return null;
-  const { expires, uses, hosts } = value;
-  if (typeof expires !== 'number' || typeof uses !== 'number' || !Array.isArray(hosts)) return null;
-  return { expires, uses, hosts: hosts.filter((each): each is string => typeof each === 'string') };
-}
 
 /** The name for a new invitation; null if too many are valid. `random` returns a random element. */
 export function freeName(
@@ -32,7 +15,7 @@ export function freeName(
   nowMs: number,
   random: <T>(list: readonly T[]) => T | undefined,
 ): string | null {
-  const ended = [...records].filter(([, value]) => (readInvitationRecord(value)?.expires ?? 0) <= nowMs);
+  const ended = [...records].filter(([, value]) => (invitationRecords.read(value)?.expires ?? 0) <= nowMs);
   if (records.size - ended.length >= maxValid) return null;
   if (records.size >= maxNames) {
     const again = random(ended);
@@ -45,10 +28,7 @@ export function freeName(
 }
 
 /** A host that has proved that it knows the invitation. */
-export interface Candidate {
-  readonly hostname: string;
-  readonly machineId: string;
-}
+export type Candidate = BodyOf<'POST /v1/peer/admit'>['host'];
 
 export interface KnownHost {
   readonly id: string;
@@ -56,9 +36,7 @@ export interface KnownHost {
   readonly alive: boolean;
 }
 
-export type Verdict =
-  | { readonly kind: 'admitted'; readonly record: InvitationRecord }
-  | { readonly kind: 'refused'; readonly status: 409 | 410; readonly error: string };
+export type Verdict = Answer<'POST /v1/peer/admit'>;
 
 /**
  * Whether the host may join. One that has already used the invitation may do so again, because it may not have received

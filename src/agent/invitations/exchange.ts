@@ -12,7 +12,9 @@ import {
   timingSafeEqual,
 } from 'node:crypto';
 import { canonicalJson } from '../../base/canonical-json.ts';
-import { isObject, type Json, parseJson } from '../../base/json.ts';
+import { type Json, parseJson } from '../../base/json.ts';
+import { type Parsed, tryParse } from '../../base/schema.ts';
+import { joinAnswerSchema, type joinRequestSchema } from './messages.ts';
 import type { Invitation } from './text.ts';
 
 /**
@@ -20,29 +22,9 @@ import type { Invitation } from './text.ts';
  * it. The answer is encrypted with a key from the secret and a fresh X25519 exchange, so that it stays unreadable even
  * if somebody records it and finds the invitation later.
  */
-export interface Joining {
-  readonly hostname: string;
-  /** 32 hex digits. */
-  readonly machineId: string;
-  /** Milliseconds since the epoch on the clock of the new host. */
-  readonly date: number;
-}
-
-export interface JoinRequest extends Joining {
-  readonly version: 1;
-  /** Name of the invitation. */
-  readonly invitation: string;
-  /** Public key for X25519, in hex. */
-  readonly point: string;
-  /** HMAC of the other values, in hex. */
-  readonly mac: string;
-}
-
-export interface JoinAnswer {
-  readonly point: string;
-  /** Nonce, ciphertext and tag, in base64. */
-  readonly sealed: string;
-}
+export type JoinRequest = Parsed<typeof joinRequestSchema>;
+export type Joining = Pick<JoinRequest, 'hostname' | 'machineId' | 'date'>;
+export type JoinAnswer = Parsed<typeof joinAnswerSchema>;
 
 export interface Asking {
   readonly request: JoinRequest;
@@ -62,15 +44,19 @@ export function askToJoin({ name, secret }: Invitation, joining: Joining): Askin
   const request = { ...plain, mac: macOf(secret, plain) };
   return {
     request,
-    open(answer) {
-      if (!isObject(answer) || typeof answer.point !== 'string' || typeof answer.sealed !== 'string') return null;
-      const theirs = keyOf(answer.point);
-      if (theirs === null) return null;
+    open(given) {
+      const answer = tryParse(joinAnswerSchema, given);
+      if (answer === undefined) return null;
       const sealed = Buffer.from(answer.sealed, 'base64');
       const end = sealed.length - tagBytes;
       if (end < nonceBytes) return null;
       try {
-        const key = sealingKey(secret, diffieHellman({ privateKey, publicKey: theirs }), request, answer.point);
+        const key = sealingKey(
+          secret,
+          diffieHellman({ privateKey, publicKey: keyOf(answer.point) }),
+          request,
+          answer.point,
+        );
         const opened = createDecipheriv(cipher, key, sealed.subarray(0, nonceBytes));
         opened.setAuthTag(sealed.subarray(end));
         return parseJson(Buffer.concat([opened.update(sealed.subarray(nonceBytes, end)), opened.final()]).toString());
@@ -79,17 +65,6 @@ export function askToJoin({ name, secret }: Invitation, joining: Joining): Askin
       }
     },
   };
-}
-
-/** Returns null if this version cannot parse the request. The caller must still check it with `knowsSecret`. */
-export function readJoinRequest(given: unknown): JoinRequest | null {
-  if (!isObject(given)) return null;
-  const { version, invitation, hostname, machineId, date, point, mac } = given;
-  if (version !== 1 || typeof invitation !== 'string' || typeof date !== 'number') return null;
-  if (typeof hostname !== 'string' || !/^[\w.-]{1,255}$/.test(hostname)) return null;
-  if (typeof machineId !== 'string' || !/^[0-9a-f]{32}$/.test(machineId)) return null;
-  if (typeof point !== 'string' || keyOf(point) === null || typeof mac !== 'string') return null;
-  return { version, invitation, hostname, machineId, date, point, mac };
 }
 
 export function knowsSecret(secret: string, { mac, ...plain }: JoinRequest): boolean {
@@ -101,7 +76,6 @@ export function knowsSecret(secret: string, { mac, ...plain }: JoinRequest): boo
 export function answerJoin(secret: string, request: JoinRequest, content: Json): JoinAnswer {
   const { publicKey, privateKey } = generateKeyPairSync('x25519');
   const theirs = keyOf(request.point);
-  if (theirs === null) throw new Error('the request has no public key');
   const point = pointOf(publicKey);
   const nonce = randomBytes(nonceBytes);
   const sealing = createCipheriv(
@@ -132,7 +106,6 @@ function pointOf(key: KeyObject): string {
   return key.export({ format: 'der', type: 'spki' }).subarray(derHead.length).toString('hex');
 }
 
-function keyOf(point: string): KeyObject | null {
-  if (!/^[0-9a-f]{64}$/.test(point)) return null;
+function keyOf(point: string): KeyObject {
   return createPublicKey({ key: Buffer.concat([derHead, Buffer.from(point, 'hex')]), format: 'der', type: 'spki' });
 }

@@ -1,34 +1,25 @@
 import { randomInt } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit from 'p-limit';
 import { barsJoining, readKeyChange } from '../../apps/setup/key-change.ts';
 import { errorText } from '../../base/error-text.ts';
-import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { isObject, type JsonObject } from '../../base/json.ts';
 import { isOwnAddress } from '../../base/own-address.ts';
+import { retry } from '../../base/retry.ts';
 import { attempts } from '../../http/access/attempts.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
-import { failable, type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { json, problem, type Route } from '../../http/route.ts';
 import { followedLeader } from '../../verwalter/leader.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { RecordStore } from '../records/store.ts';
-import { removedKind } from '../removal/follow.ts';
-import {
-  admit,
-  type Candidate,
-  clockProblem,
-  freeName,
-  type InvitationRecord,
-  maxHosts,
-  readInvitationRecord,
-  type Verdict,
-  validMs,
-} from './admit.ts';
-import { answerJoin, type JoinRequest, knowsSecret, readJoinRequest } from './exchange.ts';
-import { callBackPath, invitePath, joinPath } from './paths.ts';
+import { removedRecords } from '../removal/records.ts';
+import { admit, type Candidate, clockProblem, freeName, type Verdict, validMs } from './admit.ts';
+import { invitationsContract as contract } from './contract.ts';
+import { answerJoin, type JoinRequest, knowsSecret } from './exchange.ts';
+import { type InvitationRecord, invitationRecords } from './records.ts';
 import { invitationText, memberInvitation, secretOf } from './text.ts';
 import { configWelcome, type Welcome } from './welcome.ts';
-
-const admitPath = '/v1/peer/admit';
 
 export interface InvitationOptions {
   /** A cluster without a majority may need new hosts to regain it. */
@@ -69,34 +60,38 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     inTurn(decideNow, name, host, given);
   const decideNow = async (name: string, host: Candidate, given: InvitationRecord): Promise<Verdict> => {
     // The node that asks may know an invitation that has not reached this one yet.
-    const record = readInvitationRecord(records.get(`invitation/${name}`)) ?? given;
+    const record = invitationRecords.get(records, name) ?? given;
     const members = peers
       .members()
       .map(({ id, hostname, liveness }) => ({ id, hostname, alive: liveness === 'alive' }));
     const known = [...members, { ...peers.self, alive: true }];
     const verdict = admit(record, host, known, nowMs());
     if (verdict.kind === 'admitted' && verdict.record !== record) {
-      await records.setWithoutMajority({ [`invitation/${name}`]: { ...verdict.record } });
+      await records.setWithoutMajority(invitationRecords.change(name, verdict.record));
     }
     return verdict;
   };
 
   const askLeader = async (name: string, host: Candidate, record: InvitationRecord): Promise<Verdict> => {
-    for (let tries = 0; tries < leaderTries; tries++) {
+    const ask = (): Promise<Verdict> | null => {
       const addr = followedLeader(peers)?.addr;
-      if (addr === undefined) break;
-      try {
-        return (await http.postJson(addr, admitPath, { name, host, record }, timeoutMs, maxBytes)) as Verdict;
-      } catch (error) {
-        // The leader has answered, so another attempt would not help.
-        if (error instanceof PeerError && error.status !== null) break;
-      }
-      await sleep(options.againMs ?? 1_000);
-    }
-    return decide(name, host, record);
+      if (addr === undefined) return null;
+      return askPeer(http, contract, 'POST /v1/peer/admit', {
+        addr,
+        body: { name, host, record },
+        timeoutMs,
+        maxBytes,
+      });
+    };
+    // If the leader has answered, another attempt would not help.
+    const when = (error: unknown): boolean => !(error instanceof PeerError && error.status !== null);
+    const verdict = await retry(ask, { when, attempts: leaderTries, pause: options.againMs ?? 1_000 }).catch(
+      () => null,
+    );
+    return verdict ?? decide(name, host, record);
   };
 
-  const invite = async ({ body, remoteAddress }: HttpRequest): Promise<HttpReply> => {
+  const invite = route(contract, 'POST /v1/invite', async ({ body: { hosts }, remoteAddress }) => {
     const [key] = keys;
     if (key === undefined)
       return problem(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
@@ -104,21 +99,17 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       return problem(403, 'invitations are not sent over the network: run this on a host of the cluster');
     }
     if (barsJoining(readKeyChange(options.configDir))) return problem(409, changingKeys);
-    const hosts = isObject(body) ? (body.hosts ?? 1) : 1;
-    if (typeof hosts !== 'number' || !Number.isInteger(hosts) || hosts < 1 || hosts > maxHosts) {
-      return problem(400, `hosts is a whole number from 1 to ${maxHosts}`);
-    }
     const now = nowMs();
-    const name = freeName(records.all('invitation'), now, (list) => list[randomInt(list.length || 1)]);
+    const name = freeName(records.all(invitationRecords.kind), now, (list) => list[randomInt(list.length || 1)]);
     if (name === null) return problem(409, 'too many invitations are valid: wait until one of them expires');
     const expires = now + validMs;
-    const untold = await records.setWithoutMajority({ [`invitation/${name}`]: { expires, uses: hosts, hosts: [] } });
+    const untold = await records.setWithoutMajority(
+      invitationRecords.change(name, { expires, uses: hosts, hosts: [] }),
+    );
     return json({ invitation: invitationText({ name, secret: secretOf(key, name, expires) }), expires, hosts, untold });
-  };
+  });
 
-  const join = async ({ body, remoteAddress }: HttpRequest): Promise<HttpReply> => {
-    const request = readJoinRequest(body);
-    if (request === null) return problem(400, 'invalid join request; do both hosts have the same version?');
+  const join = route(contract, 'POST /v1/join', async ({ body: request, remoteAddress }) => {
     const waitS = guesses.waitS(remoteAddress, request.mac, nowMs());
     if (waitS > 0) {
       return {
@@ -129,7 +120,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     const member = keys
       .map(memberInvitation)
       .find((each) => each.name === request.invitation && knowsSecret(each.secret, request));
-    const record = readInvitationRecord(records.get(`invitation/${request.invitation}`));
+    const record = invitationRecords.get(records, request.invitation);
     const secret = member?.secret ?? (record === null ? null : usedSecret(keys, request, record.expires));
     guesses.note(remoteAddress, request.mac, secret !== null, nowMs());
     if (secret === null) {
@@ -142,7 +133,7 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
     if (late !== null) return problem(409, late);
     if (barsJoining(readKeyChange(options.configDir))) return problem(409, changingKeys);
     const { hostname, machineId } = request;
-    if (records.get(`${removedKind}/${machineId}`) !== null) {
+    if (removedRecords.get(records, machineId) !== null) {
       return problem(
         409,
         `this host was removed from the cluster. Take it back on a host of the cluster, then run the same command again: stellwerk hosts remove --undo ${machineId}`,
@@ -160,12 +151,12 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
       hosts: [peers.self, ...others].map((each) => each.hostname),
       ...configWelcome(options.configDir),
     };
-    return json(answerJoin(secret, request, { ...welcome }));
-  };
+    return json(answerJoin(secret, request, welcome));
+  });
 
   /** Gossip also works through a NAT that only lets answers in, so it does not show that a host can be reached. */
-  const callBack = async ({ body }: HttpRequest): Promise<HttpReply> => {
-    const member = peers.members().find(({ id }) => isObject(body) && id === body.id);
+  const callBack = route(contract, 'POST /v1/peer/call-back', async ({ body }) => {
+    const member = peers.members().find(({ id }) => id === body.id);
     if (member === undefined) return json({ error: 'no packet of it has arrived' });
     const error = await http
       .getJson(member.addr, '/status', timeoutMs, 256 * 1024)
@@ -174,42 +165,13 @@ export function invitationRoutes(options: InvitationOptions): readonly Route[] {
         errorText,
       );
     return json({ error });
-  };
+  });
 
   return [
-    {
-      method: 'POST',
-      path: callBackPath,
-      access: 'cluster',
-      summary: '{"id": ID} → whether this host can connect to that one',
-      handle: failable(callBack),
-    },
-    {
-      method: 'POST',
-      path: invitePath,
-      access: 'admin',
-      summary: '{"hosts": 1} → an invitation, that lets this many new hosts join within an hour',
-      handle: failable(invite),
-    },
-    {
-      method: 'POST',
-      path: joinPath,
-      access: 'open',
-      summary: 'gives the cluster key to a new host that proves to have an invitation (stellwerk setup --join)',
-      handle: failable(join),
-    },
-    {
-      method: 'POST',
-      path: admitPath,
-      access: 'cluster',
-      summary: 'whether a host may join, decided by the leader',
-      async handle({ body }) {
-        const { name, host, record: given } = (body ?? {}) as { name?: unknown; host?: Candidate; record?: Json };
-        const record = readInvitationRecord(given ?? null);
-        if (typeof name !== 'string' || !isObject(host) || record === null) return problem(400, 'not understood');
-        return json(await decide(name, host as unknown as Candidate, record));
-      },
-    },
+    callBack,
+    invite,
+    join,
+    route(contract, 'POST /v1/peer/admit', async ({ body }) => json(await decide(body.name, body.host, body.record))),
   ];
 }
 

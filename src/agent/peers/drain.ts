@@ -1,13 +1,13 @@
-import { isObject } from '../../base/json.ts';
-import { presentDrain } from '../../formats/reboot-marks.ts';
-import { failable, json, problem, type Route } from '../../http/route.ts';
+import { route } from '../../http/implement.ts';
+import { json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import { isRebootMark, type RebootMark } from '../drain/model/api.ts';
+import type { RebootMark } from '../drain/model/api.ts';
 import type { RecordStore } from '../records/store.ts';
-import { removedKind } from '../removal/follow.ts';
+import { removedRecords } from '../removal/records.ts';
+import { peersContract as contract } from './contract.ts';
+import { drainedRecords } from './records.ts';
 
-/** Kind of the shared records for drained nodes: `drained/MACHINE-ID` = `{hostname, reason, reboot, at, by}`. */
-export const drainedKind = 'drained';
+export const drainedKind = drainedRecords.kind;
 
 export interface DrainOptions {
   readonly records: Pick<RecordStore, 'all' | 'set'>;
@@ -45,17 +45,15 @@ export function rebootMarks(
  * taken the name.
  */
 function drainsOf(records: DrainOptions['records'], peers: DrainOptions['peers']): readonly HostDrain[] {
-  const drains = records.all(drainedKind);
+  const drains = drainedRecords.all(records);
   if (drains.size === 0) return [];
-  const [removed, members] = [records.all(removedKind), peers.members()];
+  const [removed, members] = [removedRecords.all(records), peers.members()];
   const living = [peers.self, ...members.filter(({ liveness }) => liveness !== 'dead')];
-  const found = [...drains].flatMap(([id, value]): readonly HostDrain[] => {
-    const { hostname, reason, reboot } = presentDrain(isObject(value) ? value : {});
+  const found = [...drains].flatMap(([id, { hostname, reason, reboot }]): readonly HostDrain[] => {
     const name = [peers.self, ...members].find((each) => each.id === id)?.hostname ?? hostname;
     const named = living.filter((each) => each.hostname === name);
     const isTaken = named.length > 0 && !named.some((each) => each.id === id);
-    if (typeof name !== 'string' || removed.has(id) || isTaken) return [];
-    return [{ name, reason: typeof reason === 'string' ? reason : '', reboot: isRebootMark(reboot) ? reboot : null }];
+    return name === null || removed.has(id) || isTaken ? [] : [{ name, reason, reboot }];
   });
   return found.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -63,42 +61,26 @@ function drainsOf(records: DrainOptions['records'], peers: DrainOptions['peers']
 /** Takes nodes out of service and returns them to it. The next scheduler round moves their work. */
 export function drainRoutes({ records, peers, scheduled = () => [], nowMs }: DrainOptions): readonly Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/drained',
-      access: 'read',
-      summary:
-        'The hosts that get no work: {HOSTNAME: reason}; with ?reboots, those of "hosts reboot": {HOSTNAME: {"boot"}}',
-      handle: ({ query }) => json((query.has('reboots') ? rebootMarks : drainedNodes)(records, peers)),
-    },
-    {
-      method: 'POST',
-      path: '/v1/drain',
-      access: 'admin',
-      summary:
-        '{"node": HOSTNAME or id, "reason"?, "reboot"?} → gives it no more work; {"node", "undo": true} → gives it work again',
-      handle: failable(async ({ body, principal }) => {
-        const { node, reason, reboot = null, undo } = isObject(body) ? body : {};
-        if (typeof node !== 'string') return problem(400, 'node: the hostname or the machine id is missing');
-        if (reason !== undefined && typeof reason !== 'string') return problem(400, 'reason: not a text');
-        if (reboot !== null && !isRebootMark(reboot)) return problem(400, 'reboot: expected {"boot": a text or null}');
-        const heard = [peers.self, ...peers.members()];
-        const all = [
-          ...heard,
-          ...scheduled().filter((host) => !heard.some(({ hostname }) => hostname === host.hostname)),
-        ];
-        const found = all.find(({ id, hostname }) => id === node || hostname === node);
-        if (found === undefined) {
-          return problem(404, `no host is called ${node}; there are ${all.map(({ hostname }) => hostname).join(', ')}`);
-        }
-        const { id, hostname } = found;
-        // Draining a drained node again keeps its reason and its mark.
-        const kept = reason === undefined ? drainsOf(records, peers).find(({ name }) => name === hostname) : undefined;
-        const why = { reason: reason ?? kept?.reason ?? '', reboot: reboot ?? kept?.reboot ?? null };
-        const value = undo === true ? null : { hostname, ...why, at: nowMs(), by: principal };
-        const untold = await records.set({ [`${drainedKind}/${id}`]: value });
-        return json({ node: hostname, drained: value !== null, untold });
-      }),
-    },
+    route(contract, 'GET /v1/drained', ({ query }) =>
+      json((query.reboots ? rebootMarks : drainedNodes)(records, peers)),
+    ),
+    route(contract, 'POST /v1/drain', async ({ body: { node, reason, reboot, undo }, principal }) => {
+      const heard = [peers.self, ...peers.members()];
+      const all = [
+        ...heard,
+        ...scheduled().filter((host) => !heard.some(({ hostname }) => hostname === host.hostname)),
+      ];
+      const found = all.find(({ id, hostname }) => id === node || hostname === node);
+      if (found === undefined) {
+        return problem(404, `no host is called ${node}; there are ${all.map(({ hostname }) => hostname).join(', ')}`);
+      }
+      const { id, hostname } = found;
+      // Draining a drained node again keeps its reason and its mark.
+      const kept = reason === undefined ? drainsOf(records, peers).find(({ name }) => name === hostname) : undefined;
+      const why = { reason: reason ?? kept?.reason ?? '', reboot: reboot ?? kept?.reboot ?? null };
+      const value = undo ? null : { hostname, ...why, at: nowMs(), by: principal };
+      const untold = await records.set(drainedRecords.change(id, value));
+      return json({ node: hostname, drained: value !== null, untold });
+    }),
   ];
 }

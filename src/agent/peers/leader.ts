@@ -1,8 +1,11 @@
 import { errorText } from '../../base/error-text.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
 import type { OtherNodes } from '../../verwalter/api/other-nodes.ts';
 import { followedLeader } from '../../verwalter/leader.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { peersContract as contract } from './contract.ts';
 
 /** HTTP client for other agents. On an error response, it rejects with an error that has the `status`. */
 export interface LeaderHttp {
@@ -16,9 +19,8 @@ export interface LeaderOptions {
   readonly http: LeaderHttp;
 }
 
-const peerPath = '/v1/peer/action';
 /** Paths that other agents may forward. */
-const passedPaths: readonly unknown[] = ['/v1/action', '/v1/wait_action', '/v1/guard'];
+const passedPaths: readonly string[] = ['/v1/action', '/v1/wait_action', '/v1/guard'];
 /** Extra time for the round trip. */
 const graceMs = 5_000;
 /** Size limit for the scheduler's response to an action. */
@@ -32,8 +34,9 @@ export function leaderAsker({ peers, http }: LeaderOptions): OtherNodes['askLead
   return (path, request, waitMs) => {
     const addr = followedLeader(peers)?.addr;
     if (request.passedOn === true || addr === undefined) return null;
+    const timeoutMs = waitMs + graceMs;
     if (request.method === 'GET')
-      return replyOf(http.getJson(addr, path, waitMs + graceMs, maxBytes).then((value) => json(value)));
+      return replyOf(http.getJson(addr, path, timeoutMs, maxBytes).then((value) => json(value)));
     const body = {
       path,
       action: request.body,
@@ -42,48 +45,36 @@ export function leaderAsker({ peers, http }: LeaderOptions): OtherNodes['askLead
       idempotencyKey: request.idempotencyKey,
       deadline: String(waitMs / 1000),
     };
-    return replyOf(http.postOnce(addr, peerPath, body, waitMs + graceMs, maxBytes));
+    return replyOf(askPeer(http, contract, 'POST /v1/peer/action', { addr, body, timeoutMs, maxBytes, isOnce: true }));
   };
 }
 
 /** The leader's endpoint for forwarded requests. It dispatches them to `routes`. */
 export function passedOnRoute(routes: readonly Route[]): Route {
-  return {
-    method: 'POST',
-    path: peerPath,
-    access: 'cluster',
-    summary: 'actions that other agents pass on to the leader',
-    async handle(request) {
-      // The signing agent has checked the token. Without a cluster key, anybody could claim to be an agent.
-      if (request.principal !== 'cluster')
-        return problem(403, 'agents without a cluster key pass on no actions: send it to the leader itself');
-      const { path, action, ...told } = (request.body ?? {}) as Readonly<Record<string, unknown>>;
-      const route = passedPaths.includes(path) ? routes.find((each) => each.path === path) : undefined;
-      if (route === undefined || action === undefined) return problem(400, 'the body is {"path": …, "action": JSON}');
-      const passed: HttpRequest = {
-        ...request,
-        path: route.path,
-        body: action,
-        passedOn: true,
-        principal: textOr(told.principal, request.principal),
-        remoteAddress: textOr(told.address, request.remoteAddress),
-        idempotencyKey: textOr(told.idempotencyKey, request.idempotencyKey),
-        deadline: textOr(told.deadline, request.deadline),
-      };
-      return json(await route.handle(passed));
-    },
-  };
+  return route(contract, 'POST /v1/peer/action', async ({ body, raw }) => {
+    // The signing agent has checked the token. Without a cluster key, anybody could claim to be an agent.
+    if (raw.principal !== 'cluster')
+      return problem(403, 'agents without a cluster key pass on no actions: send it to the leader itself');
+    const target = passedPaths.includes(body.path) ? routes.find(({ path }) => path === body.path) : undefined;
+    if (target === undefined) return problem(400, `path: expected one of ${passedPaths.join(', ')}`);
+    const passed: HttpRequest = {
+      ...raw,
+      path: target.path,
+      body: body.action,
+      passedOn: true,
+      principal: body.principal ?? raw.principal,
+      remoteAddress: body.address ?? raw.remoteAddress,
+      idempotencyKey: body.idempotencyKey ?? raw.idempotencyKey,
+      deadline: body.deadline ?? raw.deadline,
+    };
+    const reply = await target.handle(passed);
+    return 'json' in reply ? json(reply) : problem(502, `the answer of ${target.path} cannot be passed on`);
+  });
 }
 
-function textOr<T>(value: unknown, otherwise: T): string | T {
-  return typeof value === 'string' ? value : otherwise;
-}
-
-async function replyOf(asked: Promise<unknown>): Promise<HttpReply> {
+async function replyOf(asked: Promise<HttpReply>): Promise<HttpReply> {
   try {
-    const reply = await asked;
-    if (isReply(reply)) return reply;
-    return problem(502, 'the leader’s answer is not understood; do all agents have the same version?');
+    return await asked;
   } catch (error) {
     const text = `asking the leader: ${errorText(error)}`;
     if (error instanceof Error && 'status' in error && typeof error.status === 'number')
@@ -91,14 +82,4 @@ async function replyOf(asked: Promise<unknown>): Promise<HttpReply> {
     // The leader may have died with the action. If only the connection failed, it may still run it.
     return problem(503, `${text}; check the current state before you retry`);
   }
-}
-
-function isReply(value: unknown): value is HttpReply {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    'status' in value &&
-    Number.isInteger(value.status) &&
-    'json' in value
-  );
 }

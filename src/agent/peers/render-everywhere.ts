@@ -1,6 +1,9 @@
-import { type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
+import { type JsonReply, json, problem, type Route } from '../../http/route.ts';
 import { askMembers, valueOrReason } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { peersContract as contract } from './contract.ts';
 import type { LeaderHttp } from './leader.ts';
 
 export interface RenderEverywhereOptions {
@@ -8,18 +11,22 @@ export interface RenderEverywhereOptions {
   readonly http: Pick<LeaderHttp, 'postOnce'>;
 }
 
-const peerPath = '/v1/peer/force_render_all';
+interface Rendered {
+  /** By hostname: "ok", or a reason. */
+  readonly nodes: Readonly<Record<string, string>>;
+  /** Absent: no node has failed. */
+  readonly error?: string;
+}
+
 /** The request only starts the render and does not wait for it. */
 const timeoutMs = 3_000;
 const maxBytes = 4096;
 
-/**
- * Asks every other node that gossip has not declared dead to render everything again. This node has already started.
- * Responds with {"nodes": {HOST: "ok" or a reason}}, plus `error` if any node failed.
- */
-export async function renderEverywhere({ peers, http }: RenderEverywhereOptions): Promise<HttpReply> {
+/** Asks every other node that gossip has not declared dead to render everything again. This node has already started. */
+export async function renderEverywhere({ peers, http }: RenderEverywhereOptions): Promise<JsonReply<Rendered>> {
   const replies = await askMembers(peers.members(), {
-    other: ({ addr }) => http.postOnce(addr, peerPath, {}, timeoutMs, maxBytes).then(() => 'ok'),
+    other: ({ addr }) =>
+      askPeer(http, contract, 'POST /v1/peer/force_render_all', { addr, timeoutMs, maxBytes, isOnce: true }),
     lostText: 'dead',
   });
   const nodes = [
@@ -33,17 +40,11 @@ export async function renderEverywhere({ peers, http }: RenderEverywhereOptions)
 
 /** The endpoint for render requests from other nodes. */
 export function renderPeerRoute(forceRender: () => void): Route {
-  return {
-    method: 'POST',
-    path: peerPath,
-    access: 'cluster',
-    summary: 'another agent was asked to render all roles of all hosts again',
-    handle({ principal }) {
-      // The signing agent has checked the token. Without a cluster key, anybody could claim to be an agent.
-      if (principal !== 'cluster')
-        return problem(403, 'agents without a cluster key pass on nothing: ask each host itself');
-      forceRender();
-      return json('ok');
-    },
-  };
+  return route(contract, 'POST /v1/peer/force_render_all', ({ principal }) => {
+    // The signing agent has checked the token. Without a cluster key, anybody could claim to be an agent.
+    if (principal !== 'cluster')
+      return problem(403, 'agents without a cluster key pass on nothing: ask each host itself');
+    forceRender();
+    return json('ok' as const);
+  });
 }

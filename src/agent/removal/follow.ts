@@ -1,13 +1,9 @@
-import { isObject } from '../../base/json.ts';
 import { utcText } from '../../base/time-text.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { RecordStore } from '../records/store.ts';
+import { removedRecords } from './records.ts';
 
-/**
- * The kind of the shared records that name removed nodes: `forgotten/MACHINE-ID` =
- * `{hostname, at, remaining, addresses}`.
- */
-export const removedKind = 'forgotten';
+export const removedKind = removedRecords.kind;
 
 const tellAgainMs = 10_000;
 
@@ -26,19 +22,17 @@ export function followRemovals({ records, cluster, nowMs, warn }: RemovalFollowe
   const toldMs = new Map<string, number>();
 
   const apply = (): void => {
-    const ids = new Set(records.all(removedKind).keys());
-    const version = Math.max(1, records.version(removedKind));
+    const removals = removedRecords.all(records);
+    const ids = new Set(removals.keys());
+    const version = Math.max(1, records.version(removedRecords.kind));
     const now = JSON.stringify([version, ...ids]);
     if (now === known || (known === '' && version === 1)) return;
     known = now;
-    const newest = [...records.all(removedKind).values()]
-      .filter(isObject)
-      .sort((a, b) => Number(b.at) - Number(a.at))[0];
-    const remaining = typeof newest?.remaining === 'number' ? { remaining: newest.remaining } : {};
+    const [newest] = [...removals.values()].sort((a, b) => b.at - a.at);
+    const remaining = newest?.remaining === undefined ? {} : { remaining: newest.remaining };
     cluster.forget({ ids, version, ...remaining });
     // This node may have been offline for so long that it knows only removed nodes.
-    const addresses = Array.isArray(newest?.addresses) ? newest.addresses : [];
-    for (const addr of addresses) if (typeof addr === 'string') cluster.addHost(addr);
+    for (const addr of newest?.addresses ?? []) cluster.addHost(addr);
     const isRemoved = ids.has(cluster.self.id);
     if (isRemoved !== wasRemoved) {
       warn(isRemoved ? (removalOf(records, cluster) ?? '') : 'this host belongs to the cluster again');
@@ -63,9 +57,9 @@ export function removalOf(
   records: Pick<RecordStore, 'get'>,
   { self }: { readonly self: { readonly id: string; readonly hostname: string } },
 ): string | null {
-  const record = records.get(`${removedKind}/${self.id}`);
-  if (!isObject(record)) return null;
-  const when = typeof record.at === 'number' ? ` on ${utcText(record.at)}` : '';
+  const record = removedRecords.get(records, self.id);
+  if (record === null) return null;
+  const when = record.at > 0 ? ` on ${utcText(record.at)}` : '';
   return (
     `this host was removed from the cluster${when}: it takes no part in elections, and gets no schedule. Its containers run on, but after a boot, those with volumes do not start. ` +
     `To take it back, run on another host: stellwerk hosts remove --undo ${self.hostname}`

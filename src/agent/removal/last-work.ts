@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { routerSandbox, sandboxOf } from '../../apps/model/names.ts';
 import { appsOf, appsStateOf, containerName } from '../../apps/model/state.ts';
-import { isObject, type JsonObject } from '../../base/json.ts';
+import { isObject } from '../../base/json.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { loadSandbox } from '../../lithos/config/sandbox.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { LastAnswer, OverviewSources } from '../overview/overview.ts';
 import { lastingProblems } from '../problems/reports.ts';
-import type { LastWork } from './remove.ts';
+import type { LastWork } from './api.ts';
 
 export interface LastWorkSources {
   /** The last report of each other node, by id. */
@@ -51,7 +51,7 @@ export function lastWorkOf({ lastAnswers, scheduleData, lithosMaster }: LastWork
   return ({ id, hostname }: { readonly id: string; readonly hostname: string }): LastWork => {
     const data = scheduleData();
     const reported = lastAnswers.get(id)?.report?.containers;
-    const apps = appsOf(appsStateOf(isObject(data) ? (data as JsonObject) : undefined));
+    const apps = appsOf(appsStateOf(isObject(data) ? data : undefined));
     // The report may be a minute older than the loss, or from before a deployment.
     const placed = apps.flatMap(({ name: app, instances }) =>
       Object.entries(instances).flatMap(([name, { host, was_ready, finished }]) =>

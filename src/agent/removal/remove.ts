@@ -1,30 +1,19 @@
 import pLimit from 'p-limit';
 import type { Absence } from '../../apps/host/silence/decide.ts';
 import { mayRun, type Silence } from '../../apps/model/presence.ts';
-import { isObject } from '../../base/json.ts';
 import { quorum } from '../../cluster/election/quorum.ts';
 import type { Cluster } from '../../cluster/shell.ts';
 import type { Member } from '../../cluster/views.ts';
-import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import { route } from '../../http/implement.ts';
+import { type JsonReply, json, problem, type Refusal, type Reply, type Route } from '../../http/route.ts';
 import { askMembers } from '../../verwalter/ask-hosts.ts';
 import { unconfirmedFailure } from '../records/majority.ts';
 import type { RecordStore } from '../records/store.ts';
-import { removedKind } from './follow.ts';
+import type { Danger, DangerRefusal, LastWork, RemovalAnswer } from './api.ts';
+import { removalContract as contract } from './contract.ts';
+import { removedRecords } from './records.ts';
 
-/** The last known workload of a removed node. Only the node itself knows what its folders contain. */
-export interface LastWork {
-  /** `SANDBOX/PROCESS.N`, from its last report and the schedule; null: neither tells. */
-  readonly containers: readonly string[] | null;
-  /** Its roles in the current schedule. */
-  readonly roles: readonly string[];
-  /** Writable folders of its sandboxes, according to the sandbox configs on this agent's host. */
-  readonly folders: readonly string[];
-  /** The messages of `volume-diverged` in its last report. */
-  readonly diverged?: readonly string[];
-}
-
-/** Why a removal needs an explicit confirmation. */
-export type Danger = 'alive' | 'no-majority';
+export type { Danger, LastWork };
 
 export interface RemovalOptions {
   readonly records: Pick<RecordStore, 'all' | 'setWithoutMajority' | 'exchange'>;
@@ -61,30 +50,20 @@ export function removalRoutes(options: RemovalOptions): readonly Route[] {
   // Serialise removals: each must reach a majority before the next starts.
   const inTurn = pLimit(1);
   return [
-    {
-      method: 'GET',
-      path: '/v1/forgotten',
-      access: 'read',
-      summary: 'The hosts that were removed from the cluster',
-      handle: () =>
-        json({ nodes: [...options.records.all(removedKind)].map(([id, value]) => ({ id, ...(value as object) })) }),
-    },
-    {
-      method: 'POST',
-      path: '/v1/forget',
-      access: 'admin',
-      summary: '{"node": HOSTNAME or id} → removes it, so that it does not count towards the majority',
-      handle: failable(async ({ body }) => {
-        const { node, undo, accept } = isObject(body) ? body : {};
-        if (typeof node !== 'string') return problem(400, 'node: the hostname or the machine id is missing');
-        const accepted = Array.isArray(accept) ? accept : [];
-        return inTurn(() => (undo === true ? takeBack(options, node, accepted) : remove(options, node, accepted)));
-      }),
-    },
+    route(contract, 'GET /v1/forgotten', () =>
+      json({ nodes: [...removedRecords.all(options.records)].map(([id, value]) => ({ id, ...value })) }),
+    ),
+    route(contract, 'POST /v1/forget', ({ body: { node, undo, accept } }) =>
+      inTurn(undo ? takeBack : remove, options, node, accept),
+    ),
   ];
 }
 
-async function remove(options: RemovalOptions, name: string, accepted: readonly unknown[]): Promise<HttpReply> {
+async function remove(
+  options: RemovalOptions,
+  name: string,
+  accepted: readonly Danger[],
+): Promise<Reply<RemovalAnswer>> {
   const { cluster, records, nowMs, lastWork } = options;
   const target = find(options, name, 'remove');
   if ('status' in target) return target;
@@ -96,12 +75,12 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
   const untold = await exchange(records, others);
   // Stopped agents refuse connections at once, but gossip declares them dead only after some seconds.
   const isAlive = member.liveness !== 'dead' && (await exchange(records, [member])).length === 0;
-  if (member.liveness !== 'dead' && !accepted.includes('alive' satisfies Danger)) {
+  if (member.liveness !== 'dead' && !accepted.includes('alive')) {
     return refused('alive', isAlive ? aliveText(hostname) : silentText(hostname), { silent: !isAlive, work });
   }
   const signs = options.signsOf?.(hostname);
   const verdict = signs === undefined ? 'off' : verdictOf(signs, cluster.electionView().leaderId !== null);
-  if (verdict !== 'off' && !accepted.includes('alive' satisfies Danger)) {
+  if (verdict !== 'off' && !accepted.includes('alive')) {
     const isOpen = verdict === 'open';
     const text = isOpen
       ? `the hosts are testing whether ${hostname} still runs`
@@ -110,25 +89,24 @@ async function remove(options: RemovalOptions, name: string, accepted: readonly 
   }
   const { needed, known, expectedPeers } = cluster.electionView();
   const told = 1 + others.length - untold.length + (isAlive ? 1 : 0);
-  if (told < needed && !accepted.includes('no-majority' satisfies Danger)) {
+  if (told < needed && !accepted.includes('no-majority')) {
     return refused('no-majority', minorityText({ what: `${hostname} is removed`, told, needed, known, untold }), {
       work,
     });
   }
   const remaining = [cluster.self, ...cluster.members().filter((other) => other.id !== id)].map(({ addr }) => addr);
-  const missing = await records.setWithoutMajority({
-    [`${removedKind}/${id}`]: {
+  const missing = await records.setWithoutMajority(
+    removedRecords.change(id, {
       hostname,
       at: nowMs(),
       remaining: Math.max(1, known - 1),
       addresses: remaining.slice(0, maxAddresses),
-    },
-  });
+    }),
+  );
   // The removed node is no longer a member, so notify it separately.
   const knowsItself = isAlive && (await exchange(records, [member])).length === 0;
   const count = 1 + othersWithout(others, missing) + (knowsItself ? 1 : 0);
-  if (count < needed && !accepted.includes('no-majority' satisfies Danger))
-    throw unconfirmedFailure({ count, needed, missing });
+  if (count < needed && !accepted.includes('no-majority')) throw unconfirmedFailure({ count, needed, missing });
   const after = cluster.electionView();
   return json({
     removed: { id, hostname },
@@ -150,7 +128,11 @@ export function verdictOf({ own, concluded }: SignsOfLife, hasLeader: boolean): 
   return own === 'untested' ? 'open' : 'off';
 }
 
-async function takeBack(options: RemovalOptions, name: string, accepted: readonly unknown[]): Promise<HttpReply> {
+async function takeBack(
+  options: RemovalOptions,
+  name: string,
+  accepted: readonly Danger[],
+): Promise<Reply<RemovalAnswer>> {
   const target = find(options, name, 'take back');
   if ('status' in target) return target;
   const { id, hostname, member } = target;
@@ -161,17 +143,16 @@ async function takeBack(options: RemovalOptions, name: string, accepted: readonl
   const untold = await exchange(records, others);
   const { known } = cluster.electionView();
   const [told, needed] = [1 + others.length - untold.length, quorum(known + 1)];
-  if (told < needed && !accepted.includes('no-majority' satisfies Danger)) {
+  if (told < needed && !accepted.includes('no-majority')) {
     return refused(
       'no-majority',
       minorityText({ what: `${hostname} returns`, told, needed, known: known + 1, untold }),
       {},
     );
   }
-  const missing = await records.setWithoutMajority({ [`${removedKind}/${id}`]: null });
+  const missing = await records.setWithoutMajority(removedRecords.change(id, null));
   const count = 1 + othersWithout(others, missing);
-  if (count < needed && !accepted.includes('no-majority' satisfies Danger))
-    throw unconfirmedFailure({ count, needed, missing });
+  if (count < needed && !accepted.includes('no-majority')) throw unconfirmedFailure({ count, needed, missing });
   return json({ returned: { id, hostname }, untold, ...(options.isTestable?.(id) && { isTested: true }) });
 }
 
@@ -183,11 +164,10 @@ function find(
   { cluster, records, scheduled = () => [] }: RemovalOptions,
   name: string,
   purpose: 'remove' | 'take back',
-): Target | HttpReply {
-  const removed = [...records.all(removedKind)].map(([id, value]): Target => {
-    const hostname = isObject(value) && typeof value.hostname === 'string' ? value.hostname : id;
-    return { id, hostname, member: null };
-  });
+): Target | JsonReply<Refusal> {
+  const removed = [...removedRecords.all(records)].map(
+    ([id, { hostname }]): Target => ({ id, hostname: hostname || id, member: null }),
+  );
   const { self } = cluster;
   if (removed.some(({ id }) => id === self.id)) {
     return problem(409, `${self.hostname} was removed from the cluster itself: ask another host with --to`);
@@ -224,7 +204,11 @@ async function exchange(records: Pick<RecordStore, 'exchange'>, nodes: readonly 
   return (await failing(await failing(nodes))).map(({ hostname }) => hostname);
 }
 
-function refused(danger: Danger, error: string, more: object): HttpReply {
+function refused(
+  danger: Danger,
+  error: string,
+  more: Omit<DangerRefusal, 'danger' | 'error'>,
+): JsonReply<DangerRefusal> {
   return json({ error, danger, ...more }, 409);
 }
 
