@@ -20,8 +20,10 @@ import { chooseBackend } from './backends/choose.ts';
 import { handover } from './backends/handover.ts';
 import { openNodeApp } from './backends/node-backend.ts';
 import { readBody, swallowMs } from './body.ts';
+import { indexContract } from './contract.ts';
 import { frontendFiles } from './files/frontend-files.ts';
 import { type StaticFiles, staticFiles } from './files/static-files.ts';
+import { route } from './implement.ts';
 import { type PeerStream, servePeerStreams } from './peers/peer-streams.ts';
 import { type PeerTlsPort, tlsPortOf, tlsServerOptions } from './peers/peer-tls.ts';
 import type { PeerTlsMode } from './peers/peer-tls-mode.ts';
@@ -359,15 +361,10 @@ function copyRequest(req: Request, peer: string, encrypted: boolean): Incoming {
 }
 
 function indexRoute(routes: readonly Route[], streams: readonly Pick<Stream, 'path' | 'summary'>[]): Route {
-  return {
-    method: 'GET',
-    path: '/v1',
-    access: 'read',
-    summary: 'This list',
-    handle: () =>
-      json({
-        routes: routes.map(({ method, path, access, summary }) => ({ method, path, access, summary })),
-        streams: streams.map(({ path, summary }) => ({ path, summary })),
-      }),
-  };
+  return route(indexContract, 'GET /v1', () =>
+    json({
+      routes: routes.map(({ method, path, access, summary }) => ({ method, path, access, summary })),
+      streams: streams.map(({ path, summary }) => ({ path, summary })),
+    }),
+  );
 }

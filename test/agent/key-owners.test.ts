@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { changePerson } from '../../src/agent/access/change-person.ts';
 import { keyOwners } from '../../src/agent/access/key-owners.ts';
-import { stolenRecord } from '../../src/agent/access/person.ts';
+import { stolenName, stolenRecords } from '../../src/agent/access/records.ts';
 import { sshLogins } from '../../src/agent/access/ssh-logins.ts';
 import type { Json } from '../../src/base/json.ts';
 import { generateKey } from '../../src/ssh/private-key.ts';
 import { fingerprintOf, keyText } from '../../src/ssh/public-key.ts';
 import { signText } from '../../src/ssh/signature.ts';
+import { requestChange } from './person-change.ts';
 
 const deploy = generateKey();
 const [key, other] = [keyText(generateKey().publicKey), keyText(generateKey().publicKey)];
@@ -23,7 +23,7 @@ function cluster() {
       );
     const records = { all, get: (record: string) => values.get(record) ?? null };
     const given = { records, cluster: 'c', sign: (text: string) => signText(text, deploy) };
-    const { changes } = changePerson({ role: 'act', digest: 'a'.repeat(64), ...body }, { ...given, nowMs: ++nowMs });
+    const { changes } = requestChange({ role: 'act', digest: 'a'.repeat(64), ...body }, { ...given, nowMs: ++nowMs });
     for (const [record, value] of Object.entries(changes)) values.set(record, value);
   }
   return {
@@ -79,10 +79,10 @@ it('the key of a person whom an earlier version has removed stays invalid', () =
   expect(logins()).toEqual([]);
 });
 
-it('a stolen key is valid for nobody', () => {
+it.each(['ben', { unknown: 'form' }])('a stolen key is valid for nobody (its record is %j)', (value) => {
   const { change, values } = cluster();
   change('ci', { keys: [key] });
-  values.set(stolenRecord(fingerprintOf(key)), 'ben');
+  values.set(stolenRecords.key(stolenName(fingerprintOf(key))), value);
   const all = (kind: string) =>
     new Map(
       [...values].flatMap(([record, value]) => (record.startsWith(kind) ? [[record.split('/')[1]!, value]] : [])),

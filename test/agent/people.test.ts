@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { changePerson, formerKeysOf } from '../../src/agent/access/change-person.ts';
-import { grantsKind, grantsOf, keysOf } from '../../src/agent/access/person.ts';
+import { formerKeysOf } from '../../src/agent/access/change-person.ts';
+import { grantsOf, keysOf } from '../../src/agent/access/person.ts';
+import { grantRecords } from '../../src/agent/access/records.ts';
 import { signedBy } from '../../src/agent/access/signed-releases.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
 import type { Json } from '../../src/base/json.ts';
@@ -9,6 +10,7 @@ import { fingerprintOf, keyText } from '../../src/ssh/public-key.ts';
 import { signText } from '../../src/ssh/signature.ts';
 import { grantText } from '../../src/sync/trust/grant.ts';
 import type { Ticket } from '../../src/sync/trust/ticket.ts';
+import { requestChange } from './person-change.ts';
 
 const [deploy, master] = [generateKey(), generateKey()];
 const [first, second] = [keyText(generateKey().publicKey), keyText(generateKey().publicKey)];
@@ -27,12 +29,12 @@ function agent(signs = true) {
   return {
     values,
     change(body: object) {
-      const { changes, answer } = changePerson(body, { records, cluster: 'c', sign, nowMs: 1_000 });
+      const { changes, answer } = requestChange(body, { records, cluster: 'c', sign, nowMs: 1_000 });
       for (const [key, value] of Object.entries(changes)) values.set(key, value);
       return answer;
     },
-    grants: () => grantsOf(records.all(grantsKind), 'ben'),
-    keys: () => keysOf(records.all(grantsKind), 'ben'),
+    grants: () => grantsOf(grantRecords.all(records), 'ben'),
+    keys: () => keysOf(grantRecords.all(records), 'ben'),
     former: () => formerKeysOf(records, 'ben'),
   };
 }
@@ -64,7 +66,7 @@ it.each([true, false])('a new token keeps the grant of a master key (the agent s
 it('a later first grant ends the further keys', () => {
   const { change, values, keys } = agent();
   change({ ...ben, keys: [first, second] });
-  values.set(`${grantsKind}/ben`, { ...ofMaster(2_000) });
+  values.set(grantRecords.key('ben'), { ...ofMaster(2_000) });
   expect(keys()).toEqual([first]);
 });
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { doubtedAtBoot } from '../../src/agent/access/boot-doubt.ts';
 import { peopleOf, tokenHolders } from '../../src/agent/access/token-holders.ts';
+import { macOf } from '../../src/agent/records/merge.ts';
 import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
 import { digestOf, readTokens } from '../../src/http/access/token.ts';
 
@@ -66,10 +67,19 @@ describe('the accepted tokens', () => {
     await records.set({ 'people/anna': person });
     expect(peopleOf(records, []).now()).toEqual([]);
     await records.set({ 'people/cluster': person });
-    await records.set({ 'people/ben': { ...person, role: 'root' } });
-    await records.set({ 'people/carl': { ...person, digest: 'x' } });
-    await records.set({ 'people/dora': { ...person, schedulerRoles: 'web' } });
-    await records.set({ 'people/emil': 'admin' });
+    // The store refuses to write these, so they come from another host.
+    const odd = {
+      ben: { ...person, role: 'root' },
+      carl: { ...person, digest: 'x' },
+      dora: { ...person, schedulerRoles: 'web' },
+      emil: 'admin',
+      finn: { ...person, role: 'admin' },
+    };
+    const sent = Object.entries(odd).map(([name, value]) => ({ key: `people/${name}`, value, at: 1 }));
+    await records.route.handle({
+      body: { records: sent.map((each) => ({ ...each, mac: macOf(key, each) })) },
+    } as never);
+    expect(records.all('people').size).toBe(7);
     expect(
       peopleOf(records, [key])
         .now()

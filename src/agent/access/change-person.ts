@@ -1,30 +1,29 @@
 // Turns a request to add, change or remove a person into changes of the shared records.
 import { isDeepStrictEqual } from 'node:util';
-import { isObject, type Json } from '../../base/json.ts';
-import { isValidName } from '../../http/access/token.ts';
+import type { Changes } from '../../formats/record-kind.ts';
+import type { RequestTo } from '../../http/implement.ts';
 import { RequestFailure } from '../../http/route.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import type { Signed } from '../../ssh/signature.ts';
 import { parseSigningKey, storedKey } from '../../ssh/signing-key.ts';
 import { type Grant, grantText, readGrant } from '../../sync/trust/grant.ts';
-import type { Changes, RecordStore } from '../records/store.ts';
+import type { RecordStore } from '../records/store.ts';
+import type { accessContract } from './contract.ts';
 import { holdersByKey, revocations } from './key-owners.ts';
 import { type Lockout, lossOf } from './lockout.ts';
 import { type ChangeAnswer, maxKeys, type Rights, sharedKeyText, uploadPaths } from './people-api.ts';
+import { grantRecord, grantsOf, keysOf } from './person.ts';
+import { memberRecords } from './provider/records.ts';
 import {
-  formerKeysKind,
-  grantRecord,
-  grantsKind,
-  grantsOf,
-  isDigest,
-  keysOf,
+  formerKeyRecords,
+  grantRecords,
   type Person,
-  readLogins,
-  readPerson,
-  readRights,
-  stolenRecord,
-} from './person.ts';
-import { membersKind } from './provider/accounts.ts';
+  personRecords,
+  rightsProblem,
+  sortedLogins,
+  stolenName,
+  stolenRecords,
+} from './records.ts';
 
 export interface Circumstances {
   readonly records: Pick<RecordStore, 'get' | 'all'>;
@@ -34,10 +33,8 @@ export interface Circumstances {
   readonly nowMs: number;
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
-const expected =
-  'the body is {"name": …, "role": "view", "act" or "admin", "digest": SHA-256 of the token in hex}, or {"name": …, "remove": true}';
+type Change = RequestTo<typeof accessContract, 'POST /v1/people'>['body'];
+type Wish = Exclude<Change, { readonly remove: true }>;
 
 interface Outcome {
   readonly changes: Changes;
@@ -46,48 +43,46 @@ interface Outcome {
 }
 
 /** Throws a RequestFailure. */
-export function changePerson(body: unknown, given: Circumstances): Outcome {
+export function changePerson(body: Change, given: Circumstances): Outcome {
   const { name, lost, ...outcome } = changeOne(body, given);
   const { records } = given;
   const holders = holdersByKey((kind) => records.all(kind));
   const others = [...new Set(lost.flatMap((key) => holders.get(key) ?? []))].filter((each) => each !== name);
-  if (others.length > 0 && !(isObject(body) && body.endSharedKeys === true))
+  if (others.length > 0 && body.endSharedKeys !== true)
     throw new RequestFailure(409, `${sharedKeyText(name, others)} To confirm that, send "endSharedKeys": true`);
   // Otherwise the key would continue to log in, under another name.
   const ofOthers = others.map((other) => {
-    const keys = keysOf(records.all(grantsKind), other).filter((key) => !lost.includes(key));
-    return changeOne({ ...readPerson(records.get(`people/${other}`)), digest: undefined, name: other, keys }, given);
+    const keys = keysOf(grantRecords.all(records), other).filter((key) => !lost.includes(key));
+    const person = personRecords.get(records, other);
+    if (person === null)
+      throw new RequestFailure(
+        400,
+        `${other} shares a key with ${name}, but has an unreadable record; remove ${other} first`,
+      );
+    return changeOne({ ...person, digest: undefined, name: other, keys }, given);
   });
   return { ...outcome, changes: Object.assign({}, ...ofOthers.map(({ changes }) => changes), outcome.changes) };
 }
 
 /** `lost` are the keys that the person no longer has. */
 function changeOne(
-  body: unknown,
+  body: Change,
   given: Circumstances,
 ): Outcome & { readonly name: string; readonly lost: readonly string[] } {
-  if (!isObject(body)) throw new RequestFailure(400, expected);
   const { name } = body;
-  if (typeof name !== 'string' || !isValidName(name))
-    throw new RequestFailure(
-      400,
-      'a name has letters, digits, _ . @ - and at most 64 of them, and is none of the reserved names',
-    );
   const { records, cluster, sign, nowMs } = given;
-  const isRemoval = body.remove === true;
-  if (isRemoval && records.get(`people/${name}`) === null) {
+  const wish = body.remove === true ? null : body;
+  // An unreadable record can be removed too.
+  if (wish === null && records.get(personRecords.key(name)) === null) {
     const advice = `${name} is the member of a group. Remove the account from it at the provider, then run: stellwerk users logout ${name}`;
-    throw new RequestFailure(
-      404,
-      records.get(`${membersKind}/${name}`) === null ? `nobody has the name ${name}` : advice,
-    );
+    throw new RequestFailure(404, memberRecords.get(records, name) === null ? `nobody has the name ${name}` : advice);
   }
-  const former = readPerson(records.get(`people/${name}`));
-  const person = isRemoval ? null : personIn(body, former, nowMs);
-  const stored = records.all(grantsKind);
+  const former = personRecords.get(records, name);
+  const person = wish && personIn(wish, former, nowMs);
+  const stored = grantRecords.all(records);
   const [before, hadKeys] = [grantsOf(stored, name), former === null ? [] : keysOf(stored, name)];
   const ofClient = grantsIn(body, name, before);
-  const keys = person === null ? [] : keysIn(body, name, ofClient, hadKeys, given);
+  const keys = wish === null ? [] : keysIn(wish, ofClient, hadKeys, given);
   if (person !== null) requireOwnLogins(name, person, former, given);
 
   const paths = person === null ? [] : uploadPaths(person);
@@ -105,25 +100,24 @@ function changeOne(
   });
   const grants = [...own, ...others.filter(({ key }) => key !== own[0]?.key)].map(({ signed }) => signed);
   const kept = grants.length === 0 ? [] : keys;
-  if (body.keys !== undefined && kept.length < keys.length)
+  if (wish?.keys !== undefined && kept.length < keys.length)
     throw new RequestFailure(409, 'the shares of this host do not trust its deploy.key; name a master key with -i');
 
   const count = Math.max(grants.length, before.length);
-  const ofGrants = Array.from({ length: count }, (_, at) => [
-    `${grantsKind}/${grantRecord(name, at)}`,
-    grants[at] ?? null,
-  ]);
+  const ofGrants = Array.from({ length: count }, (_, at) =>
+    grantRecords.change(grantRecord(name, at), grants[at] ?? null),
+  );
   return {
     name,
     lost: hadKeys.filter((key) => !kept.includes(key)),
     changes: {
-      ...Object.fromEntries(ofGrants),
+      ...Object.assign({}, ...ofGrants),
       ...formerKeys(records, name, hadKeys, kept),
-      [`people/${name}`]: person as Json,
+      ...personRecords.change(name, person),
     },
     loss: lossOf(former ? { ...former, keys: hadKeys } : undefined, person && { ...person, keys: kept }),
     answer: {
-      ...(hadKeys.length > 0 && kept.length === 0 && body.keys === undefined && { endsUploads: true }),
+      ...(hadKeys.length > 0 && kept.length === 0 && wish?.keys === undefined && { endsUploads: true }),
       ...(sign !== null && { isSigned: true }),
     },
   };
@@ -133,13 +127,28 @@ function hasRights([grant]: readonly Grant[], paths: readonly string[], rights: 
   return isDeepStrictEqual(grant?.paths, paths) && grant?.expires === rights?.expires;
 }
 
-function personIn(body: Fields, former: Person | null, nowMs: number): Person {
-  const rights = readRights(body);
-  const token = body.digest === undefined ? former : { digest: body.digest, at: nowMs };
-  if (body.role === undefined || !isDigest(token?.digest)) throw new RequestFailure(400, expected);
-  if (typeof rights === 'string') throw new RequestFailure(400, rights);
-  const logins = readLogins({ emails: body.emails ?? former?.emails, groups: body.groups ?? former?.groups });
-  if (typeof logins === 'string') throw new RequestFailure(400, logins);
+function personIn(wish: Wish, former: Person | null, nowMs: number): Person {
+  const {
+    role,
+    schedulerRoles,
+    logs,
+    sees,
+    expires,
+    emails = former?.emails ?? [],
+    groups = former?.groups ?? [],
+  } = wish;
+  const token = wish.digest === undefined ? former : { digest: wish.digest, at: nowMs };
+  if (token === null) throw new RequestFailure(400, 'digest: a new person needs the SHA-256 of a token in hex');
+  const rights = {
+    role,
+    schedulerRoles,
+    ...(logs && { logs }),
+    ...(sees && { sees }),
+    ...(expires !== undefined && { expires }),
+  };
+  const problem = rightsProblem(rights);
+  if (problem !== null) throw new RequestFailure(400, problem);
+  const logins = sortedLogins({ emails, groups });
   const hasLost = (['emails', 'groups'] as const).some((key) =>
     former?.[key]?.some((each) => !logins[key]?.includes(each)),
   );
@@ -161,16 +170,15 @@ function requireOwnLogins(name: string, person: Person, former: Person | null, {
   ];
   const added = loginsOf(person).filter((each) => !loginsOf(former).includes(each));
   if (added.length === 0) return;
-  for (const [other, value] of records.all('people')) {
-    const taken = other === name ? undefined : loginsOf(readPerson(value)).find((each) => added.includes(each));
+  for (const [other, its] of personRecords.all(records)) {
+    const taken = other === name ? undefined : loginsOf(its).find((each) => added.includes(each));
     if (taken !== undefined)
       throw new RequestFailure(409, `${taken} already belongs to ${other}; see: stellwerk users`);
   }
 }
 
-function grantsIn(body: Fields, name: string, before: readonly Grant[]): readonly Grant[] {
-  const others = Array.isArray(body.uploadGrants) ? body.uploadGrants : [];
-  const all = body.uploadGrant === undefined ? [] : [body.uploadGrant, ...others].map(readGrant);
+function grantsIn(body: Change, name: string, before: readonly Grant[]): readonly Grant[] {
+  const all = body.uploadGrant === undefined ? [] : [body.uploadGrant, ...(body.uploadGrants ?? [])].map(readGrant);
   return all.map((grant) => {
     if (grant?.name !== name || grant.time !== all[0]?.time || (body.remove === true && grant.paths.length > 0))
       throw new RequestFailure(400, `uploadGrant is not a signed grant for this change to ${name}`);
@@ -182,25 +190,22 @@ function grantsIn(body: Fields, name: string, before: readonly Grant[]): readonl
 }
 
 /** The web UI sends the line of a .pub file. */
-function storedForm(key: unknown): unknown {
-  if (typeof key !== 'string' || !/\s/.test(key)) return key;
+function storedForm(key: string): string {
+  if (!/\s/.test(key)) return key;
   const parsed = parseSigningKey(key);
   if ('problem' in parsed) throw new RequestFailure(400, `the SSH key: ${parsed.problem}`);
   return parsed.text;
 }
 
 function keysIn(
-  body: Fields,
-  name: string,
+  { name, keys: wished }: Wish,
   ofClient: readonly Grant[],
   had: readonly string[],
   { records }: Circumstances,
 ): readonly string[] {
   const signed = ofClient.flatMap(({ holder }) => holder || []);
-  const keys = Array.isArray(body.keys)
-    ? body.keys.map(storedForm)
-    : (body.keys ?? (ofClient.length === 0 ? had : signed));
-  if (!Array.isArray(keys) || !keys.every((key) => typeof key === 'string' && storedKey(key) !== null))
+  const keys = wished?.map(storedForm) ?? (ofClient.length === 0 ? had : signed);
+  if (keys.some((key) => storedKey(key) === null))
     throw new RequestFailure(400, 'keys is a list of public SSH keys, such as the line of ~/.ssh/id_ed25519.pub');
   if (keys.length > maxKeys) throw new RequestFailure(400, `a person has at most ${maxKeys} keys`);
   if (signed.some((key) => !keys.includes(key))) throw new RequestFailure(400, 'a grant is for a key that keys lacks');
@@ -213,17 +218,16 @@ function keysIn(
         409,
         `the key ${fingerprintOf(key)} belongs to ${owner}. Give each person a different key; ssh-keygen creates one`,
       );
-    const victim = records.get(stolenRecord(fingerprintOf(key)));
+    const victim = stolenRecords.get(records, stolenName(fingerprintOf(key)));
     if (victim !== null)
       throw new RequestFailure(409, `the key ${fingerprintOf(key)} was stolen from ${victim}; create a new one`);
   }
   // A new grant would make a revoked key valid again.
-  return [...new Set<string>(keys)].filter((key) => !had.includes(key) || !isRevoked(name, key));
+  return [...new Set(keys)].filter((key) => !had.includes(key) || !isRevoked(name, key));
 }
 
 export function formerKeysOf(records: Pick<RecordStore, 'get'>, name: string): readonly string[] {
-  const value = records.get(`${formerKeysKind}/${name}`);
-  return Array.isArray(value) ? value.map(String) : [];
+  return formerKeyRecords.get(records, name) ?? [];
 }
 
 function formerKeys(
@@ -235,5 +239,5 @@ function formerKeys(
   const lost = had.filter((key) => !kept.includes(key)).map(fingerprintOf);
   const before = formerKeysOf(records, name);
   const now = lost.length > 0 ? lost : before.filter((key) => !kept.map(fingerprintOf).includes(key));
-  return isDeepStrictEqual(now, before) ? {} : { [`${formerKeysKind}/${name}`]: now };
+  return isDeepStrictEqual(now, before) ? {} : formerKeyRecords.change(name, now);
 }

@@ -1,25 +1,25 @@
 // Brings the shared records to the first key of secrets.key and of deploy.key.
+
 import { existsSync } from 'node:fs';
 import { type AppsState, appsOf } from '../../apps/model/state.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
 import { isObject, type Json } from '../../base/json.ts';
-import { failable, json, RequestFailure, type Route } from '../../http/route.ts';
+import type { Answer } from '../../http/endpoint.ts';
+import { route } from '../../http/implement.ts';
+import { json, RequestFailure, type Route } from '../../http/route.ts';
 import { decrypt, keyHashOf, parseWire, saltOf, sealSecret } from '../../lithos/secrets/secret.ts';
 import { type PrivateKey, readPrivateKeys } from '../../ssh/private-key.ts';
 import { keyText, publicKeyLine } from '../../ssh/public-key.ts';
 import { isAuthentic, signText } from '../../ssh/signature.ts';
 import { readGrant } from '../../sync/trust/grant.ts';
 import type { RecordStore } from '../records/store.ts';
-import { grantsKind, keysOf, readPerson } from './person.ts';
+import { accessContract as contract } from './contract.ts';
+import { keysOf } from './person.ts';
+import { grantRecords, personRecords } from './records.ts';
 
 export const convertPath = '/v1/keys/convert';
 
-export interface Conversion {
-  /** The records whose sealed value no key opens. They stay as they are. */
-  readonly unreadable: readonly string[];
-  /** The apps that run with values for a former key. */
-  readonly apps: readonly string[];
-}
+export type Conversion = Answer<'POST /v1/keys/convert'>;
 
 export interface ConvertOptions {
   readonly configDir: string;
@@ -35,7 +35,8 @@ export function convertRoute({ configDir, records, state, reloadSync }: ConvertO
     const deploy = keysIn(keyFileOf(configDir, 'deploy'));
     const unreadable: string[] = [];
     await records.rewrite((key, value) => {
-      if (key.startsWith(`${grantsKind}/`)) return isAccountedFor(value, records) ? signedAgain(value, deploy) : value;
+      if (key.startsWith(`${grantRecords.kind}/`))
+        return isAccountedFor(value, records) ? signedAgain(value, deploy) : value;
       if (secrets.length === 0 || !isObject(value) || typeof value.sealed !== 'string') return value;
       const sealed = sealedAgain(value.sealed, secrets);
       if (sealed === null) unreadable.push(key);
@@ -46,13 +47,7 @@ export function convertRoute({ configDir, records, state, reloadSync }: ConvertO
     const apps = appsOf(state()).filter(({ specs }) => former.some((start) => JSON.stringify(specs).includes(start)));
     return { unreadable, apps: apps.map(({ name }) => name) };
   }
-  return {
-    method: 'POST',
-    path: convertPath,
-    access: 'admin',
-    summary: 'seals and signs the shared records with the first key of secrets.key and deploy.key',
-    handle: failable(async () => json(await convert())),
-  };
+  return route(contract, 'POST /v1/keys/convert', async () => json(await convert()));
 }
 
 /** Empty: this host is not set up for apps. */
@@ -79,8 +74,9 @@ export function sealedAgain(text: string, [first, ...former]: readonly PrivateKe
 export function isAccountedFor(value: Json, records: Pick<RecordStore, 'all'>): boolean {
   const grant = readGrant(value);
   if (grant === null || grant.holder === '') return true;
-  const person = readPerson(records.all('people').get(grant.name));
-  return person !== null && keysOf(records.all(grantsKind), grant.name).includes(grant.holder);
+  return (
+    personRecords.all(records).has(grant.name) && keysOf(grantRecords.all(records), grant.name).includes(grant.holder)
+  );
 }
 
 /** Leaves the grants of master keys alone, and those that only claim a former key. */

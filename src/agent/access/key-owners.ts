@@ -2,30 +2,36 @@
 import type { Json } from '../../base/json.ts';
 import { type Grant, mayAct, mayReadOutput, maySee } from '../../http/access/rights.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
-import { formerKeysKind, grantsKind, grantsOf, keysOf, readPerson, stolenKind, stolenRecord } from './person.ts';
+import { grantsOf, keysOf } from './person.ts';
+import { formerKeyRecords, grantRecords, personRecords, stolenName, stolenRecords } from './records.ts';
 
 /** The shared records of a kind, by the rest of their keys. */
 export type RecordsOfKind = (kind: string) => ReadonlyMap<string, Json>;
 
+/** Includes those whose record is unreadable, so that their keys pass to nobody else. */
+function namesOfPeople(all: RecordsOfKind): readonly string[] {
+  return [...all(personRecords.kind)].flatMap(([name, value]) => (value ? name : [])).sort();
+}
+
 /** By key: the people for whom it is stored, in the order of their names. */
 export function holdersByKey(all: RecordsOfKind): ReadonlyMap<string, readonly string[]> {
-  const grants = all(grantsKind);
+  const grants = grantRecords.all({ all });
   const holders = new Map<string, readonly string[]>();
-  for (const [name, person] of [...all('people')].sort(([a], [b]) => (a < b ? -1 : 1)))
-    for (const key of person ? keysOf(grants, name) : []) holders.set(key, [...(holders.get(key) ?? []), name]);
+  for (const name of namesOfPeople(all))
+    for (const key of keysOf(grants, name)) holders.set(key, [...(holders.get(key) ?? []), name]);
   return holders;
 }
 
 /** Returns whether a key of a person is stolen, or somebody who had it at the same time has been removed. */
 export function revocations(all: RecordsOfKind): (name: string, key: string) => boolean {
-  const [grants, people, stolen] = [all(grantsKind), all('people'), all(stolenKind)];
+  const [grants, people, stolen] = [grantRecords.all({ all }), namesOfPeople(all), stolenRecords.all({ all })];
   const timeOf = (name: string): number => grantsOf(grants, name)[0]?.time ?? 0;
-  const removals = [...all(formerKeysKind)].flatMap(([name, lost]) =>
-    !people.get(name) && Array.isArray(lost) ? { lost, time: timeOf(name) } : [],
+  const removals = [...formerKeyRecords.all({ all })].flatMap(([name, lost]) =>
+    people.includes(name) ? [] : { lost, time: timeOf(name) },
   );
   return (name, key) => {
     const fingerprint = fingerprintOf(key);
-    if (stolen.get(stolenRecord(fingerprint).slice(stolenKind.length + 1))) return true;
+    if (stolen.has(stolenName(fingerprint))) return true;
     return removals.some(({ lost, time }) => lost.includes(fingerprint) && timeOf(name) < time);
   };
 }
@@ -44,8 +50,8 @@ function isWithin(one: Limited | null, other: Limited | null): boolean {
 
 /** By key: as whom it acts. That is the holder whose rights all its holders have. Without one, the key is missing. */
 export function keyOwners(all: RecordsOfKind): ReadonlyMap<string, string> {
-  const [people, isRevoked] = [all('people'), revocations(all)];
-  const rightsOf = (name: string): Limited | null => readPerson(people.get(name));
+  const [people, isRevoked] = [personRecords.all({ all }), revocations(all)];
+  const rightsOf = (name: string): Limited | null => people.get(name) ?? null;
   return new Map(
     [...holdersByKey(all)].flatMap(([key, names]) => {
       const owner = names.find((name) =>

@@ -1,5 +1,7 @@
 // GET and POST /v1/people. Times are milliseconds since the epoch.
+
 import type { Grant } from '../../http/access/rights.ts';
+import type { BodyOf } from '../../http/endpoint.ts';
 import type { Signed } from '../../ssh/signature.ts';
 
 export const peoplePath = '/v1/people';
@@ -58,13 +60,7 @@ export interface ChangeAnswer {
   readonly isSigned?: true;
 }
 
-/** POST /v1/people/NAME/signed takes this. With `remove`, it deletes what only these keys have signed. */
-export interface SignedQuestion {
-  /** Fingerprints. Absent: the keys that the person has lost last. */
-  readonly keys?: readonly string[];
-  readonly since?: number | undefined;
-  readonly remove?: boolean;
-}
+export type SignedQuestion = BodyOf<'POST /v1/people/:name/signed'>;
 
 export interface SignedView {
   readonly keys: readonly string[];

@@ -1,17 +1,19 @@
+import { secretRecords } from '../../apps/model/records.ts';
 import { type AppsState, appsOf } from '../../apps/model/state.ts';
-import { secretsKind } from '../../apps/model/stored-secrets.ts';
-import { isObject } from '../../base/json.ts';
-import { failable, type HttpRequest, json, RequestFailure, type Route } from '../../http/route.ts';
+import { type RequestTo, route } from '../../http/implement.ts';
+import { json, RequestFailure, type Route } from '../../http/route.ts';
 import { fingerprintOf, keyText } from '../../ssh/public-key.ts';
 import type { Sync } from '../../sync/shell.ts';
 import { readTickets, ticketText } from '../../sync/trust/ticket.ts';
 import type { RecordStore } from '../records/store.ts';
 import { changePerson, formerKeysOf } from './change-person.ts';
+import { accessContract as contract } from './contract.ts';
 import { appShares, deployAuthority, deployKeys, type KeyFolders } from './deploy-key.ts';
 import { isLastAdmin, lockoutText } from './lockout.ts';
-import { type PeopleView, peoplePath, type SignedView } from './people-api.ts';
-import { grantsKind, keysOf, readPerson, stolenKind, stolenRecord } from './person.ts';
+import type { ChangeAnswer, PeopleView, SignedView } from './people-api.ts';
+import { keysOf } from './person.ts';
 import { personBehind } from './provider/accounts.ts';
+import { grantRecords, personRecords, stolenName, stolenRecords } from './records.ts';
 import { signedBy } from './signed-releases.ts';
 
 export interface PeopleOptions extends KeyFolders {
@@ -24,28 +26,29 @@ export interface PeopleOptions extends KeyFolders {
   readonly nowMs: () => number;
 }
 
+type To<N extends keyof typeof contract> = RequestTo<typeof contract, N>;
+
 /** The people who may use the cluster. All hosts hold the list. */
 export function peopleRoutes(options: PeopleOptions): readonly Route[] {
   const { records, clusterName: cluster, sync, nowMs } = options;
 
   function list(): PeopleView {
-    const grants = records.all(grantsKind);
-    const people = [...records.all('people')].flatMap(([name, value]) => {
-      const person = readPerson(value);
-      if (person === null) return [];
-      const { digest: _, ...rest } = person;
-      return { name, ...rest, keys: keysOf(grants, name) };
-    });
+    const grants = grantRecords.all(records);
+    const people = [...personRecords.all(records)].map(([name, { digest: _, ...rest }]) => ({
+      name,
+      ...rest,
+      keys: keysOf(grants, name),
+    }));
     return { people, signs: deployAuthority(options).isEnough };
   }
 
-  async function change({ body, principal }: HttpRequest): Promise<object> {
+  async function change({ body, principal }: To<'POST /v1/people'>): Promise<ChangeAnswer> {
     if (!options.hasKey)
       throw new RequestFailure(409, 'this host has no cluster key yet. Make a cluster first: stellwerk setup');
     const given = { records, cluster, sign: deployAuthority(options).sign, nowMs: nowMs() };
     const { changes, answer, loss } = changePerson(body, given);
     const self = personBehind(records, principal);
-    const isUnconfirmed = isObject(body) && body.name === self && body.allowLockout !== true;
+    const isUnconfirmed = body.name === self && body.allowLockout !== true;
     if (loss !== null && isUnconfirmed && isLastAdmin(list().people, self, given.nowMs))
       throw new RequestFailure(
         409,
@@ -54,16 +57,14 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
     return { ...answer, untold: await records.set(changes, 'derived') };
   }
 
-  async function signed({ params: { name = '' }, body }: HttpRequest): Promise<SignedView> {
-    const { keys = formerKeysOf(records, name), since = 0, remove } = isObject(body) ? body : {};
-    if (!Array.isArray(keys) || typeof since !== 'number')
-      throw new RequestFailure(400, 'the body is {"keys"?: [FINGERPRINT], "since"?: MS, "remove"?: true}');
+  async function signed({ params: { name }, body }: To<'POST /v1/people/:name/signed'>): Promise<SignedView> {
+    const { keys = formerKeysOf(records, name), since = 0, remove } = body;
     const mover = sync.mover();
     const answers = await Promise.all(appShares.map((share) => mover?.call('tickets', { share })));
     const tickets = readTickets(answers.flatMap((answer) => answer?.tickets ?? []));
     const apps = appsOf(options.state());
     const hostKeys = deployKeys(options.configDir).map(({ publicKey }) => fingerprintOf(keyText(publicKey)));
-    const view = signedBy(keys.map(String), since, tickets, apps, name, hostKeys);
+    const view = signedBy(keys, since, tickets, apps, name, hostKeys);
     const { sign } = deployAuthority(options);
     for (const path of remove === true ? view.images : []) {
       if (sign === null)
@@ -77,41 +78,20 @@ export function peopleRoutes(options: PeopleOptions): readonly Route[] {
       if (verdict?.kind === 'refused') throw new RequestFailure(409, `${path} is not removed: ${verdict.error}`);
     }
     // Also without a key, because a token suffices to prepare the caches of the builder.
-    const stolen = [...view.keys.map(stolenRecord), `${stolenKind}/last`];
-    if (remove === true) await records.set(Object.fromEntries(stolen.map((key) => [key, name])));
+    const stolen = [...view.keys.map(stolenName), 'last'];
+    if (remove === true) await records.set(Object.assign({}, ...stolen.map((key) => stolenRecords.change(key, name))));
     // An app may get its secrets before its first release.
-    const secrets = [...records.all(secretsKind)].flatMap(([key, value]) => {
+    const secrets = [...secretRecords.all(records)].flatMap(([key, { by, at }]) => {
       const [app = '', secret = ''] = key.split(':');
-      return isObject(value) && value.by === name && Number(value.at) >= since ? { app, name: secret } : [];
+      return by === name && at >= since ? { app, name: secret } : [];
     });
     const locks = apps.flatMap((app) => (app.lock?.by === name ? app.name : []));
     return { ...view, secrets, locks, staysValid: sign !== null };
   }
 
-  const post = (path: string, summary: string, answer: (request: HttpRequest) => Promise<object>): Route => ({
-    method: 'POST',
-    path,
-    access: 'admin',
-    summary,
-    handle: failable(async (request) => json(await answer(request))),
-  });
   return [
-    {
-      method: 'GET',
-      path: peoplePath,
-      access: 'admin',
-      summary: 'the people who may use the cluster, with their roles and keys',
-      handle: () => json(list()),
-    },
-    post(
-      peoplePath,
-      '{"name", "role": "view|act|admin", "schedulerRoles": [] or null, "digest", "keys"?, "logs"?, "sees"?, "expires"?} or {"name", "remove": true}; both take "allowLockout" and "endSharedKeys"',
-      change,
-    ),
-    post(
-      `${peoplePath}/:name/signed`,
-      '{"keys"?, "since"?, "remove"?} → the releases and images that only these keys have signed',
-      signed,
-    ),
+    route(contract, 'GET /v1/people', () => json(list())),
+    route(contract, 'POST /v1/people', async (request) => json(await change(request))),
+    route(contract, 'POST /v1/people/:name/signed', async (request) => json(await signed(request))),
   ];
 }

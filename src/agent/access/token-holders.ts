@@ -1,10 +1,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Json } from '../../base/json.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import {
   digestOf,
-  isValidName,
   type KeptToken,
   keptToken,
   readTokens,
@@ -13,8 +11,8 @@ import {
   type Token,
 } from '../../http/access/token.ts';
 import type { RecordStore } from '../records/store.ts';
-import { readPerson, tokenFieldsOf } from './person.ts';
-import { providerTokens } from './provider/accounts.ts';
+import { tokenFieldsOf } from './person.ts';
+import { peopleIn, providerTokens } from './provider/accounts.ts';
 
 /** Tokens that do not come from this node's file. */
 export interface People {
@@ -90,13 +88,10 @@ export function peopleOf(records: Pick<RecordStore, 'get' | 'all' | 'onChange'>,
     now: () =>
       keys.length === 0
         ? []
-        : [...[...records.all('people')].flatMap(([name, value]) => tokenOf(name, value)), ...providerTokens(records)],
+        : [
+            ...[...peopleIn(records)].map(([name, person]) => ({ name, ...tokenFieldsOf(person) })),
+            ...providerTokens(records),
+          ],
     onChange: (listener) => records.onChange(listener),
   };
-}
-
-function tokenOf(name: string, value: Json): readonly KeptToken[] {
-  const person = readPerson(value);
-  if (person === null || !isValidName(name)) return [];
-  return [{ name, ...tokenFieldsOf(person) }];
 }

@@ -1,16 +1,10 @@
 // Decides whether the router passes a request on to an app with `login: team`.
 import { randomBytes } from 'node:crypto';
-import type { HttpReply, Route } from '../route.ts';
+import { route } from '../implement.ts';
+import type { Route } from '../route.ts';
 import { appLoginPage } from './app-login-page.ts';
-import {
-  type AppVisit,
-  type AppVisitor,
-  appCookie,
-  appLoginPath,
-  challengeOf,
-  isFromOtherPage,
-  isNavigation,
-} from './app-visit.ts';
+import { type AppVisit, type AppVisitor, appCookie, challengeOf, isFromOtherPage, isNavigation } from './app-visit.ts';
+import { loginContract as contract } from './contract.ts';
 import { maySee } from './rights.ts';
 import { expiryText, type KeptToken } from './token.ts';
 
@@ -50,18 +44,12 @@ export function appCheckRoute(
   visitorOf: (visit: AppVisit, nowMs: number) => AppVisitor,
   admitted: (visit: AppVisit, token: KeptToken) => void,
 ): Route {
-  return {
-    method: 'GET',
-    path: `${appLoginPath}/check`,
-    access: 'open',
-    summary: 'whether a request may reach an app with a login, for the router',
-    handle({ visit }): HttpReply {
-      const nowMs = Date.now();
-      const visitor = visit && visitorOf(visit, nowMs);
-      const verdict = visitor && appVerdict(visit, visitor, nowMs, () => randomBytes(16).toString('hex'));
-      if (visit && visitor?.token && verdict?.status === 200) admitted(visit, visitor.token);
-      // nginx reads no body, and can keep the connection only if there is none.
-      return { status: 401, ...verdict, text: '', contentType: 'text/plain' };
-    },
-  };
+  return route(contract, 'GET /v1/app-login/check', ({ visit }) => {
+    const nowMs = Date.now();
+    const visitor = visit && visitorOf(visit, nowMs);
+    const verdict = visitor && appVerdict(visit, visitor, nowMs, () => randomBytes(16).toString('hex'));
+    if (visit && visitor?.token && verdict?.status === 200) admitted(visit, visitor.token);
+    // nginx reads no body, and can keep the connection only if there is none.
+    return { status: 401, ...verdict, text: '', contentType: 'text/plain' };
+  });
 }

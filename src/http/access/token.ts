@@ -15,14 +15,10 @@ export function plainToken(secret: string): Token {
 
 /** Names of other principals, which no token may use. */
 const reserved: ReadonlySet<string> = new Set(['token', 'loopback', 'anyone', 'cluster']);
-const namePattern = /^[A-Za-z0-9][\w.@-]{0,63}$/;
-const schedulerRolePattern = /^[A-Za-z0-9][\w.-]*$/;
+export const namePattern = /^[A-Za-z0-9][\w.@-]{0,63}$/;
+export const schedulerRolePattern = /^[A-Za-z0-9][\w.-]*$/;
 const lineForm =
   'a line is a SECRET alone, or NAME ROLE SECRET, where ROLE is view, act, act:SCHEDULER-ROLE,SCHEDULER-ROLE or admin';
-
-export function isValidSchedulerRole(name: string): boolean {
-  return schedulerRolePattern.test(name);
-}
 
 /** Whether a token may have this name. */
 export function isValidName(name: string): boolean {

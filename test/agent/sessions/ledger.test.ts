@@ -1,14 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { browserName } from '../../../src/agent/access/sessions/browser-name.ts';
-import {
-  type Entry,
-  endingOf,
-  maxEnded,
-  maxOpen,
-  merged,
-  readLedger,
-} from '../../../src/agent/access/sessions/ledger.ts';
+import { endingOf, maxEnded, maxOpen, merged, readLedger } from '../../../src/agent/access/sessions/ledger.ts';
+import type { Entry } from '../../../src/agent/access/sessions/records.ts';
 import { newRecord } from '../../../src/agent/records/merge.ts';
 import { isEnded } from '../../../src/http/access/session.ts';
 
@@ -42,7 +36,7 @@ it('a full ledger fits into a record, forgets no ending, and prefers the session
   const ended = Array.from({ length: 2 * maxEnded }, (_, at) => entryOf(at));
   const open = Array.from({ length: 2 * maxOpen }, (_, at) => entryOf(1000 + at, { isPublished: at === 0 }));
   const ledger = merged([{ open }, ...ended.map(endingOf)], nowMs);
-  expect(readLedger(newRecord([], new Map(), 'sessions/ann', ledger as never, nowMs).value)).toEqual(ledger);
+  expect(readLedger(newRecord([], new Map(), 'sessions/ann', ledger, nowMs).value)).toEqual(ledger);
   expect(ended.filter(({ sinceMs }) => !isEnded(ledger, sinceMs))).toEqual([]);
   expect(ledger.open[0]).toEqual(open[0]);
   expect(merged([ledger], nowMs + 31 * 86_400_000)).toMatchObject({ open: [], ended: {} });

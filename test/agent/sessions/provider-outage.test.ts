@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { providerLoginPath } from '../../../src/agent/access/provider/api.ts';
 import { outageWatch } from '../../../src/agent/access/provider/outage.ts';
 import { providerRoutes } from '../../../src/agent/access/provider/routes.ts';
 import { providerFindings } from '../../../src/agent/problems/login.ts';
@@ -29,7 +28,7 @@ it('reports a provider that a login could not reach, and does not blame the visi
   const logIn = providerRoutes({
     ...{ keyFile, outages, nowMs: Date.now, records: { get: () => provider } },
     ...{ ui: () => ({ url: 'https://ui.test' }), peers: { self: { hostname: 'web1' } } },
-  } as never).find(({ method, path }) => method === 'POST' && path === providerLoginPath);
+  } as never).find(({ method, path }) => method === 'POST' && path === '/v1/login/provider');
   expect(providerFindings({ providerOutage: outages.current() })).toEqual([]);
   const request = { browser: { isPublished: true }, remoteAddress: '192.0.2.1', body: { secret: 's', query: '' } };
   for (let attempt = 0; attempt < 30; attempt++)

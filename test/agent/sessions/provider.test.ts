@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { changePerson } from '../../../src/agent/access/change-person.ts';
 import { type PeopleOptions, peopleRoutes } from '../../../src/agent/access/people.ts';
-import { peoplePath } from '../../../src/agent/access/people-api.ts';
 import { accountIn, matchOf, peopleIn, providerTokens } from '../../../src/agent/access/provider/accounts.ts';
 import type { Json } from '../../../src/base/json.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
+import { requestChange } from '../person-change.ts';
 
 const person = (role: string, more: object) => ({ role, schedulerRoles: null, digest: 'a'.repeat(64), at: 1, ...more });
 const provider = {
@@ -42,7 +41,7 @@ it.each([
     ...{ records: { ...records, set: async () => [] }, configDir: '/nonexistent' },
     ...{ hasKey: true, clusterName: 'c', nowMs: () => 1 },
   } as unknown as PeopleOptions);
-  const change = routes.find(({ method, path }) => method === 'POST' && path === peoplePath);
+  const change = routes.find(({ method, path }) => method === 'POST' && path === '/v1/people');
   const request = { principal, body: { name: 'admins', remove: true, ...more } } as unknown as HttpRequest;
   expect(await change?.handle(request)).toMatchObject({ status });
 });
@@ -71,7 +70,7 @@ describe('an account of the provider', () => {
     ['ben@example.com', ['Dev', 'developers'], 0, null],
     ['ben@example.com', [], 0, null],
   ])('with %s and the groups %j is matched at %d', (address, groups, nowMs, expected) => {
-    expect(matchOf({ address, groups }, peopleIn(recordsWith().all('people')), nowMs)).toEqual(expected);
+    expect(matchOf({ address, groups }, peopleIn(recordsWith()), nowMs)).toEqual(expected);
   });
 
   it('has the present rights of its person, and no secret', () => {
@@ -102,7 +101,7 @@ describe('an account of the provider', () => {
 
 describe('the addresses and groups of a person', () => {
   const change = (fields: object) =>
-    changePerson(
+    requestChange(
       { name: 'anna', role: 'view', ...fields },
       { records: recordsWith(), cluster: 'c', sign: null, nowMs: 5 },
     ).changes['people/anna'];
@@ -119,7 +118,7 @@ describe('the addresses and groups of a person', () => {
     const [, ofMember] = digests();
     for (const groups of [[], ['dev']]) {
       const circumstances = { records, cluster: 'c', sign: null, nowMs: 5 };
-      const { changes } = changePerson({ name: 'developers', role: 'act', groups }, circumstances);
+      const { changes } = requestChange({ name: 'developers', role: 'act', groups }, circumstances);
       records = recordsWith({ 'people/developers': changes['people/developers'] ?? null });
     }
     expect(digests()).toHaveLength(2);

@@ -1,33 +1,16 @@
 // Which person an account of the provider is, and the tokens that stand for such logins.
-import * as is from '../../../base/checks.ts';
-import type { Json } from '../../../base/json.ts';
+import { tryParse } from '../../../base/schema.ts';
 import { tokenRoles } from '../../../http/access/rights.ts';
 import { digestOf, isValidName, type KeptToken } from '../../../http/access/token.ts';
 import type { RecordStore } from '../../records/store.ts';
-import { type Person, readAddress, readPerson, tokenFieldsOf } from '../person.ts';
-import type { ProviderChange } from './api.ts';
+import { tokenFieldsOf } from '../person.ts';
+import { addressSchema, type Person, personRecords } from '../records.ts';
+import { memberRecords, providerRecord } from './records.ts';
 
-export const providerKey = 'login/provider';
-/** `members/ADDRESS` is somebody who has logged in as the member of a group. */
-export const membersKind = 'members';
+export const providerIn = providerRecord.get;
 
 /** The provider is asked only at a login. So this is the time for which a disabled account keeps its access. */
 export const providerSessionMs = 24 * 60 * 60_000;
-
-export interface Provider extends ProviderChange {
-  /** How the provider takes the secret of the client. */
-  readonly method: 'basic' | 'post';
-  /** When the cluster got this issuer and client. */
-  readonly since: number;
-}
-
-export interface Member {
-  /** Whose rights the member has. */
-  readonly person: string;
-  readonly group: string;
-  /** The last login. */
-  readonly at: number;
-}
 
 export interface Account {
   /** Verified, in lower case. */
@@ -38,49 +21,24 @@ export interface Account {
 export type Claims = Readonly<Record<string, unknown>>;
 type Records = Pick<RecordStore, 'get' | 'all'>;
 
-const [word, time] = [is.text(/^\S/), is.whole(0)];
-export const providerChecks = {
-  issuer: is.text(/^https:\/\/[^\s?#@]{1,500}$/),
-  clientId: is.text(/^[!-~]{1,255}$/),
-  groupsClaim: is.text(/^[!-~]{1,255}$/),
-  sealed: is.text(/^\S{1,2000}$/),
-};
-const isProvider = is.fields({ ...providerChecks, method: is.oneOf('basic', 'post'), since: time });
-const isMember = is.fields({ person: word, group: word, at: time });
-
-export function providerIn(records: Pick<Records, 'get'>): Provider | null {
-  const value = records.get(providerKey);
-  return isProvider(value) ? (value as unknown as Provider) : null;
-}
-
-export function membersIn(records: Records): readonly (readonly [string, Member])[] {
-  return [...records.all(membersKind)].flatMap(([name, value]) =>
-    isMember(value) && isValidName(name) ? [[name, value as unknown as Member] as const] : [],
-  );
-}
-
 /** The person whose rights a caller has. It is another one only for the member of a group. */
 export function personBehind(records: Pick<Records, 'get'>, caller: string): string {
-  const member = records.get(`${membersKind}/${caller}`);
-  return isMember(member) && records.get(`people/${caller}`) === null ? (member as unknown as Member).person : caller;
+  const member = memberRecords.get(records, caller);
+  return member !== null && personRecords.get(records, caller) === null ? member.person : caller;
 }
 
-export function peopleIn(people: ReadonlyMap<string, Json>): ReadonlyMap<string, Person> {
-  return new Map(
-    [...people].flatMap(([name, value]) => {
-      const person = readPerson(value);
-      return person === null || !isValidName(name) ? [] : [[name, person] as const];
-    }),
-  );
+/** Those whose names a token may have. */
+export function peopleIn(records: Pick<Records, 'all'>): ReadonlyMap<string, Person> {
+  return new Map([...personRecords.all(records)].filter(([name]) => isValidName(name)));
 }
 
 /** `sources` are the ID token and the user info. Returns the account, or why they prove none. */
 export function accountIn(sources: readonly Claims[], groupsClaim: string): Account | string {
   // Amazon Cognito sends a text.
   const verified = sources.find(({ email_verified: is }) => is === true || is === 'true');
-  const address = readAddress(verified?.email);
-  if (address === null)
-    return sources.some(({ email }) => readAddress(email) !== null)
+  const address = tryParse(addressSchema, verified?.email);
+  if (address === undefined)
+    return sources.some(({ email }) => tryParse(addressSchema, email) !== undefined)
       ? 'The provider has not verified the email address of this account.'
       : 'The provider has sent no usable email address.';
   const groups = sources.flatMap((claims) => claims[groupsClaim]).filter((group) => typeof group === 'string');
@@ -109,9 +67,9 @@ export function matchOf(
  * ends its sessions. They are not in hex, so no secret has them.
  */
 export function providerTokens(records: Records): readonly KeptToken[] {
-  const provider = providerIn(records);
+  const provider = providerRecord.get(records);
   if (provider === null) return [];
-  const people = peopleIn(records.all('people'));
+  const people = peopleIn(records);
   const tokenOf = (name: string, person: Person, basis: unknown): KeptToken => ({
     ...tokenFieldsOf(person),
     name,
@@ -121,10 +79,10 @@ export function providerTokens(records: Records): readonly KeptToken[] {
   const addresses = [...people.values()].flatMap(({ emails = [] }) => emails);
   return [
     ...[...people].flatMap(([name, person]) => (person.emails ? tokenOf(name, person, person.emails) : [])),
-    ...membersIn(records).flatMap(([name, { person: of, group }]) => {
+    ...[...memberRecords.all(records)].flatMap(([name, { person: of, group }]) => {
       const person = people.get(of);
       const isMapped = people.has(name) || addresses.includes(name);
-      return person?.groups?.includes(group) && !isMapped ? tokenOf(name, person, group) : [];
+      return person?.groups?.includes(group) && isValidName(name) && !isMapped ? tokenOf(name, person, group) : [];
     }),
   ];
 }

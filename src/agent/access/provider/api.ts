@@ -1,10 +1,7 @@
 // The login through a provider of OpenID Connect. The web UI and the commands import this file too.
 
-/** GET answers a `ProviderView`. POST takes a `ProviderChange`, or `{off: true}`. */
 export const providerPath = '/v1/provider';
-/** GET answers `{name}`, the provider's domain or null. POST takes `{secret, query}`, and sets the cookie. */
 export const providerLoginPath = '/v1/login/provider';
-/** POST answers a `LoginStart`. */
 export const providerStartPath = '/v1/login/provider/start';
 /** The page of the web UI to which the provider returns the browser. */
 export const callbackPage = '/login/callback';

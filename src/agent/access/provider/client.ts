@@ -14,7 +14,8 @@ import {
 } from 'openid-client';
 import { digestOf } from '../../../http/access/token.ts';
 import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
-import type { Claims, Provider } from './accounts.ts';
+import type { Claims } from './accounts.ts';
+import type { Provider } from './records.ts';
 
 export type Client = Configuration;
 type Registration = Pick<Provider, 'issuer' | 'clientId'>;

@@ -1,5 +1,5 @@
 // What the logins on this host have shown about the provider. Nothing else asks it.
-import type { Provider } from './accounts.ts';
+import type { Provider } from './records.ts';
 
 export interface Outage {
   readonly issuer: string;

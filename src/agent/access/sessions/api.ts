@@ -1,14 +1,8 @@
 // The web UI and the commands import this file too.
 
-/** GET lists the own sessions. An administrator can add `?name=NAME` or `?all`. */
 export const sessionsPath = '/v1/sessions';
-/** POST takes `{name?, id?}`. Without `id`, it ends all sessions and login links of the person. */
 export const endSessionsPath = '/v1/sessions/end';
-/** POST takes `{name?, validMs?}`. */
 export const linksPath = '/v1/sessions/links';
-/** POST takes `{code}`, and sets the cookie. */
-export const linkLoginPath = '/v1/login/link';
-/** POST takes the query of the page `/login/app`, and answers `{url}`, to which the browser continues. */
 export const appSessionPath = '/v1/sessions/apps';
 
 export const linkMs = { usual: 10 * 60_000, min: 1_000, max: 86_400_000 } as const;

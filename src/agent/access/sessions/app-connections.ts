@@ -1,16 +1,14 @@
 // Ends the open connections to apps with a login, such as WebSockets and streams, when their person loses access. nginx
 // asks only at the start of a request, and a reload would end the connections of everybody.
 import { rmSync } from 'node:fs';
-import { fields, text, whole } from '../../../base/checks.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { parseJson } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
-import { readStoredFile, storedList, textToStore } from '../../../formats/stored-file.ts';
 import { type Admission, admissionKey } from '../../../http/access/admissions.ts';
 import type { SessionRules } from '../../../http/access/browser-sessions.ts';
 import { maySee } from '../../../http/access/rights.ts';
 import { isEnded } from '../../../http/access/session.ts';
 import { expiryText, type KeptToken } from '../../../http/access/token.ts';
+import { admissionsFile } from './stored.ts';
 
 export interface ConnectionsOptions {
   /** nginx outlasts the agent, so the next agent must know its connections. Null: they are not stored. */
@@ -35,13 +33,6 @@ interface Access {
 
 /** Rights also end by time, and closed connections must be forgotten. */
 const sweepMs = 10_000;
-const isAdmission = fields({
-  connection: text(/./),
-  app: text(/./),
-  name: text(/./),
-  digest: text(/./),
-  sinceMs: whole(0),
-});
 
 export function isStillAdmitted(
   { app, name, digest, sinceMs }: Admission,
@@ -68,7 +59,7 @@ export function appConnections({ file, sweep }: ConnectionsOptions, access: Acce
   function save(): void {
     if (file === null) return;
     try {
-      const stored = textToStore('admissions', { admissions: [...open.values()] });
+      const stored = admissionsFile.text({ admissions: [...open.values()] });
       if (open.size === 0) rmSync(file, { force: true });
       // A power cut ends the connections too.
       else replaceFile(file, stored, { mode: 0o600, durable: false });
@@ -110,9 +101,8 @@ export function appConnections({ file, sweep }: ConnectionsOptions, access: Acce
     else plan();
   }
 
-  const read = (bytes: Buffer) => storedList('admissions', parseJson(`${bytes}`), 'admissions').filter(isAdmission);
-  const stored = (file === null ? null : readStoredFile(file, read, access.warn)) ?? [];
-  for (const each of stored as unknown as readonly Admission[]) open.set(admissionKey(each), each);
+  const stored = file === null ? null : admissionsFile.read(file, access.warn);
+  for (const each of stored?.admissions ?? []) open.set(admissionKey(each), each);
 
   return {
     add(admissions) {

@@ -3,17 +3,19 @@
 import { randomBytes } from 'node:crypto';
 import type { RouterRole } from '../../../apps/model/sites.ts';
 import { hasLoginAt } from '../../../apps/router/login.ts';
-import { isObject, type JsonObject } from '../../../base/json.ts';
 import { anonymousCalls } from '../../../http/access/anonymous-calls.ts';
-import { appCookie, appLoginPath, challengeOf } from '../../../http/access/app-visit.ts';
+import { appCookie, challengeOf } from '../../../http/access/app-visit.ts';
 import type { BrowserSessions } from '../../../http/access/browser-sessions.ts';
 import { maySee } from '../../../http/access/rights.ts';
 import { lifetimeOf } from '../../../http/access/session.ts';
 import { digestOf } from '../../../http/access/token.ts';
-import { type HttpReply, type HttpRequest, json, RequestFailure, type Route } from '../../../http/route.ts';
-import { appSessionPath } from './api.ts';
+import type { Answer } from '../../../http/endpoint.ts';
+import { route } from '../../../http/implement.ts';
+import { askPeer } from '../../../http/peers/ask-peer.ts';
+import { json, type OtherReply, RequestFailure, type Route } from '../../../http/route.ts';
+import { sessionsContract as contract } from './contract.ts';
 import { type LinkOptions, tagOf } from './links.ts';
-import { ownChange } from './routes.ts';
+import { audited, type SessionRequest } from './routes.ts';
 
 export interface AppLoginOptions extends Pick<LinkOptions, 'peers' | 'http' | 'ui' | 'audit' | 'nowMs'> {
   readonly sites: () => RouterRole['sites'];
@@ -29,12 +31,9 @@ interface Issued {
   readonly url: string;
 }
 
-/** `session` is null if the code was issued for another browser or place. */
-type Spent = { readonly session: string | null; readonly url: string } | null;
+type Spent = Answer<'POST /v1/peer/app-login'>['spent'];
 
-const peerPath = '/v1/peer/app-login';
-const peerTimeoutMs = 5_000;
-const maxReplyBytes = 32 * 1024;
+const toPeer = { timeoutMs: 5_000, maxBytes: 32 * 1024, isOnce: true } as const;
 const codeMs = 60_000;
 const maxCodesOfPerson = 50;
 
@@ -43,8 +42,8 @@ function claimOf(app: string, host: string, challenge: string): string {
   return digestOf([app, host, challenge].join('\n'));
 }
 
-function targetIn(encoded: unknown): string {
-  const target = Buffer.from(String(encoded), 'base64url').toString();
+function targetIn(encoded: string): string {
+  const target = Buffer.from(encoded, 'base64url').toString();
   return /^\/[!-~]{0,8000}$/.test(target) ? target : '/';
 }
 
@@ -54,16 +53,14 @@ export function appLoginRoutes(options: AppLoginOptions): readonly Route[] {
   const codes = new Map<string, Issued>();
   const forVisitors = anonymousCalls(nowMs);
 
-  async function issue(request: HttpRequest, fields: JsonObject): Promise<{ readonly url: string }> {
+  function issue(request: SessionRequest<'POST /v1/sessions/apps'>): Answer<'POST /v1/sessions/apps'> {
     const { browser, principal } = request;
     const { token, session: since } = (browser?.isPublished && cookies.check(browser, nowMs(), true)) || {};
     const ui = options.ui();
     // Beside a token, the server has not checked whether the session of the cookie is idle.
     if (token?.name !== principal || since === undefined || since !== request.session || ui === null)
       throw new RequestFailure(403, 'This needs a session at the published address of the web UI.');
-    const { app, host, challenge } = fields;
-    if (typeof app !== 'string' || typeof host !== 'string' || typeof challenge !== 'string')
-      throw new RequestFailure(400, 'This address is incomplete. Open the app again.');
+    const { app, host, challenge, target } = request.body;
     const { name } = token;
     // The right comes first, so that the answer reveals no hidden app.
     if (!maySee(token, app))
@@ -78,7 +75,7 @@ export function appLoginRoutes(options: AppLoginOptions): readonly Route[] {
     const code = `${tagOf(peers.self.id)}${randomBytes(16).toString('hex')}`;
     // All routers have the port of the web UI. The browser chooses neither the port nor the scheme.
     const origin = ui.url.replace(`//${ui.domain}`, `//${host}`);
-    const url = `${origin}${targetIn(fields.target)}`;
+    const url = `${origin}${targetIn(target)}`;
     codes.set(digestOf(code), {
       name,
       expiresMs: nowMs() + codeMs,
@@ -102,20 +99,13 @@ export function appLoginRoutes(options: AppLoginOptions): readonly Route[] {
     if (code.startsWith(tagOf(peers.self.id))) return spend(digest, claim);
     const issuer = peers.members().find(({ id }) => code.startsWith(tagOf(id)));
     if (issuer === undefined) return null;
-    const ask = async (): Promise<Spent> => {
-      const answer = await options.http.postOnce(
-        issuer.addr,
-        peerPath,
-        { digest, claim },
-        peerTimeoutMs,
-        maxReplyBytes,
-      );
-      return isObject(answer) ? ((answer.spent ?? null) as Spent) : null;
-    };
+    const request = { ...toPeer, addr: issuer.addr, body: { digest, claim } };
+    const ask = async (): Promise<Spent> =>
+      (await askPeer(options.http, contract, 'POST /v1/peer/app-login', request)).spent;
     return forVisitors(visitor, ask, (spent) => spent !== null).catch(() => null);
   }
 
-  async function finish({ visit }: HttpRequest): Promise<HttpReply> {
+  async function finish({ visit }: SessionRequest<'GET /v1/app-login/finish'>): Promise<OtherReply> {
     if (visit === undefined) return failurePage('/');
     const { app, host, binding, target } = visit;
     const [, code = ''] = /\?code=([0-9a-f]{40})$/.exec(target) ?? [];
@@ -135,39 +125,20 @@ export function appLoginRoutes(options: AppLoginOptions): readonly Route[] {
   }
 
   return [
-    {
-      ...ownChange(
-        options.audit,
-        {
-          path: appSessionPath,
-          summary: '{"app", "host", "challenge", "target"} → the address that logs this browser in to an app',
-        },
-        issue,
-      ),
-      isLogin: true,
-    },
-    {
-      method: 'GET',
-      path: `${appLoginPath}/finish`,
-      access: 'open',
-      summary: 'exchanges a code for the session of an app, for the router',
-      handle: finish,
-    },
-    {
-      method: 'POST',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'uses up a code of this host for the login to an app, for other agents',
-      handle: ({ body }) => json({ spent: isObject(body) ? spend(String(body.digest), String(body.claim)) : null }),
-    },
+    audited(
+      options.audit,
+      route(contract, 'POST /v1/sessions/apps', (request) => json(issue(request))),
+    ),
+    route(contract, 'GET /v1/app-login/finish', finish),
+    route(contract, 'POST /v1/peer/app-login', ({ body }) => json({ spent: spend(body.digest, body.claim) })),
   ];
 }
 
-function redirect(headers: Readonly<Record<string, string>>): HttpReply {
+function redirect(headers: Readonly<Record<string, string>>): OtherReply {
   return { status: 302, text: '', contentType: 'text/plain', headers };
 }
 
-function failurePage(url: string): HttpReply {
+function failurePage(url: string): OtherReply {
   const href = url.replace(/[&"<>]/g, (letter) => `&#${letter.charCodeAt(0)};`);
   const text = `<!doctype html><meta name="viewport" content="width=device-width"><title>The login has failed</title><h1>The login has failed</h1><p>It has expired, or has begun in another browser. The browser must allow cookies.</p><p><a href="${href}">Try again</a></p>\n`;
   return { status: 401, text, contentType: 'text/html; charset=utf-8' };

@@ -1,21 +1,8 @@
 // The sessions of one name, as the shared record `sessions/NAME` keeps them. Hosts change it without a majority, because
 // people must log in and end sessions during a fault too. So versions are merged, and an ending always wins.
-import * as is from '../../../base/checks.ts';
-import { type Endings, isEnded, lifetimeOf } from '../../../http/access/session.ts';
-
-export interface Entry {
-  readonly sinceMs: number;
-  readonly usedMs: number;
-  readonly address: string;
-  readonly browser: string;
-  readonly isPublished: boolean;
-  /** A short signature. It shows whether the token, the cluster key and the address of the session are still valid. */
-  readonly tag: string;
-}
-
-export interface Ledger extends Endings {
-  readonly open: readonly Entry[];
-}
+import type { Json } from '../../../base/json.ts';
+import { isEnded, lifetimeOf } from '../../../http/access/session.ts';
+import { type Entry, type Ledger, sessionRecords } from './records.ts';
 
 export const emptyLedger: Ledger = { open: [], ended: {}, endedUpTo: 0 };
 
@@ -23,26 +10,9 @@ export const emptyLedger: Ledger = { open: [], ended: {}, endedUpTo: 0 };
 export const maxOpen = 50;
 export const maxEnded = 300;
 
-const [time, words] = [is.whole(0), is.text(/^[ -~]{0,64}$/)];
-const isLedger = is.fields({
-  open: is.list(
-    is.fields({
-      sinceMs: time,
-      usedMs: time,
-      address: words,
-      browser: words,
-      isPublished: is.oneOf(true, false),
-      tag: words,
-    }),
-  ),
-  ended: is.table(/^\d{1,15}$/, time),
-  endedUpTo: time,
-});
-
 /** Null: the record has a form that this version does not know. */
-export function readLedger(value: unknown): Ledger | null {
-  if (value === null) return emptyLedger;
-  return isLedger(value) ? (value as Ledger) : null;
+export function readLedger(value: Json): Ledger | null {
+  return value === null ? emptyLedger : sessionRecords.read(value);
 }
 
 function latestEndOf({ sinceMs, isPublished }: Entry): number {

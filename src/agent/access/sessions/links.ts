@@ -1,25 +1,18 @@
 // Login links. The host that issues a link keeps it in memory, and the others ask that host. So it works only once.
 import { randomBytes } from 'node:crypto';
 import { type PublishedUi, uiObstacle } from '../../../apps/model/published-ui.ts';
-import { whole } from '../../../base/checks.ts';
-import { isObject, type JsonObject } from '../../../base/json.ts';
 import { attempts } from '../../../http/access/attempts.ts';
 import type { Browser } from '../../../http/access/browser-sessions.ts';
 import { setCookie } from '../../../http/access/session.ts';
 import { digestOf, expiryText, type KeptToken } from '../../../http/access/token.ts';
-import {
-  failable,
-  type HttpReply,
-  type HttpRequest,
-  json,
-  problem,
-  RequestFailure,
-  type Route,
-} from '../../../http/route.ts';
+import { type ReplyOf, route } from '../../../http/implement.ts';
+import { askPeer } from '../../../http/peers/ask-peer.ts';
+import { json, problem, RequestFailure, type Route } from '../../../http/route.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { LeaderHttp } from '../../peers/leader.ts';
-import { type LinkView, linkLoginPath, linkMs, linksPath, readCode } from './api.ts';
-import { ownChange, type SessionRoutesOptions, subjectOf } from './routes.ts';
+import { type LinkView, readCode } from './api.ts';
+import { sessionsContract as contract } from './contract.ts';
+import { audited, type Sender, type SessionRequest, type SessionRoutesOptions, subjectOf } from './routes.ts';
 
 export interface LinkOptions extends Omit<SessionRoutesOptions, 'validOf'> {
   readonly peers: Pick<Peers, 'self' | 'members'>;
@@ -39,9 +32,7 @@ interface Link {
   readonly fingerprint: string;
 }
 
-const peerPath = '/v1/peer/login-link';
-const peerTimeoutMs = 5_000;
-const maxReplyBytes = 1024;
+const toPeer = { timeoutMs: 5_000, maxBytes: 1024, isOnce: true } as const;
 const maxLinksOfPerson = 10;
 const again = 'Create a new one with: stellwerk ui link';
 
@@ -66,7 +57,7 @@ export function linkRoutes(options: LinkOptions): readonly Route[] {
       ])
       .join();
 
-  function personFor(request: HttpRequest, named: unknown): KeptToken {
+  function personFor(request: Sender, named: string | null | undefined): KeptToken {
     const name = subjectOf(request, named, options.tokens());
     // Otherwise a stolen session could replace itself for ever.
     if (request.session !== undefined)
@@ -84,9 +75,8 @@ export function linkRoutes(options: LinkOptions): readonly Route[] {
     return person;
   }
 
-  async function issue(request: HttpRequest, { name: named, validMs = linkMs.usual }: JsonObject): Promise<LinkView> {
-    const { name } = personFor(request, named);
-    if (!whole(linkMs.min, linkMs.max)(validMs)) throw new RequestFailure(400, 'a link is valid for 1 s to 24 h');
+  function issue(request: SessionRequest<'POST /v1/sessions/links'>): LinkView {
+    const { name } = personFor(request, request.body.name);
     const ui = options.ui();
     const obstacle = uiObstacle(ui);
     if (obstacle !== null) throw new RequestFailure(409, obstacle);
@@ -94,7 +84,7 @@ export function linkRoutes(options: LinkOptions): readonly Route[] {
     const own = [...links].filter(([, link]) => link.name === name);
     for (const [digest] of own.slice(0, 1 - maxLinksOfPerson)) links.delete(digest);
     const code = [tagOf(peers.self.id), name, randomBytes(16).toString('hex')].join('~');
-    const expiresMs = nowMs() + Number(validMs);
+    const expiresMs = nowMs() + request.body.validMs;
     links.set(digestOf(code), {
       name,
       issuer: request.principal,
@@ -117,17 +107,19 @@ export function linkRoutes(options: LinkOptions): readonly Route[] {
     if (hostTag === tagOf(peers.self.id)) return spend(digest);
     const issuer = peers.members().find(({ id }) => tagOf(id) === hostTag);
     if (issuer === undefined) return false;
-    const answer = await options.http
-      .postOnce(issuer.addr, peerPath, { digest }, peerTimeoutMs, maxReplyBytes)
-      .catch(() => {
-        throw new RequestFailure(503, `The host that has issued this link does not answer. ${again}`);
-      });
-    return isObject(answer) && answer.isValid === true;
+    const request = { ...toPeer, addr: issuer.addr, body: { digest } };
+    const answer = await askPeer(options.http, contract, 'POST /v1/peer/login-link', request).catch(() => {
+      throw new RequestFailure(503, `The host that has issued this link does not answer. ${again}`);
+    });
+    return answer.isValid;
   }
 
-  async function logIn({ body, browser, remoteAddress }: HttpRequest): Promise<HttpReply> {
+  async function logIn({
+    body: { code },
+    browser,
+    remoteAddress,
+  }: SessionRequest<'POST /v1/login/link'>): Promise<ReplyOf<typeof contract, 'POST /v1/login/link'>> {
     if (!browser?.isPublished) return problem(403, 'A link works only at the published address.');
-    const code = isObject(body) && typeof body.code === 'string' ? body.code : '';
     const [parts, digest] = [readCode(code), digestOf(code)];
     if (parts === null) return problem(400, `This link is incomplete. ${again}`);
     const waitS = guesses.waitS(remoteAddress, digest, nowMs());
@@ -143,25 +135,11 @@ export function linkRoutes(options: LinkOptions): readonly Route[] {
   }
 
   return [
-    ownChange(
+    audited(
       options.audit,
-      { path: linksPath, summary: '{"name"?, "validMs"?} → a link that logs a browser in once' },
-      issue,
+      route(contract, 'POST /v1/sessions/links', (request) => json(issue(request))),
     ),
-    {
-      method: 'POST',
-      path: linkLoginPath,
-      access: 'open',
-      isLogin: true,
-      summary: 'starts the session of a browser: {"code": the code of a link}',
-      handle: failable(logIn),
-    },
-    {
-      method: 'POST',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'uses up a login link of this host, for other agents',
-      handle: ({ body }) => json({ isValid: isObject(body) && spend(String(body.digest)) }),
-    },
+    route(contract, 'POST /v1/login/link', logIn),
+    route(contract, 'POST /v1/peer/login-link', ({ body }) => json({ isValid: spend(body.digest) })),
   ];
 }

@@ -1,13 +1,16 @@
 // Lists and ends sessions.
 import { isDeepStrictEqual } from 'node:util';
-import { isObject, type JsonObject } from '../../../base/json.ts';
+import { isObject } from '../../../base/json.ts';
 import type { Audit } from '../../../http/access/audit.ts';
 import { startOf } from '../../../http/access/session.ts';
 import { grantOf, type KeptToken } from '../../../http/access/token.ts';
 import { errorOf } from '../../../http/answers/answer.ts';
-import { failable, type HttpRequest, json, RequestFailure, type Route } from '../../../http/route.ts';
-import { type EndedView, endSessionsPath, type SessionView, sessionsPath } from './api.ts';
-import { type Entry, endingOf } from './ledger.ts';
+import { type RequestTo, route } from '../../../http/implement.ts';
+import { type HttpRequest, json, RequestFailure, type Route } from '../../../http/route.ts';
+import type { EndedView, SessionView } from './api.ts';
+import { sessionsContract as contract } from './contract.ts';
+import { endingOf } from './ledger.ts';
+import type { Entry } from './records.ts';
 import type { SessionStore } from './store.ts';
 
 export interface SessionRoutesOptions {
@@ -19,8 +22,15 @@ export interface SessionRoutesOptions {
   readonly nowMs: () => number;
 }
 
+export type SessionRequest<N extends keyof typeof contract> = RequestTo<typeof contract, N>;
+export type Sender = Pick<HttpRequest, 'principal' | 'grant' | 'session'>;
+
 /** The sender, or the person whom an administrator has named. */
-export function subjectOf({ principal, grant }: HttpRequest, named: unknown, tokens: readonly KeptToken[]): string {
+export function subjectOf(
+  { principal, grant }: Sender,
+  named: string | null | undefined,
+  tokens: readonly KeptToken[],
+): string {
   if (grant === undefined) throw new RequestFailure(401, 'this needs the token');
   const name = named ?? principal;
   if (name !== principal && grant.role !== 'admin')
@@ -28,7 +38,7 @@ export function subjectOf({ principal, grant }: HttpRequest, named: unknown, tok
   // The members of groups have their addresses as names, in lower case.
   const token =
     tokens.find((each) => each.name === name) ??
-    tokens.find((each) => each.sessionMs !== undefined && each.name === String(name).toLowerCase());
+    tokens.find((each) => each.sessionMs !== undefined && each.name === name.toLowerCase());
   if (token === undefined) throw new RequestFailure(404, `nobody has the name ${name}; see: stellwerk users`);
   // A token in the file of a host may have the name of a person, who comes first in the list.
   if (grant.role !== 'admin' && !isDeepStrictEqual(grant, grantOf(token)))
@@ -36,20 +46,14 @@ export function subjectOf({ principal, grant }: HttpRequest, named: unknown, tok
   return token.name;
 }
 
-/** A change that even a viewer may make. The server audits no route that needs only the right to read. */
-export function ownChange(
-  audit: Audit,
-  route: Pick<Route, 'path' | 'summary'>,
-  answer: (request: HttpRequest, fields: JsonObject) => Promise<object>,
-): Route {
+/** For a change that even a viewer may make. The server audits no route that needs only the right to read. */
+export function audited(audit: Audit, change: Route): Route {
   return {
-    ...route,
-    method: 'POST',
-    access: 'read',
+    ...change,
     async handle(request) {
       const { principal, remoteAddress: address, method, path, body } = request;
       const [fields, startMs] = [isObject(body) ? body : {}, performance.now()];
-      const reply = await failable(async () => json(await answer(request, fields)))(request);
+      const reply = await change.handle(request);
       const outcome = { status: reply.status, error: errorOf(reply), tookMs: Math.round(performance.now() - startMs) };
       const key = ['name', 'app'].find((each) => typeof fields[each] === 'string');
       const subject = key && { command: `${key}=${String(fields[key]).slice(0, 64)}` };
@@ -64,10 +68,10 @@ function idOf({ sinceMs }: Entry): string {
 }
 
 export function sessionListRoutes({ store, tokens, validOf, audit, nowMs }: SessionRoutesOptions): readonly Route[] {
-  function list(request: HttpRequest): readonly SessionView[] {
+  function list(request: SessionRequest<'GET /v1/sessions'>): readonly SessionView[] {
     const { query, grant, principal, session } = request;
-    const subject = subjectOf(request, query.get('name'), tokens());
-    return (query.has('all') && grant?.role === 'admin' ? store.names() : [subject]).flatMap((name) =>
+    const subject = subjectOf(request, query.name, tokens());
+    return (query.all && grant?.role === 'admin' ? store.names() : [subject]).flatMap((name) =>
       validOf(name).map((entry) => {
         const { tag: _, ...shown } = entry;
         return { name, id: idOf(entry), ...shown, isCurrent: name === principal && entry.sinceMs === session };
@@ -75,7 +79,8 @@ export function sessionListRoutes({ store, tokens, validOf, audit, nowMs }: Sess
     );
   }
 
-  async function end(request: HttpRequest, { name: named, id }: JsonObject): Promise<EndedView> {
+  async function end(request: SessionRequest<'POST /v1/sessions/end'>): Promise<EndedView> {
+    const { name: named, id } = request.body;
     // The list of an administrator has the sessions of everybody.
     const owners =
       request.grant?.role === 'admin'
@@ -93,14 +98,10 @@ export function sessionListRoutes({ store, tokens, validOf, audit, nowMs }: Sess
   }
 
   return [
-    {
-      method: 'GET',
-      path: sessionsPath,
-      access: 'read',
-      unshared: true,
-      summary: 'the sessions of the sender; for an administrator also ?name=NAME or ?all',
-      handle: failable(async (request) => json({ sessions: list(request) })),
-    },
-    ownChange(audit, { path: endSessionsPath, summary: '{"name"?, "id"?} ends one session of a person, or all' }, end),
+    route(contract, 'GET /v1/sessions', (request) => json({ sessions: list(request) })),
+    audited(
+      audit,
+      route(contract, 'POST /v1/sessions/end', async (request) => json(await end(request))),
+    ),
   ];
 }

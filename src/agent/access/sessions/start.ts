@@ -10,8 +10,9 @@ import { type ProviderOptions, providerRoutes } from '../provider/routes.ts';
 import { type AppConnections, appConnections, type ConnectionsOptions } from './app-connections.ts';
 import { type AppLoginOptions, appLoginRoutes } from './app-login.ts';
 import { browserName } from './browser-name.ts';
-import { type Entry, endingOf } from './ledger.ts';
+import { endingOf } from './ledger.ts';
 import { type LinkOptions, linkRoutes } from './links.ts';
+import type { Entry } from './records.ts';
 import { sessionListRoutes } from './routes.ts';
 import { type SessionStoreOptions, sessionStore } from './store.ts';
 

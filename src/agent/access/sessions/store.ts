@@ -1,13 +1,11 @@
 // Keeps the ledgers of sessions in the shared records.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { Json } from '../../../base/json.ts';
 import { repeater } from '../../../base/repeater.ts';
 import { RequestFailure } from '../../../http/route.ts';
 import type { RecordStore } from '../../records/store.ts';
-import { type Ledger, merged, readLedger } from './ledger.ts';
-
-export const sessionsKind = 'sessions';
+import { merged, readLedger } from './ledger.ts';
+import { type Ledger, sessionRecords } from './records.ts';
 
 export interface SessionStore {
   names(): readonly string[];
@@ -31,8 +29,7 @@ const pauseMs = 1_000;
 export function sessionStore({ records, nowMs, warn }: SessionStoreOptions, onChange: () => void): SessionStore {
   /** The newest record wins, also if its writer has missed an earlier one. This keeps what such a record has lost. */
   const known = new Map<string, Ledger>();
-  const keyOf = (name: string): string => `${sessionsKind}/${name}`;
-  const storedOf = (name: string): Ledger | null => readLedger(records.get(keyOf(name)));
+  const storedOf = (name: string): Ledger | null => readLedger(records.get(sessionRecords.key(name)));
   const of = (name: string, change: Partial<Ledger> = {}): Ledger => merged([known.get(name) ?? {}, change], nowMs());
 
   const writer = repeater(
@@ -40,10 +37,12 @@ export function sessionStore({ records, nowMs, warn }: SessionStoreOptions, onCh
       const atMs = nowMs();
       const changes = [...known].flatMap(([name, ledger]) => {
         const [stored, wanted] = [storedOf(name), merged([ledger], atMs)];
-        return stored === null || isDeepStrictEqual(merged([stored], atMs), wanted) ? [] : [[keyOf(name), wanted]];
+        return stored === null || isDeepStrictEqual(merged([stored], atMs), wanted)
+          ? []
+          : [sessionRecords.change(name, wanted)];
       });
       if (changes.length === 0) return null;
-      await records.setWithoutMajority(Object.fromEntries(changes));
+      await records.setWithoutMajority(Object.assign({}, ...changes));
       await sleep(pauseMs, undefined, { ref: false });
       return null;
     },
@@ -51,7 +50,7 @@ export function sessionStore({ records, nowMs, warn }: SessionStoreOptions, onCh
   );
 
   function read(): void {
-    for (const [name, value] of records.all(sessionsKind)) known.set(name, of(name, readLedger(value) ?? {}));
+    for (const [name, ledger] of sessionRecords.all(records)) known.set(name, of(name, ledger));
   }
 
   function changed(): void {
@@ -77,11 +76,9 @@ export function sessionStore({ records, nowMs, warn }: SessionStoreOptions, onCh
           409,
           `this host cannot read the sessions of ${name}; ask a host with the newest version`,
         );
-      return records
-        .setWithoutMajority({ [keyOf(name)]: of(name, change) as unknown as Json })
-        .catch((error: Error) => {
-          throw new RequestFailure(507, `${error.message}. Run "stellwerk users logout" with --to for another host`);
-        });
+      return records.setWithoutMajority(sessionRecords.change(name, of(name, change))).catch((error: Error) => {
+        throw new RequestFailure(507, `${error.message}. Run "stellwerk users logout" with --to for another host`);
+      });
     },
     stop() {
       unsubscribe();
