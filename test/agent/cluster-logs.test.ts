@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { asking } from '../../src/agent/http-threads/asking.ts';
 import { urgentParameter } from '../../src/agent/http-threads/request-queue.ts';
-import { type ClusterLogsOptions, clusterLogs, peerLogsPath } from '../../src/agent/logs/cluster-logs.ts';
+import { type ClusterLogsOptions, clusterLogs } from '../../src/agent/logs/cluster-logs.ts';
 import { parseLogName } from '../../src/agent/logs/name.ts';
 import type { HttpRequest } from '../../src/http/route.ts';
+
+const peerLogsPath = '/v1/peer/logs';
 
 const answer = (text: string) => ({
   lines: [{ time: 1, instance: 'web.0', text }],

@@ -66,9 +66,3 @@ export function groupedAlerts(alerts: readonly Alert[]): readonly Alert[] {
     ...(symptoms.length > 0 && { symptoms: symptomLines(cause, symptoms).slice(0, max.lines) }),
   }));
 }
-
-export function isAlert(value: unknown): value is Alert {
-  const { id, kind, severity, message, advice, since } = (value ?? {}) as Partial<Alert>;
-  const hasTexts = [id, kind, severity, message, advice].every((each) => typeof each === 'string');
-  return hasTexts && typeof since === 'number' && !Number.isNaN(new Date(since).getTime());
-}

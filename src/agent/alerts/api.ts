@@ -48,7 +48,10 @@ export interface StoredReceiver {
   readonly error: string | null;
 }
 
-/** POST /v1/notify/test answers `{results}`. */
+export interface AddedReceiver extends Pick<StoredReceiver, 'name' | 'kind' | 'origin'> {
+  readonly replaced: boolean;
+}
+
 export interface TestResult {
   /** Or the path of its file. */
   readonly name: string;

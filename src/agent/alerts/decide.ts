@@ -1,22 +1,9 @@
 import { bySeverity, severities } from '../../base/severity.ts';
 import { type Alert, groupedAlerts } from './alert.ts';
-import type { Delivery } from './ledger.ts';
+import type { Delivery, NodeAlerts } from './messages.ts';
 import { delaysEnd, delaysStart, type Patience } from './patience.ts';
 import type { Receiver } from './receivers/receiver.ts';
 import { type Silence, silencedUntil } from './silence.ts';
-
-/** What one node knows about alerts. */
-export interface NodeAlerts {
-  /** Machine id. */
-  readonly id: string;
-  readonly firing: readonly Alert[];
-  /** Ids of all alerts whose condition holds, also if it has not lasted long enough. */
-  readonly active: readonly string[];
-  /** False: the node has not run all checks since its start. */
-  readonly complete: boolean;
-  /** Machine ids of the nodes that it considers suspect or dead. */
-  readonly away: readonly string[];
-}
 
 export interface ClusterAlerts {
   readonly own: NodeAlerts;

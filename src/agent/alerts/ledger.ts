@@ -1,24 +1,13 @@
 import pLimit from 'p-limit';
 import { writeDurably } from '../../base/replace-file.ts';
-import { presentDelivery } from '../../formats/alert-deliveries.ts';
-import { readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
-import { type Alert, isAlert } from './alert.ts';
-
-/** The last notification about one alert that one receiver has accepted. */
-export interface Delivery {
-  readonly receiver: string;
-  readonly id: string;
-  /** Null: resolved. */
-  readonly alert: Alert | null;
-  /** Milliseconds since the epoch; greater than that of the delivery it replaces, whatever the clock says. */
-  readonly at: number;
-}
+import type { Delivery } from './messages.ts';
+import { ledgerFile } from './stored.ts';
 
 /** The notifications that receivers have accepted. Nodes exchange them, so that a new sender repeats nothing. */
 export interface Ledger {
   all(): readonly Delivery[];
-  /** Takes the valid entries that are newer than its own. Never rejects. */
-  merge(given: unknown): Promise<void>;
+  /** Takes the entries that are newer than its own. Never rejects. */
+  merge(given: readonly Delivery[]): Promise<void>;
 }
 
 /** A node that was away for longer may cause a second "resolved". */
@@ -31,9 +20,9 @@ export function openLedger(file: string | null, nowMs: () => number, log: (line:
   const all = (): readonly Delivery[] => [...entries.values()];
   const isExpired = ({ alert, at }: Delivery): boolean => alert === null && nowMs() - at > keepResolvedMs;
 
-  const take = (given: unknown): boolean => {
+  const take = (given: readonly Delivery[]): boolean => {
     let changed = false;
-    for (const entry of Array.isArray(given) ? given.filter(isDelivery) : []) {
+    for (const entry of given) {
       const key = `${entry.receiver} ${entry.id}`;
       const old = entries.get(key);
       if (old === undefined ? isExpired(entry) : old.at >= entry.at) continue;
@@ -44,24 +33,15 @@ export function openLedger(file: string | null, nowMs: () => number, log: (line:
     return changed;
   };
 
-  const parse = (bytes: Buffer): readonly unknown[] =>
-    storedList('alert-deliveries', JSON.parse(`${bytes}`), 'deliveries').map(presentDelivery);
-  if (file !== null) take(readStoredFile(file, parse, log));
+  if (file !== null) take(ledgerFile.read(file, log)?.deliveries ?? []);
 
   return {
     all,
     async merge(given) {
       if (!take(given) || file === null) return;
-      await inTurn(() => writeDurably(file, textToStore('alert-deliveries', { deliveries: all() }))).catch(
-        (error: Error) => log(`${file} cannot be written: ${error.message}`),
+      await inTurn(() => writeDurably(file, ledgerFile.text({ deliveries: all() }))).catch((error: Error) =>
+        log(`${file} cannot be written: ${error.message}`),
       );
     },
   };
-}
-
-function isDelivery(value: unknown): value is Delivery {
-  const { receiver, id, alert, at } = (value ?? {}) as Partial<Delivery>;
-  return (
-    typeof receiver === 'string' && typeof id === 'string' && Number.isFinite(at) && (alert === null || isAlert(alert))
-  );
 }

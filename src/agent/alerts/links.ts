@@ -1,6 +1,5 @@
 // How a notification leads to a page of the web UI.
 import { type PublishedUi, uiObstacle } from '../../apps/model/published-ui.ts';
-import type { Json } from '../../base/json.ts';
 
 export interface Links {
   /** Without a final slash. Null: this agent has no address for others. */
@@ -11,8 +10,6 @@ export interface Links {
   readonly isPublished?: true;
 }
 
-export const linkKey = 'notify-link/base';
-
 /** Null: the text is not the address of a site. */
 export function parseBase(text: string): string | null {
   const isSite = /^https?:\/\/[\w.:[\]-]{1,200}\/?$/.test(text) && URL.canParse(text);
@@ -20,8 +17,8 @@ export function parseBase(text: string): string | null {
 }
 
 /** `stored` is the shared record, and `addr` the address of this agent in the cluster. */
-export function linksOf(stored: Json, addr: string | null, ui: PublishedUi | null = null): Links {
-  const base = typeof stored === 'string' ? parseBase(stored) : null;
+export function linksOf(stored: string | null, addr: string | null, ui: PublishedUi | null = null): Links {
+  const base = stored === null ? null : parseBase(stored);
   if (base === null && ui !== null && uiObstacle(ui) === null)
     return { base: ui.url, isChosen: true, isPublished: true };
   return base === null ? { base: addr && `http://${addr}`, isChosen: false } : { base, isChosen: true };

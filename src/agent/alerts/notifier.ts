@@ -6,24 +6,15 @@ import {
   type ClusterAlerts,
   deliveriesAfter,
   dueNotifications,
-  type NodeAlerts,
   type Notification,
   reportedIn,
 } from './decide.ts';
-import type { Delivery, Ledger } from './ledger.ts';
+import type { Ledger } from './ledger.ts';
+import type { Delivery, NodeAlerts, PeerAlerts } from './messages.ts';
 import { noPatience, patienceAfter } from './patience.ts';
 import { isForPeople, type Receiver } from './receivers/receiver.ts';
 import type { Silence } from './silence.ts';
 import { noAnswers, silentAgents } from './silent-agents.ts';
-
-/** The alert state that agents exchange. */
-export interface PeerAlerts extends NodeAlerts {
-  /** Ids of the receivers that it offers to serve. */
-  readonly receivers: readonly string[];
-  readonly deliveries: readonly Delivery[];
-  /** By file or key: why its last request to a receiver failed. */
-  readonly failures: Readonly<Record<string, string>>;
-}
 
 export interface NotifierOptions {
   readonly id: string;

@@ -1,17 +1,17 @@
-import { appNamePattern } from '../../apps/model/names.ts';
-import { isObject } from '../../base/json.ts';
-import { alertNamePattern } from '../../cantal/alerts/config.ts';
 import type { RuleRunner } from '../../cantal/alerts/runner.ts';
-import { parseHumanDuration } from '../../config/duration.ts';
 import { refusalFor } from '../../http/access/rights.ts';
-import { failable, type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { type ReplyOf, type RequestTo, route } from '../../http/implement.ts';
+import { json, problem, type Route } from '../../http/route.ts';
 import type { RecordStore } from '../records/store.ts';
 import { type AlertsAnswer, storedKeyOf, storedNameOf } from './api.ts';
+import { alertsContract as contract } from './contract.ts';
 import { firingIn } from './decide.ts';
-import type { Notifier, PeerAlerts } from './notifier.ts';
+import type { PeerAlerts } from './messages.ts';
+import type { Notifier } from './notifier.ts';
 import { originOf } from './receivers/address.ts';
-import type { StoredEntry } from './receivers/stored.ts';
-import { activeSilences, rebootPhases, silencedUntil, silenceKey } from './silence.ts';
+import type { StoredEntry } from './receivers/of-records.ts';
+import { activeSilences, silenceChange } from './records.ts';
+import { type Silence, silencedUntil } from './silence.ts';
 
 export interface AlertRoutesOptions {
   readonly rules: Pick<RuleRunner, 'config' | 'results'>;
@@ -24,28 +24,10 @@ export interface AlertRoutesOptions {
   readonly nowMs: () => number;
 }
 
-/** A silence that nobody remembers must end by itself. */
-const longestSilenceDays = 30;
-const longestReason = 500;
-
 export function alertRoutes(options: AlertRoutesOptions): readonly Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/alerts',
-      access: 'read',
-      summary: 'Alerts and silences of the cluster; rules and alert receivers of this host',
-      handle: async () => json(await alertsAnswer(options)),
-    },
-    {
-      method: 'POST',
-      path: '/v1/silence',
-      access: 'act',
-      byRole: true,
-      summary:
-        '{"kind"?, "host"?, "app"?, "for": "2h", "reason"?, "reboot"?} → suppresses notifications; {"kind"?, "host"?, "app"?, "undo": true} → ends that',
-      handle: failable((request) => changeSilence(options, request)),
-    },
+    route(contract, 'GET /v1/alerts', async () => json(await alertsAnswer(options))),
+    route(contract, 'POST /v1/silence', (request) => changeSilence(options, request)),
   ];
 }
 
@@ -54,7 +36,7 @@ export function withFailuresOf(
   others: readonly Pick<PeerAlerts, 'failures'>[],
   own: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
-  const told = others.flatMap(({ failures = {} }) => Object.entries(failures));
+  const told = others.flatMap(({ failures }) => Object.entries(failures));
   return new Map([...told.filter(([file]) => storedNameOf(file) !== null), ...own]);
 }
 
@@ -83,50 +65,24 @@ async function alertsAnswer(options: AlertRoutesOptions): Promise<AlertsAnswer> 
 
 async function changeSilence(
   { records, hostnames, nowMs }: AlertRoutesOptions,
-  { body, principal, grant }: HttpRequest,
-): Promise<HttpReply> {
-  const wish = isObject(body) ? body : {};
-  const { kind = null, host = null, app: named = null, for: length, reason = '', reboot: mark, undo } = wish;
-  if (kind !== null && (typeof kind !== 'string' || !alertNamePattern.test(kind))) {
-    return problem(400, 'kind: expected the name of a rule or a kind of problem, such as disk-full');
-  }
-  if (host !== null && typeof host !== 'string') return problem(400, 'host: expected a host name');
-  if (named !== null && (typeof named !== 'string' || !appNamePattern.test(named)))
-    return problem(400, 'app: expected the name of an app');
-  const refusal = refusalFor(grant, named);
-  if (refusal !== null) return problem(403, named === null ? `${refusal}; name the app with --app` : refusal);
-  if (kind === null && host === null && named === null) return problem(400, 'name a kind, a host or an app');
-  const app = named ?? undefined;
-  const key = silenceKey(kind, host, app);
-  if (undo === true) {
+  { body, principal, grant }: RequestTo<typeof contract, 'POST /v1/silence'>,
+): Promise<ReplyOf<typeof contract, 'POST /v1/silence'>> {
+  const { kind, host, app } = body;
+  const refusal = refusalFor(grant, app);
+  if (refusal !== null) return problem(403, app === null ? `${refusal}; name the app with --app` : refusal);
+  if (kind === null && host === null && app === null) return problem(400, 'name a kind, a host or an app');
+  const scope = { kind, host, ...(app !== null && { app }) };
+  if (body.undo === true) {
     const exists = activeSilences(records, nowMs()).some(
-      (each) => each.kind === kind && each.host === host && each.app === app,
+      (each) => each.kind === kind && each.host === host && each.app === scope.app,
     );
     if (!exists) return problem(404, 'there is no such silence; "stellwerk alerts" lists them');
-    return json({ silence: null, untold: await records.set({ [key]: null }) });
+    return json({ silence: null, untold: await records.set(silenceChange(scope, null)) });
   }
   if (host !== null && !hostnames().includes(host)) {
     return problem(404, `no host is called ${host}; there are ${hostnames().join(', ')}`);
   }
-  if (typeof reason !== 'string' || reason.length > longestReason) {
-    return problem(400, `reason: expected a text of at most ${longestReason} characters`);
-  }
-  const reboot = rebootPhases.find((phase) => phase === mark);
-  if (reboot !== mark) return problem(400, `reboot: expected ${rebootPhases.join(' or ')}`);
-  const duration = parseHumanDuration(typeof length === 'string' ? length : '');
-  if ('problem' in duration) return problem(400, `for: ${duration.problem}`);
-  if (duration.ms < 1_000 || duration.ms > longestSilenceDays * 86_400_000) {
-    return problem(400, `for: a silence lasts from 1 second to ${longestSilenceDays} days`);
-  }
-  const silence = {
-    kind,
-    host,
-    ...(app !== undefined && { app }),
-    until: nowMs() + duration.ms,
-    reason,
-    by: principal,
-    ...(reboot && { reboot }),
-  };
-  // The stored record always has the field, which tells it from those that need the migration.
-  return json({ silence, untold: await records.set({ [key]: { ...silence, reboot: reboot ?? null } }) });
+  const { reason, reboot } = body;
+  const silence: Silence = { ...scope, until: nowMs() + body.for, reason, by: principal, ...(reboot && { reboot }) };
+  return json({ silence, untold: await records.set(silenceChange(scope, silence)) });
 }

@@ -4,7 +4,7 @@ import type { Member } from '../../verwalter/ports.ts';
 import { forget, type Memory, remember } from '../problems/memory.ts';
 import { agentSilent, briefSilenceMs, isJoining } from '../problems/reports.ts';
 import { alertOf } from './alert.ts';
-import type { NodeAlerts } from './decide.ts';
+import type { NodeAlerts } from './messages.ts';
 
 export interface AskedMember extends Pick<Member, 'id' | 'hostname' | 'liveness' | 'knownSince'> {
   /** False also for a dead one, which is not asked. */

@@ -4,28 +4,33 @@ import { drillOf } from '../../apps/model/drill.ts';
 import type { PublishedUi } from '../../apps/model/published-ui.ts';
 import { storedSecrets } from '../../apps/model/stored-secrets.ts';
 import { keyChangeFile } from '../../apps/setup/key-change.ts';
-import { isObject } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
 import { version } from '../../base/version.ts';
 import { keptFilesIn } from '../../formats/stored-file.ts';
+import { pathOf } from '../../http/endpoint.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import { json, type Route } from '../../http/route.ts';
 import type { Stops } from '../daemon.ts';
 import type { CantalPart } from '../parts/cantal.ts';
 import { type ProblemWatch, type WatchOptions, watchProblems } from '../problems/watch.ts';
 import type { RecordStore } from '../records/store.ts';
-import { type Alert, isAlert } from './alert.ts';
+import type { Alert } from './alert.ts';
 import { storedKeyOf } from './api.ts';
 import { maskedAlert, secretsOfApp } from './app-secrets.ts';
+import { alertsContract as contract } from './contract.ts';
 import { firingIn, type Notification } from './decide.ts';
 import { recentDeployments, testAlert } from './events.ts';
 import { openLedger } from './ledger.ts';
-import { linkKey, linksOf } from './links.ts';
-import { notifier as createNotifier, type Notifier, type PeerAlerts } from './notifier.ts';
+import { linksOf } from './links.ts';
+import { peerAlertsSchema } from './messages.ts';
+import { notifier as createNotifier, type Notifier } from './notifier.ts';
+import { storedReceivers } from './receivers/of-records.ts';
 import type { Receiver } from './receivers/receiver.ts';
 import { notifyRoutes } from './receivers/routes.ts';
 import { pacedSender, sendOnce } from './receivers/send.ts';
-import { storedReceivers } from './receivers/stored.ts';
+import { activeSilences, linkRecord } from './records.ts';
 import { alertRoutes, withFailuresOf } from './routes.ts';
-import { activeSilences } from './silence.ts';
 import { isRefusal } from './silent-agents.ts';
 
 export interface AlertingOptions
@@ -55,7 +60,6 @@ export interface AlertingOptions
 
 /** Below the storage folder. */
 const storeFolders = ['', 'schedule', 'render', 'history'];
-const peerPath = '/v1/peer/alerts';
 const peerTimeoutMs = 2_000;
 const maxPeerBytes = 16 * 1024 * 1024;
 
@@ -87,7 +91,7 @@ export function startAlerting(
       ...stored().flatMap(({ name, problem }) => (problem === null ? [] : [[storedKeyOf(name), problem] as const])),
       ...notifier.failures(),
     ]);
-  const links = () => linksOf(records.get(linkKey), cluster?.self.addr ?? null, ui?.());
+  const links = () => linksOf(linkRecord.get(records), cluster?.self.addr ?? null, ui?.());
   const masked = ({ alert, ...notification }: Notification): Notification => {
     const app = alert.app ?? alert.labels.app;
     if (app === undefined) return { ...notification, alert };
@@ -130,13 +134,16 @@ export function startAlerting(
     silences,
     ledger,
     nowMs,
+    // `askPeer` would make an invalid answer look like none, but such an agent is not silent.
     ask: (addr) =>
-      http
-        .getJson(addr, peerPath, peerTimeoutMs, maxPeerBytes)
-        .then(readPeerAlerts, (error) => (isRefusal(error) ? 'unreadable' : null)),
+      http.getJson(addr, pathOf('GET /v1/peer/alerts'), peerTimeoutMs, maxPeerBytes).then(
+        (answer) => tryParse(peerAlertsSchema, answer) ?? 'unreadable',
+        (error) => (isRefusal(error) ? 'unreadable' : null),
+      ),
     async share(addr, deliveries) {
+      const request = { addr, body: { deliveries }, timeoutMs: peerTimeoutMs, maxBytes: maxPeerBytes };
       // A node that misses them gets them with its next question.
-      await http.postJson(addr, peerPath, { deliveries }, peerTimeoutMs, maxPeerBytes).catch(() => {});
+      await askPeer(http, contract, 'POST /v1/peer/alerts', request).catch(() => {});
     },
     send: pacedSender(send, () => performance.now()),
   });
@@ -152,23 +159,11 @@ export function startAlerting(
 
   const hostnames = () => [node, ...members()].map(({ hostname }) => hostname);
   const forPeers: readonly Route[] = [
-    {
-      method: 'GET',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'Alerts of this host and what receivers know, for other agents',
-      handle: () => json(notifier.state()),
-    },
-    {
-      method: 'POST',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'Notifications that another agent has delivered',
-      handle({ body }) {
-        void ledger.merge(isObject(body) ? body.deliveries : null);
-        return json({});
-      },
-    },
+    route(contract, 'GET /v1/peer/alerts', () => json(notifier.state())),
+    route(contract, 'POST /v1/peer/alerts', ({ body }) => {
+      void ledger.merge(body.deliveries);
+      return json({});
+    }),
   ];
   const routes = [
     ...alertRoutes({ rules, notifier, records, stored, failures, hostnames, nowMs }),
@@ -190,11 +185,4 @@ export function startAlerting(
     ...(cluster === null ? [] : forPeers),
   ];
   return { problems, routes, firing: async () => firingIn(await notifier.gather()) };
-}
-
-function readPeerAlerts(value: unknown): PeerAlerts | 'unreadable' {
-  const answer = (value ?? {}) as PeerAlerts;
-  const { id, firing, active, away, receivers } = answer;
-  if (typeof id !== 'string' || ![firing, active, away, receivers].every(Array.isArray)) return 'unreadable';
-  return { ...answer, firing: firing.filter(isAlert) };
 }

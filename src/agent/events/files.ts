@@ -5,8 +5,7 @@ import pLimit from 'p-limit';
 import { entriesOf } from '../../base/folder-entries.ts';
 import { repeater } from '../../base/repeater.ts';
 import { writeDurably } from '../../base/replace-file.ts';
-import { readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
-import { isRecord } from './record.ts';
+import { dayFile } from './stored.ts';
 import { Timeline } from './timeline.ts';
 
 export interface StoredTimeline {
@@ -39,7 +38,7 @@ export function openTimeline(folder: string, log: (line: string) => void): Store
       try {
         await mkdir(folder, { recursive: true });
         if (events.length === 0) await rm(fileOf(day), { force: true });
-        else await writeDurably(fileOf(day), textToStore('events', { events }));
+        else await writeDurably(fileOf(day), dayFile.text({ events }));
       } catch (error) {
         unwritten.add(day);
         throw new Error(`${fileOf(day)} cannot be written: ${(error as Error).message}`);
@@ -50,7 +49,7 @@ export function openTimeline(folder: string, log: (line: string) => void): Store
   const writer = repeater(() => sleep(gatherMs, undefined, { ref: false }).then(() => inTurn(write)), log);
 
   const days = entriesOf(folder).flatMap(({ name }) => /^(\d{4}-\d\d-\d\d)\.json$/.exec(name)?.[1] ?? []);
-  for (const day of days) timeline.merge(readStoredFile(fileOf(day), parse, log) ?? []);
+  for (const day of days) timeline.merge(dayFile.read(fileOf(day), log)?.events ?? []);
   for (const day of days)
     if (timeline.recordsOf(day).length === 0 && day < (timeline.days().at(-1) ?? '')) unwritten.add(day);
   isLoaded = true;
@@ -63,10 +62,4 @@ export function openTimeline(folder: string, log: (line: string) => void): Store
       await inTurn(write).catch((error: Error) => log(error.message));
     },
   };
-}
-
-function parse(bytes: Buffer): readonly unknown[] {
-  const events = storedList('events', JSON.parse(`${bytes}`), 'events');
-  if (!events.every(isRecord)) throw new Error('an event is invalid');
-  return events;
 }

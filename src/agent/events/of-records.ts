@@ -1,31 +1,39 @@
 // The events that follow from the shared records.
+
 import type { Catalog } from '../../apps/certificates/catalog.ts';
+import { secretRecords } from '../../apps/model/records.ts';
 import { type AppsState, appsOf, domainOf, specOf } from '../../apps/model/state.ts';
-import { isObject, type Json } from '../../base/json.ts';
+import type { RecordKind } from '../../formats/record-kind.ts';
+import { drainedRecords } from '../peers/records.ts';
 import type { RecordStore } from '../records/store.ts';
+import { removedRecords } from '../removal/records.ts';
 import { dayOf, type EventRecord, recordOf } from './record.ts';
+
+interface Dated {
+  /** Null or 0: it is not known. */
+  readonly at: number | null;
+  readonly by?: string | null;
+}
 
 /** These records state when they were written, so each host derives the same events at any time. */
 export function datedEvents(records: Pick<RecordStore, 'all'>): readonly EventRecord[] {
-  const each = (kind: string) =>
-    [...records.all(kind)].flatMap(([key, value]) => {
-      const { at, by, hostname, reason, isPutBack } = isObject(value) ? value : {};
-      const common = { at: Number(at), by: typeof by === 'string' ? by : null };
-      return typeof at === 'number'
-        ? [{ key, identity: [kind, key, at], common, host: `${hostname}`, reason, isPutBack }]
-        : [];
+  const each = <T extends Dated>(kind: RecordKind<T>) =>
+    [...kind.all(records)].flatMap(([key, value]) => {
+      const { at, by } = value;
+      return at ? [{ key, value, identity: [kind.kind, key, at], common: { at, by: by || null } }] : [];
     });
   return [
-    ...each('app-secrets').map(({ key, identity, common, isPutBack }) => {
+    ...each(secretRecords).map(({ key, value, identity, common }) => {
       const [app = '', name] = key.split(':');
-      const text = `The secret ${name} is set${isPutBack ? ' back to its former value' : ''}`;
+      const text = `The secret ${name} is set${value.isPutBack ? ' back to its former value' : ''}`;
       return recordOf(identity, { ...common, kind: 'secret', level: 'info', app, text });
     }),
-    ...each('drained').map(({ identity, common, host, reason }) => {
+    ...each(drainedRecords).map(({ key, value: { hostname, reason }, identity, common }) => {
+      const host = hostname ?? key;
       const text = `${host} is drained${reason ? `: ${reason}` : ''}`;
       return recordOf(identity, { ...common, kind: 'host-drained', level: 'info', host, text });
     }),
-    ...each('forgotten').map(({ identity, common, host }) => {
+    ...each(removedRecords).map(({ value: { hostname: host }, identity, common }) => {
       const text = `${host} is removed from the cluster`;
       return recordOf(identity, { ...common, kind: 'host-removed', level: 'warning', host, text });
     }),
@@ -34,13 +42,13 @@ export function datedEvents(records: Pick<RecordStore, 'all'>): readonly EventRe
 
 /** A removed record has no time. Each host that sees it go derives the same id, and the earliest time is kept. */
 export function undrainEvents(
-  drainedBefore: ReadonlyMap<string, Json>,
+  drainedBefore: ReadonlyMap<string, Dated & { readonly hostname: string | null }>,
   records: Pick<RecordStore, 'isUnset' | 'get'>,
   at: number,
 ): readonly EventRecord[] {
   return [...drainedBefore].flatMap(([id, value]) => {
-    if (!isObject(value) || !records.isUnset(`drained/${id}`) || records.get(`forgotten/${id}`) !== null) return [];
-    const host = `${value.hostname}`;
+    if (!records.isUnset(drainedRecords.key(id)) || removedRecords.get(records, id) !== null) return [];
+    const host = value.hostname ?? id;
     return recordOf(['undrained', id, value.at], {
       at,
       kind: 'host-undrained',

@@ -1,5 +1,7 @@
 // Events as hosts store and exchange them. Each host that merges the same records gets the same timeline.
+
 import { createHash } from 'node:crypto';
+import * as v from 'valibot';
 import { groupBy } from '../../base/group-by.ts';
 import { shortened } from '../../base/shortened.ts';
 import type { ClusterEvent } from './api.ts';
@@ -36,20 +38,22 @@ export function eventId(identity: readonly unknown[]): string {
   return createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 16);
 }
 
+const recordShape = v.object({
+  id: v.string(),
+  at: v.pipe(v.number(), v.minValue(0), v.ltValue(endOfTimeMs)),
+  kind: v.string(),
+  level: v.string(),
+  app: v.nullable(v.string()),
+  host: v.nullable(v.string()),
+  by: v.nullable(v.string()),
+  text: v.string(),
+  version: v.number(),
+  changes: v.optional(v.array(v.string())),
+});
+
 /** Unknown kinds and fields are valid, because a newer version may have written them. */
 export function isRecord(value: unknown): value is EventRecord {
-  const { id, at, kind, level, text, version, app, host, by, changes = [] } = (value ?? {}) as Partial<EventRecord>;
-  return (
-    Array.isArray(changes) &&
-    [id, kind, level, text, ...changes, ...[app, host, by].map((each) => (each === null ? '' : each))].every(
-      (each) => typeof each === 'string',
-    ) &&
-    typeof version === 'number' &&
-    typeof at === 'number' &&
-    at >= 0 &&
-    at < endOfTimeMs &&
-    bytesOf(value) <= maxRecordBytes
-  );
+  return v.is(recordShape, value) && bytesOf(value) <= maxRecordBytes;
 }
 
 export function replaces(a: EventRecord, b: EventRecord): boolean {

@@ -1,14 +1,20 @@
 // Each host keeps all events. It sends its new ones to others at once, and regularly compares the digests of its days.
+
 import pLimit from 'p-limit';
-import { isObject } from '../../base/json.ts';
 import { repeater } from '../../base/repeater.ts';
-import type { PeerClient } from '../../http/peers/peer-http.ts';
+import type { Answer, BodyOf } from '../../http/endpoint.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
+import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
 import { json, type Route } from '../../http/route.ts';
 import type { Member } from '../../verwalter/ports.ts';
+import { eventsContract as contract } from './contract.ts';
 import { bytesOf, type EventRecord } from './record.ts';
 import { keptDays, type Timeline } from './timeline.ts';
 
 type Peer = Pick<Member, 'id' | 'addr' | 'hostname' | 'liveness'>;
+type Question = Omit<BodyOf<'POST /v1/peer/events'>, 'from'>;
+type Difference = Answer<'POST /v1/peer/events'>;
 
 export interface ReplicaOptions {
   readonly id: string;
@@ -31,7 +37,6 @@ export interface Replica {
   stop(): void;
 }
 
-const path = '/v1/peer/events';
 const timeoutMs = 5_000;
 const compareEveryMs = 30_000;
 /** In a larger cluster, the other hosts get new events with their next comparison. */
@@ -60,26 +65,27 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
   const recorder = (): Peer | undefined => able().find((peer) => peer.id < id);
 
   /** Null: there is no answer. */
-  async function ask(peer: Peer, body: object): Promise<unknown> {
+  async function ask(peer: Peer, question: Question): Promise<Difference | null> {
+    const request = { addr: peer.addr, body: { from: id, ...question }, timeoutMs, maxBytes: 8 * answerBytes };
     try {
-      const answer = await http.postJson(peer.addr, path, { from: id, ...body }, timeoutMs, 8 * answerBytes);
+      const answer = await askPeer(http, contract, 'POST /v1/peer/events', request);
       declining.delete(peer.id);
       return answer;
     } catch (error) {
-      if ((error as { readonly status?: number }).status === 404) declining.add(peer.id);
+      if (error instanceof PeerError && error.status === 404) declining.add(peer.id);
       return null;
     }
   }
 
   async function fetchFrom(peer: Peer): Promise<void> {
-    let before: unknown = null;
+    let before: string | undefined;
     for (let count = 0; count <= keptDays; count++) {
-      const answer = await ask(peer, { digests: timeline.digests(), before });
-      if (!isObject(answer) || !Array.isArray(answer.events)) return;
+      const answer: Difference | null = await ask(peer, { digests: timeline.digests(), before });
+      if (answer?.events === undefined) return;
       timeline.merge(answer.events);
       before = answer.before;
-      if (typeof before === 'string') continue;
-      const theirs = isObject(answer.digests) ? answer.digests : {};
+      if (before !== undefined) continue;
+      const theirs = answer.digests ?? {};
       const hasMore = Object.entries(timeline.digests()).some(([day, digest]) => theirs[day] !== digest);
       // An invitation is never returned, so that two hosts cannot ask each other without end.
       if (hasMore && !inviters.has(peer.id)) await ask(peer, { invites: true });
@@ -134,23 +140,16 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
   }, log);
 
   return {
-    route: {
-      method: 'POST',
-      path,
-      access: 'cluster',
-      summary: 'exchanges events of the timeline, for other agents',
-      handle({ body }) {
-        const { from, events, digests, before, invites } = isObject(body) ? body : {};
-        const sender = members().find((peer) => peer.id === from)?.id;
-        if (sender !== undefined) declining.delete(sender);
-        if (Array.isArray(events)) timeline.merge(events);
-        if (invites === true && sender !== undefined) {
-          for (const set of [due, inviters]) set.add(sender);
-          fetcher.wake();
-        }
-        return json(isObject(digests) ? differingDays(timeline, digests, before) : {});
-      },
-    },
+    route: route(contract, 'POST /v1/peer/events', ({ body: { from, events = [], digests, before, invites } }) => {
+      const isMember = members().some((peer) => peer.id === from);
+      if (isMember) declining.delete(from);
+      timeline.merge(events);
+      if (invites && isMember) {
+        for (const set of [due, inviters]) set.add(from);
+        fetcher.wake();
+      }
+      return json(digests === undefined ? {} : differingDays(timeline, digests, before));
+    }),
     publish(records) {
       const taken = timeline.merge(records);
       unsent.push(...taken);
@@ -168,12 +167,16 @@ export function startReplica({ id, timeline, members, http, log }: ReplicaOption
 }
 
 /** Newest days first. `before` in the answer is the day before which the next request continues. */
-function differingDays(timeline: Timeline, theirs: Readonly<Record<string, unknown>>, before: unknown): object {
+function differingDays(
+  timeline: Timeline,
+  theirs: Readonly<Record<string, string>>,
+  before: string | null,
+): Difference {
   const digests = timeline.digests();
   const events: EventRecord[] = [];
   let bytes = 0;
   for (const day of timeline.days()) {
-    if (digests[day] === theirs[day] || (typeof before === 'string' && day >= before)) continue;
+    if (digests[day] === theirs[day] || (before !== null && day >= before)) continue;
     const records = timeline.recordsOf(day);
     events.push(...records);
     bytes += bytesOf(records);

@@ -8,7 +8,7 @@ import type { Apps } from '../apps/start.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from '../parts/node.ts';
 import type { Served } from '../parts/served.ts';
-import { drainedKind } from '../peers/drain.ts';
+import { drainedRecords } from '../peers/records.ts';
 import { openTimeline } from './files.ts';
 import { updateEventId } from './of-apps.ts';
 import { type Container, containerEvents } from './of-containers.ts';
@@ -58,7 +58,7 @@ export function startEvents(node: AgentNode, sources: EventSources, { stops, war
   }
 
   let catalog = readCatalog(records);
-  let drained = new Map(records.all(drainedKind));
+  let drained = drainedRecords.all(records);
   let isCaughtUp = false;
   const recordWatch = repeater(async () => {
     await replica.catchUp();
@@ -66,7 +66,7 @@ export function startEvents(node: AgentNode, sources: EventSources, { stops, war
     catalog = readCatalog(records);
     timeline.merge(datedEvents(records));
     if (isCaughtUp) replica.publish(undrainEvents(drained, records, nowMs()));
-    drained = new Map(records.all(drainedKind));
+    drained = drainedRecords.all(records);
     // A host that has just started also receives the certificates of the time in which it was away.
     if (isCaughtUp && replica.isRecorder()) replica.publish(certificateEvents(before, catalog, state(), nowMs()));
     return null;

@@ -1,27 +1,17 @@
-import { isObject } from '../../base/json.ts';
 import type { Cluster } from '../../cluster/shell.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
+import { alertsContract } from '../alerts/contract.ts';
+import type { NodeAlerts } from '../alerts/messages.ts';
 import type { Overview } from '../overview/api.ts';
 import { isKind } from '../problems/kinds/all.ts';
 import type { Problem } from '../problems/problem.ts';
-import {
-  type Absences,
-  type HostsSeen,
-  hostEvents,
-  isolationEvents,
-  type ProblemsSeen,
-  problemEvents,
-} from './of-conditions.ts';
+import { type Absences, type HostsSeen, hostEvents, isolationEvents, problemEvents } from './of-conditions.ts';
 import type { EventRecord } from './record.ts';
 import type { Replica } from './replica.ts';
 import type { Timeline } from './timeline.ts';
 
-interface HostAlerts {
-  readonly firing: ProblemsSeen['firing'];
-  readonly active: readonly string[];
-  /** It has run all checks since its start. */
-  readonly complete: boolean;
-}
+type HostAlerts = Pick<NodeAlerts, 'firing' | 'active' | 'complete'>;
 
 export interface ClusterWatchOptions {
   readonly timeline: Timeline;
@@ -50,9 +40,8 @@ export function watchCluster(options: ClusterWatchOptions): () => Promise<void> 
   function askAlerts(): Promise<readonly (readonly [host: string, alerts: HostAlerts | null])[]> {
     const living = cluster.members().filter(({ liveness }) => liveness !== 'dead');
     const asked = living.map(async ({ addr, hostname }) => {
-      const answer = await http.getJson(addr, '/v1/peer/alerts', alertsTimeoutMs, maxAlertBytes).catch(() => null);
-      const isValid = isObject(answer) && Array.isArray(answer.firing) && Array.isArray(answer.active);
-      return [hostname, isValid ? (answer as unknown as HostAlerts) : null] as const;
+      const request = { addr, timeoutMs: alertsTimeoutMs, maxBytes: maxAlertBytes };
+      return [hostname, await askPeer(http, alertsContract, 'GET /v1/peer/alerts', request).catch(() => null)] as const;
     });
     return Promise.all([[cluster.self.hostname, options.ownAlerts()] as const, ...asked]);
   }

@@ -1,13 +1,15 @@
 import { type LogAnswer, type LogLine, type LogNote, maxLines } from '../../apps/model/logs.ts';
 import { appOfSandbox } from '../../apps/model/names.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { askHost, type Question } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import { urgentParameter } from '../http-threads/request-queue.ts';
+import { logsContract } from './contract.ts';
 import { holdBack } from './hold-back.ts';
 import { inOrder } from './line.ts';
+import type { OwnAnswer, OwnQuestion } from './messages.ts';
 import { type LogName, nearestNames } from './name.ts';
-import type { OwnAnswer, OwnLogs, OwnQuestion } from './own-logs.ts';
+import type { OwnLogs } from './own-logs.ts';
 
 export interface ClusterLogsOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
@@ -46,7 +48,6 @@ export interface ClusterLogs {
   follow(question: LogQuestion, reader: LogReader): () => void;
 }
 
-export const peerLogsPath = '/v1/peer/logs';
 /** A host that takes longer is reported as missing. */
 const timeoutMs = 3_000;
 /** A single host keeps no other one waiting. This is still less than the time limit of commands. */
@@ -67,14 +68,15 @@ export function clusterLogs({ peers, http, own }: ClusterLogsOptions): ClusterLo
   const ask = (host: Host, only: string | null, question: OwnQuestion): Promise<HostAnswer<OwnAnswer>> =>
     askForLogs(peers, host, {
       own: () => own(question),
-      async other({ addr }) {
-        // A single request has already waited in the queue of this agent. Followers ask several times per second.
-        const path = question.follow ? peerLogsPath : `${peerLogsPath}?${urgentParameter}`;
-        const limitMs = only === null ? timeoutMs : singleHostTimeoutMs;
-        const answer = await http.postJson(addr, path, question, limitMs, maxAnswerBytes);
-        if (!isOwnAnswer(answer)) throw new Error('its answer is not understood');
-        return answer;
-      },
+      other: ({ addr }) =>
+        askPeer(http, logsContract, 'POST /v1/peer/logs', {
+          addr,
+          // A single request has already waited in the queue of this agent. Followers ask several times per second.
+          query: { urgent: !question.follow },
+          body: question,
+          timeoutMs: only === null ? timeoutMs : singleHostTimeoutMs,
+          maxBytes: maxAnswerBytes,
+        }),
     });
 
   const first = async (question: LogQuestion, follow: boolean) => {
@@ -220,9 +222,4 @@ export async function askForLogs<T extends Pick<OwnAnswer, 'notes'>>(
   const reply = await askHost(peers, host, { ...question, lostText: 'the host is not reachable' });
   const notes = reply.silence === null ? reply.value.notes : [`no logs: ${reply.reason}`];
   return { host, answer: reply.value ?? null, notes: notes.map((text) => ({ host: host.hostname, text })) };
-}
-
-export function isOwnAnswer(value: unknown): value is OwnAnswer {
-  const { lines, places, notes, others } = (value ?? {}) as Partial<Record<keyof OwnAnswer, unknown>>;
-  return [lines, notes, others ?? []].every(Array.isArray) && typeof places === 'object' && places !== null;
 }

@@ -12,6 +12,8 @@ export interface LogName {
   readonly requests?: true;
 }
 
+export const sandboxPattern = /^[\w-]+(?:@[\w-]+)?$/;
+export const processPattern = /^[\w-]+$/;
 const pattern = /^(?<sandbox>[\w-]+(?:@[\w-]+)?)(?:\/(?<process>[\w-]+)(?:\.(?<instance>\d+))?)?$/;
 
 /** Returns null if the text is not a valid name. */

@@ -6,32 +6,11 @@ import { loadMaster } from '../../lithos/config/master.ts';
 import { instanceLogOf, sharedLogOf } from '../../lithos/logs/instance-log.ts';
 import { instanceLogs } from '../../lithos/logs/limit-logs.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
-import { inOrder, type OwnLine, parseLine, timeOf } from './line.ts';
-import { type LogPlace, lastLines, nextLines, type ReadLines } from './log-file.ts';
-import { isMeant, type LogName } from './name.ts';
+import { inOrder, parseLine, timeOf } from './line.ts';
+import { lastLines, nextLines, type ReadLines } from './log-file.ts';
+import type { OwnAnswer, OwnQuestion } from './messages.ts';
+import { isMeant } from './name.ts';
 import { requestLines } from './requests.ts';
-
-/** One host's response to a log request. */
-export interface OwnAnswer {
-  readonly lines: readonly OwnLine[];
-  /** By name of the instance; '' is the log that all instances of the sandbox share. */
-  readonly places: Readonly<Record<string, LogPlace>>;
-  readonly notes: readonly string[];
-  /** Null: this host knows the name. Otherwise, the instances that it has. */
-  readonly others: readonly string[] | null;
-}
-
-export interface OwnQuestion {
-  readonly name: LogName;
-  /** Limit for the whole host. */
-  readonly lines: number;
-  /** Milliseconds since 1970; null: any time. */
-  readonly since: number | null;
-  /** Where the last answer ended; null: asks for the last lines. */
-  readonly after: OwnAnswer['places'] | null;
-  /** More requests will follow. */
-  readonly follow: boolean;
-}
 
 export type OwnLogs = (question: OwnQuestion) => Promise<OwnAnswer>;
 

@@ -1,24 +1,13 @@
-import { type LogLine, maxLines } from '../../apps/model/logs.ts';
+import { maxLines } from '../../apps/model/logs.ts';
 import { parseRequest } from './line.ts';
-import { type LogPlace, lastLines, nextLines } from './log-file.ts';
-import type { LogName } from './name.ts';
-
-type Places = Readonly<Record<string, LogPlace>>;
-
-interface RequestQuestion {
-  readonly name: LogName;
-  readonly lines: number;
-  readonly since: number | null;
-  readonly after: Places | null;
-}
-
-type RequestLine = Omit<LogLine, 'host'>;
+import { lastLines, nextLines } from './log-file.ts';
+import type { OwnAnswer, OwnQuestion } from './messages.ts';
 
 /** Reads the router's log of one app. */
 export async function requestLines(
   path: string,
-  { name, lines: max, since, after }: RequestQuestion,
-): Promise<{ readonly lines: readonly RequestLine[]; readonly places: Places }> {
+  { name, lines: max, since, after }: Omit<OwnQuestion, 'follow'>,
+): Promise<Pick<OwnAnswer, 'lines' | 'places'>> {
   const isTooOld = (line: string): boolean => since !== null && Number.parseFloat(line) * 1000 < since;
   const read =
     after === null

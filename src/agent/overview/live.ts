@@ -25,6 +25,7 @@ export function liveStream(collect: () => Promise<Overview>): Stream {
 
   return {
     path: '/v1/live',
+    shows: { confined: 'overview', hasValues: true },
     summary: 'WebSocket: the overview at once and every 2 s',
     open(_query, send) {
       clients.add(send);

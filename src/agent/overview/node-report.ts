@@ -1,14 +1,15 @@
 import type { Cantal } from '../../cantal/shell.ts';
 import { formatProblem } from '../../config/problem.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, type Route } from '../../http/route.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { type ProblemWatch, treeFacts } from '../problems/watch.ts';
 import type { ContainerReport, NodeReport } from './api.ts';
+import { overviewContract as contract } from './contract.ts';
 
-/** Where agents ask each other for their reports. */
-export const reportPath = '/v1/peer/node';
 /** Enough for several hundred containers. */
 const maxReportBytes = 1024 * 1024;
 const unscheduled = { stamp: null, renderedHash: null, failedRoles: [], roles: [], errors: {}, held: null };
@@ -69,13 +70,7 @@ function containersOf({ containers }: TreeStatus, cantal: ReportSources['cantal'
 }
 
 export function reportRoute(report: () => Promise<NodeReport>): Route {
-  return {
-    method: 'GET',
-    path: reportPath,
-    access: 'cluster',
-    summary: 'this host’s report, for other agents',
-    handle: async () => json(await report()),
-  };
+  return route(contract, 'GET /v1/peer/node', async () => json(await report()));
 }
 
 /** Asks the agent at this address for its report. */
@@ -84,18 +79,8 @@ export async function askReport(
   { id, addr }: { readonly id: string; readonly addr: string },
   timeoutMs: number,
 ): Promise<NodeReport> {
-  const report = await http.getJson(addr, reportPath, timeoutMs, maxReportBytes);
-  if (!isNodeReport(report)) throw new Error(`${addr}: its report is not understood`);
+  const report = await askPeer(http, contract, 'GET /v1/peer/node', { addr, timeoutMs, maxBytes: maxReportBytes });
   // A reinstalled host answers at the address of its former self, which gossip has not declared dead yet.
   if (report.id !== id) throw new Error(`${addr}: another host has this address now`);
   return report;
-}
-
-/** Checks only the basic shape, because peers are trusted but may run another version. */
-function isNodeReport(value: unknown): value is NodeReport {
-  if (typeof value !== 'object' || value === null) return false;
-  const { id, hostname, containers, failedRoles, errors } = value as Readonly<Record<string, unknown>>;
-  return (
-    typeof id === 'string' && typeof hostname === 'string' && [containers, failedRoles, errors].every(Array.isArray)
-  );
 }

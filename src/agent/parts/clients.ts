@@ -1,9 +1,10 @@
 import { join } from 'node:path';
-import { publicationOf, type UiView } from '../../apps/model/published-ui.ts';
+import { publicationOf } from '../../apps/model/published-ui.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
 import type { Audit } from '../../http/access/audit.ts';
-import { json, type Route } from '../../http/route.ts';
+import { route } from '../../http/implement.ts';
+import { json } from '../../http/route.ts';
 import type { AuditLog } from '../../verwalter/log/audit-log.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { doubtedAtBoot } from '../access/boot-doubt.ts';
@@ -16,22 +17,9 @@ import { treeOf } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import { forwardStream } from '../forward/stream.ts';
 import type { MoreToServe } from './cantal/options.ts';
+import { uiContract } from './contract.ts';
 import type { AgentNode } from './node.ts';
 import type { Served } from './served.ts';
-
-function uiRoute(audit: Audit): Route {
-  return {
-    method: 'POST',
-    path: '/v1/ui',
-    access: 'read',
-    summary: 'notes in the audit log that the sender has started "stellwerk ui"',
-    handle({ principal, grant, remoteAddress: address, method, path }) {
-      // The server audits no route that needs only the right to read.
-      audit({ principal, address, method, path, status: 200, error: null, action: null, tookMs: 0 });
-      return json({ name: principal, role: grant?.role ?? 'view' });
-    },
-  };
-}
 
 /** What `stellwerk apps forward` and `stellwerk ui` need. */
 export function serveClients(verwalter: Verwalter, apps: Apps, log: AuditLog): Served {
@@ -41,15 +29,15 @@ export function serveClients(verwalter: Verwalter, apps: Apps, log: AuditLog): S
     hasDoors: () => apps.settings() !== null,
     audit,
   });
-  const address: Route = {
-    method: 'GET',
-    path: '/v1/ui',
-    access: 'read',
-    unshared: true,
-    summary: 'the published address of the web UI',
-    handle: () => json({ published: apps.ui() } satisfies UiView),
-  };
-  return { routes: [uiRoute(audit), address], streams: [forward] };
+  const routes = [
+    route(uiContract, 'POST /v1/ui', ({ principal, grant, remoteAddress: address, method, path }) => {
+      // The server audits no route that needs only the right to read.
+      audit({ principal, address, method, path, status: 200, error: null, action: null, tookMs: 0 });
+      return json({ name: principal, role: grant?.role ?? 'view' });
+    }),
+    route(uiContract, 'GET /v1/ui', () => json({ published: apps.ui() })),
+  ];
+  return { routes, streams: [forward] };
 }
 
 /** The tokens and the sessions of the people of the cluster. */

@@ -9,7 +9,8 @@ import { acceptanceText } from '../../sync/trust/acceptance.ts';
 import type { Greeting } from '../../sync/trust/greeting.ts';
 import { deployKeys } from '../access/deploy-key.ts';
 import { keyOwners } from '../access/key-owners.ts';
-import { grantsKind, grantsOf, keysOf } from '../access/person.ts';
+import { grantsOf, keysOf } from '../access/person.ts';
+import { grantRecords } from '../access/records.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from './node.ts';
 import type { Served } from './served.ts';
@@ -32,7 +33,7 @@ export function startSync({ options, hostname, keys, cluster, records }: AgentNo
     },
     cluster,
     grants() {
-      const stored = records.all(grantsKind);
+      const stored = grantRecords.all(records);
       const owners = keyOwners((kind) => records.all(kind));
       const grants = [...stored.keys()]
         .flatMap((name) => grantsOf(stored, name))
@@ -52,7 +53,7 @@ export function startSync({ options, hostname, keys, cluster, records }: AgentNo
 
 export function serveSync(sync: Sync, { options, records }: AgentNode): Served {
   const greet = (name: string | null): Greeting => {
-    const [holder, ...others] = name === null ? [] : keysOf(records.all(grantsKind), name);
+    const [holder, ...others] = name === null ? [] : keysOf(grantRecords.all(records), name);
     return {
       cluster: options.clusterName,
       ...precedingGreeting(signingKeyTypes),

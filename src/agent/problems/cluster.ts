@@ -1,6 +1,8 @@
+import * as v from 'valibot';
 import { type AppsState, appsOf } from '../../apps/model/state.ts';
 import { doubledOn, leasedOn } from '../../apps/storage/model/writers.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { parse, tryParse } from '../../base/schema.ts';
 import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
 import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
 import { type Declared, declared } from './kinds/all.ts';
@@ -179,29 +181,25 @@ export function twinFindings({ election }: Pick<ClusterFacts, 'election'>): read
   }));
 }
 
+const noteList = v.fallback(v.array(v.unknown()), []);
+const noteLists = v.fallback(v.object({ errors: noteList, warnings: noteList }), { errors: [], warnings: [] });
+const noteField = v.fallback(v.optional(v.string()), undefined);
+const note = v.object({ role: noteField, node: noteField, text: v.pipe(v.string(), v.nonEmpty()) });
+
 /** Errors and warnings that the scheduler wrote into the schedule, for people. */
 export function noteFindings({ notes }: Pick<ClusterFacts, 'notes'>): readonly Finding[] {
-  const { errors, warnings } = (typeof notes === 'object' && notes !== null ? notes : {}) as Readonly<
-    Record<string, unknown>
-  >;
+  const { errors, warnings } = parse(noteLists, notes);
   return [...notesIn(errors, 'errors'), ...notesIn(warnings, 'warnings')];
 }
 
-function notesIn(notes: unknown, list: 'errors' | 'warnings'): readonly Finding[] {
-  if (!Array.isArray(notes)) return [];
-  return notes.flatMap((note: unknown): readonly Finding[] => {
-    const { role, node, text } = (typeof note === 'object' && note !== null ? note : { text: note }) as Readonly<
-      Record<string, unknown>
-    >;
-    if (typeof text !== 'string' || text === '') return [];
-    return [
-      {
-        ...declared('scheduler-note', { list }),
-        host: typeof node === 'string' ? node : null,
-        role: typeof role === 'string' ? role : null,
-        subject: `${role} ${text}`,
-        message: text,
-      },
-    ];
-  });
+function notesIn(notes: readonly unknown[], list: 'errors' | 'warnings'): readonly Finding[] {
+  return notes
+    .flatMap((each) => tryParse(note, typeof each === 'string' ? { text: each } : each) ?? [])
+    .map(({ role, node, text }) => ({
+      ...declared('scheduler-note', { list }),
+      host: node ?? null,
+      role: role ?? null,
+      subject: `${role} ${text}`,
+      message: text,
+    }));
 }

@@ -1,5 +1,7 @@
+import * as v from 'valibot';
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { redactCredentials } from '../../base/credentials.ts';
+import { tryParse } from '../../base/schema.ts';
 import { bySeverity, type Severity, severities } from '../../base/severity.ts';
 import type { ProblemKind, ReportedKind, RuleName } from './kinds/all.ts';
 import { isPage } from './pages.ts';
@@ -76,40 +78,40 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
+const texts = v.fallback(v.array(v.string()), []);
+const textOrNull = v.fallback(v.nullable(v.string()), null);
+
+const reported = v.object({
+  kind: v.string(),
+  severity: v.fallback(v.picklist(severities), 'error'),
+  message: v.pipe(
+    v.string(),
+    v.transform((message) => redactCredentials(message)),
+  ),
+  host: textOrNull,
+  sandbox: textOrNull,
+  instance: textOrNull,
+  role: textOrNull,
+  file: textOrNull,
+  app: textOrNull,
+  page: v.fallback(v.nullable(v.custom<string>(isPage)), null),
+  since: v.number(),
+  output: texts,
+  advice: v.fallback(v.string(), ''),
+  subject: v.exactOptional(v.string()),
+  nextStartAt: v.exactOptional(v.number()),
+  lostHosts: v.exactOptional(v.array(v.string())),
+  from: v.exactOptional(v.string()),
+  symptoms: v.optional(v.unknown()),
+});
+
 /** Reads the problems in the report of another node, which may run another version. Skips invalid entries. */
 export function readProblems(value: unknown): readonly Problem[] {
-  return Array.isArray(value) ? value.flatMap(readProblem) : [];
-}
-
-function readProblem(value: unknown): readonly Problem[] {
-  if (typeof value !== 'object' || value === null) return [];
-  const { kind, severity, message, since, output, advice, ...places } = value as Readonly<Record<string, unknown>>;
-  if (typeof kind !== 'string' || typeof message !== 'string' || typeof since !== 'number') return [];
-  const textOf = (name: string): string | null => (typeof places[name] === 'string' ? places[name] : null);
-  return [
-    {
-      kind,
-      severity: severities.find((each) => each === severity) ?? 'error',
-      message: redactCredentials(message),
-      host: textOf('host'),
-      sandbox: textOf('sandbox'),
-      instance: textOf('instance'),
-      role: textOf('role'),
-      file: textOf('file'),
-      app: textOf('app') ?? appOfSandbox(textOf('sandbox') ?? ''),
-      page: isPage(places.page) ? places.page : null,
-      since,
-      output: textsIn(output),
-      advice: typeof advice === 'string' ? advice : '',
-      ...(typeof places.subject === 'string' && { subject: places.subject }),
-      ...(typeof places.nextStartAt === 'number' && { nextStartAt: places.nextStartAt }),
-      ...(places.lostHosts !== undefined && { lostHosts: textsIn(places.lostHosts) }),
-      ...(typeof places.from === 'string' && { from: places.from }),
-      symptoms: readProblems(places.symptoms),
-    },
-  ];
-}
-
-export function textsIn(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
+  return (Array.isArray(value) ? value : [])
+    .flatMap((each) => tryParse(reported, each) ?? [])
+    .map((each) => ({
+      ...each,
+      app: each.app ?? appOfSandbox(each.sandbox ?? ''),
+      symptoms: readProblems(each.symptoms),
+    }));
 }

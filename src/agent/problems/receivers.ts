@@ -1,3 +1,4 @@
+import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
 import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
@@ -19,19 +20,9 @@ export function receiverFindings({ receivers }: Pick<NodeFacts, 'receivers'>): r
   });
 }
 
-/** The status of a receiver has further fields, which depend on its protocol. */
-function troubleOf(receiver: object): string | null {
-  const { rejected, lookupError, receivers } = receiver as {
-    readonly rejected?: string | null;
-    readonly lookupError?: string | null;
-    readonly receivers?: readonly {
-      readonly address: string;
-      readonly connected: boolean;
-      readonly lastError: string | null;
-    }[];
-  };
-  if (typeof rejected === 'string') return rejected;
-  if (typeof lookupError === 'string') return lookupError;
-  const broken = receivers?.find(({ connected, lastError }) => !connected && lastError !== null);
+function troubleOf(receiver: SinkStatus): string | null {
+  if ('rejected' in receiver) return receiver.rejected;
+  if (receiver.lookupError !== null) return receiver.lookupError;
+  const broken = receiver.receivers.find(({ connected, lastError }) => !connected && lastError !== null);
   return broken === undefined ? null : `${broken.address}: ${broken.lastError}`;
 }

@@ -1,6 +1,6 @@
 import type { NodeReport } from '../overview/api.ts';
 import { declared } from './kinds/all.ts';
-import { type Finding, type Problem, readProblems } from './problem.ts';
+import type { Finding, Problem } from './problem.ts';
 
 /** A node with the result of the latest request for its report. */
 export interface AskedNode {
@@ -24,7 +24,7 @@ export function isJoining(knownSince: number, nowMs: number): boolean {
 
 /** The problems of a node's last report that cannot end while its agent is silent. */
 export function lastingProblems(report: NodeReport | null): readonly Problem[] {
-  return readProblems(report?.problems)
+  return (report?.problems ?? [])
     .filter(({ kind }) => kind === 'volume-diverged')
     .map((problem) => ({
       ...problem,

@@ -8,7 +8,7 @@ import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { type Alert, alertOf, groupIdOf } from '../alerts/alert.ts';
-import type { NodeAlerts } from '../alerts/decide.ts';
+import type { NodeAlerts } from '../alerts/messages.ts';
 import { type Silence, silencedUntil } from '../alerts/silence.ts';
 import { NoMaster } from '../containers/tree.ts';
 import { groupByCause } from './causes.ts';
@@ -16,7 +16,7 @@ import { clusterFindings, nodeFindings } from './checks.ts';
 import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
 import { causesOf, isKind } from './kinds/all.ts';
 import { forget, type Memory, remember } from './memory.ts';
-import { type Finding, type Problem, readProblems, sortProblems } from './problem.ts';
+import { type Finding, type Problem, sortProblems } from './problem.ts';
 import { type AskedNode, reportFindings } from './reports.ts';
 import { readSpaces, withVolumes } from './space.ts';
 
@@ -144,9 +144,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
   return {
     ofNode: (tree) => sortProblems(known(ofNode(tree)).problems).slice(0, maxOfNode),
     ofAll(nodes) {
-      const told = nodes.flatMap(({ report, lasting = [] }) =>
-        report === null ? lasting : readProblems(report.problems),
-      );
+      const told = nodes.flatMap(({ report, lasting = [] }) => (report === null ? lasting : report.problems));
       const heard = nodes.flatMap(({ hostname, report }) => (report === null ? [] : hostname));
       memory = forget(memory, 'agent-silent', heard);
       // `clock-difference` explains why these refuse requests.

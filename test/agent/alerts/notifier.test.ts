@@ -317,7 +317,9 @@ it('stores valid deliveries, and names a damaged file', async () => {
   const lines: string[] = [];
   const open = () => openLedger(file, Date.now, (line) => lines.push(line));
   const delivery = { receiver: 'r', id: 'disk', alert: alert('disk', 'a'), at: 1 };
-  await open().merge([delivery, null, { ...delivery, at: 2, alert: {} }]);
+  await open().merge([delivery]);
+  expect(open().all()).toEqual([delivery]);
+  writeFileSync(file, JSON.stringify({ version: 1, deliveries: [delivery, null, { ...delivery, at: 2, alert: {} }] }));
   expect(open().all()).toEqual([delivery]);
   writeFileSync(file, '{');
   expect(open().all()).toEqual([]);

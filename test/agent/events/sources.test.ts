@@ -6,7 +6,7 @@ import { type Container, containerEvents } from '../../../src/agent/events/of-co
 import { certificateEvents, datedEvents, undrainEvents } from '../../../src/agent/events/of-records.ts';
 import { Timeline } from '../../../src/agent/events/timeline.ts';
 import { type Problem, readProblems } from '../../../src/agent/problems/problem.ts';
-import type { Entry } from '../../../src/apps/certificates/catalog.ts';
+import type { Entry } from '../../../src/apps/certificates/records.ts';
 import type { AppState } from '../../../src/apps/model/state.ts';
 import { failedEnd } from '../../../src/lithos/tree/status.ts';
 import { ready, shopWith } from '../../apps/scheduled.ts';
@@ -274,7 +274,7 @@ it('records the end of a drain once, but not for a removed host or an unreadable
 });
 
 it('tells a withdrawn change of a secret from a new value', () => {
-  const secrets = new Map([['shop:A', { at: 1, isPutBack: true }]]);
+  const secrets = new Map([['shop:A', { sealed: 'v2:x', at: 1, isPutBack: true }]]);
   expect(datedEvents({ all: (kind) => (kind === 'app-secrets' ? secrets : new Map()) })).toMatchObject([
     { text: 'The secret A is set back to its former value' },
   ]);

@@ -7,6 +7,7 @@ import { openTimeline } from '../../../src/agent/events/files.ts';
 import { bytesOf, type EventRecord, recordOf } from '../../../src/agent/events/record.ts';
 import { type Replica, startReplica } from '../../../src/agent/events/replica.ts';
 import { keptDays, maxDayBytes, Timeline } from '../../../src/agent/events/timeline.ts';
+import { PeerError } from '../../../src/http/peers/peer-http.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 
 const dayMs = 86_400_000;
@@ -144,9 +145,9 @@ describe('hosts with a timeline', () => {
             return { id: other, addr: other, hostname: other, liveness };
           }),
       http: {
-        async postJson(addr, _path, body, _timeoutMs, maxBytes) {
+        async postJson(addr, path, body, _timeoutMs, maxBytes) {
           const route = hosts.get(addr)?.replica.route;
-          if (route === undefined) throw Object.assign(new Error('no such route'), { status: 404 });
+          if (route === undefined) throw new PeerError(addr, path, 'no such route', 404);
           expect(bytesOf(body)).toBeLessThan(64 * 1024);
           const reply = await route.handle({ body: structuredClone(body) } as HttpRequest);
           const answer = JSON.stringify('json' in reply && reply.json);

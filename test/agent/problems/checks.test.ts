@@ -201,9 +201,11 @@ describe('a host', () => {
   });
 
   it('reports receivers that do not accept metrics', () => {
-    const push = { name: 'prom', kind: 'remote-write', interval: 10 } as const;
-    const carbon = { name: 'old', kind: 'carbon', interval: 10 } as const;
-    const address = { address: '10.0.0.9:2003', lastError: 'ECONNREFUSED' };
+    const counts = { queued: 0, sent: 0, dropped: 0 };
+    const link = { url: '', connected: true, refused: 0, failures: 0, lastError: null };
+    const push = { name: 'prom', kind: 'remote-write', interval: 10, ...link, ...counts } as const;
+    const carbon = { name: 'old', kind: 'carbon', interval: 10, host: '10.0.0.9', port: 2003, early: counts } as const;
+    const address = { address: '10.0.0.9:2003', lastError: 'ECONNREFUSED', ...counts };
     const receivers = [
       { ...push, rejected: '400: out of order', connected: true },
       { ...push, name: 'fine', rejected: null, lastError: 'long ago' },

@@ -1,16 +1,17 @@
 // The routes of `stellwerk receivers`.
 import { errorText } from '../../../base/error-text.ts';
-import { isObject, type JsonObject } from '../../../base/json.ts';
-import { severities } from '../../../base/severity.ts';
-import { failable, type HttpReply, json, problem, type Route } from '../../../http/route.ts';
+import { type ReplyOf, type RequestTo, route } from '../../../http/implement.ts';
+import { type JsonReply, json, problem, type Refusal, type Route } from '../../../http/route.ts';
 import { readPrivateKeys } from '../../../ssh/private-key.ts';
 import { publicKeyLine } from '../../../ssh/public-key.ts';
 import type { RecordStore } from '../../records/store.ts';
-import { type NotifyAnswer, notifyPath, receiverNamePattern, storedKeyOf, type TestResult } from '../api.ts';
-import { type Links, linkKey, parseBase } from '../links.ts';
+import { type NotifyAnswer, storedKeyOf, type TestResult } from '../api.ts';
+import { alertsContract as contract } from '../contract.ts';
+import type { Links } from '../links.ts';
+import { linkRecord, type ReceiverRecord, receiverRecords } from '../records.ts';
 import { originOf } from './address.ts';
+import { openReceiver, type StoredEntry } from './of-records.ts';
 import type { Receiver } from './receiver.ts';
-import { openReceiver, type ReceiverRecord, type StoredEntry } from './stored.ts';
 
 export interface NotifyRoutesOptions {
   readonly records: Pick<RecordStore, 'set'>;
@@ -26,31 +27,20 @@ export interface NotifyRoutesOptions {
   readonly nowMs: () => number;
 }
 
-type Change = (options: NotifyRoutesOptions, body: JsonObject, by: string) => Promise<HttpReply>;
+type Changed = ReplyOf<typeof contract, 'POST /v1/notify'>;
+type Addition = Exclude<RequestTo<typeof contract, 'POST /v1/notify'>['body'], { readonly remove: true }>;
 
 export function notifyRoutes(options: NotifyRoutesOptions): readonly Route[] {
-  const change = (path: string, summary: string, handle: Change): Route => ({
-    method: 'POST',
-    path,
-    access: 'admin',
-    summary,
-    handle: failable(({ body, principal }) => handle(options, isObject(body) ? body : {}, principal)),
-  });
   return [
-    {
-      method: 'GET',
-      path: notifyPath,
-      access: 'read',
-      summary: 'The receivers of the cluster without their URLs, and the key that seals a URL',
-      handle: async () => json(await notifyAnswer(options)),
-    },
-    change(
-      notifyPath,
-      '{"kind", "sealed", "name"?, "minSeverity"?, "deployments"?, "output"?, "test"?} → tests and stores a receiver; {"name", "remove": true} → removes it',
-      (...given) => (given[1].remove === true ? remove(...given) : add(...given)),
+    route(contract, 'GET /v1/notify', async () => json(await notifyAnswer(options))),
+    route(contract, 'POST /v1/notify', ({ body, principal }) =>
+      body.remove === true ? remove(options, body.name) : add(options, body, principal),
     ),
-    change(`${notifyPath}/test`, '{"name"?} → sends a test message to one receiver or to all', test),
-    change(`${notifyPath}/link`, '{"url"} → sets the address of the web UI in notifications; null removes it', setLink),
+    route(contract, 'POST /v1/notify/test', ({ body, principal }) => test(options, body.name, principal)),
+    route(contract, 'POST /v1/notify/link', async ({ body }) => {
+      const untold = await options.records.set(linkRecord.change(body.url));
+      return json({ link: options.links(), untold });
+    }),
   ];
 }
 
@@ -69,15 +59,8 @@ async function notifyAnswer({ stored, keyFile, links, failures }: NotifyRoutesOp
   };
 }
 
-async function add(options: NotifyRoutesOptions, body: JsonObject, by: string): Promise<HttpReply> {
-  const { name: given = null, kind, sealed, deployments = false, output = true, minSeverity: min = 'warning' } = body;
-  const minSeverity = severities.find((each) => each === min);
-  if (given !== null && (typeof given !== 'string' || !receiverNamePattern.test(given)))
-    return problem(400, 'name: expected at most 32 lower-case letters, digits and dashes');
-  if (typeof kind !== 'string' || typeof sealed !== 'string') return problem(400, 'expected kind and sealed');
-  if (minSeverity === undefined) return problem(400, `minSeverity: expected one of ${severities.join(', ')}`);
-  if (typeof deployments !== 'boolean' || typeof output !== 'boolean')
-    return problem(400, 'deployments, output: expected true or false');
+async function add(options: NotifyRoutesOptions, body: Addition, by: string): Promise<Changed> {
+  const { name: given, kind, sealed, minSeverity, deployments, output } = body;
   if (deployments && (kind === 'alertmanager' || kind === 'heartbeat'))
     return problem(400, `the format ${kind} cannot announce deployments`);
   const settings: ReceiverRecord = {
@@ -97,17 +80,17 @@ async function add(options: NotifyRoutesOptions, body: JsonObject, by: string): 
     return problem(400, errorText(error));
   }
   const origin = originOf(receiver.url);
-  const error = body.test === false ? null : await options.test(receiver, by);
+  const error = body.test ? await options.test(receiver, by) : null;
   if (error !== null)
     return problem(422, `${origin} has not accepted the test message, so nothing is stored: ${error}`);
   // A repeated command changes the settings, instead of doubling each message.
   const same = options.stored().filter((each) => each.receiver?.url === receiver.url);
   const name = given ?? same[0]?.name ?? freeName(kind, options.stored());
   const replaced = options.stored().some((each) => each.name === name) || same.length > 0;
-  const untold = await options.records.set({
-    ...Object.fromEntries(same.map((each) => [storedKeyOf(each.name), null])),
-    [storedKeyOf(name)]: { ...settings, origin },
-  });
+  const removals = same.map((each) => receiverRecords.change(each.name, null));
+  const untold = await options.records.set(
+    Object.assign({}, ...removals, receiverRecords.change(name, { ...settings, origin })),
+  );
   return json({ name, kind, origin, replaced, untold });
 }
 
@@ -118,19 +101,22 @@ function freeName(kind: string, stored: readonly StoredEntry[]): string {
   }
 }
 
-function unknownName(stored: readonly StoredEntry[]): HttpReply {
+function unknownName(stored: readonly StoredEntry[]): JsonReply<Refusal> {
   const names = stored.map(({ name }) => name).join(', ');
   // The name may be a URL that was given by mistake.
   return problem(404, `no receiver has this name; ${names === '' ? 'the cluster has none' : `there are ${names}`}`);
 }
 
-async function remove({ records, stored }: NotifyRoutesOptions, { name }: JsonObject, _by: string): Promise<HttpReply> {
-  const entry = stored().find((each) => each.name === name);
-  if (entry === undefined) return unknownName(stored());
-  return json({ name, untold: await records.set({ [storedKeyOf(entry.name)]: null }) });
+async function remove({ records, stored }: NotifyRoutesOptions, name: string): Promise<Changed> {
+  if (!stored().some((each) => each.name === name)) return unknownName(stored());
+  return json({ name, untold: await records.set(receiverRecords.change(name, null)) });
 }
 
-async function test(options: NotifyRoutesOptions, { name = null }: JsonObject, by: string): Promise<HttpReply> {
+async function test(
+  options: NotifyRoutesOptions,
+  name: string | null,
+  by: string,
+): Promise<ReplyOf<typeof contract, 'POST /v1/notify/test'>> {
   const all = [
     ...options.stored(),
     ...options.ofFiles().map((receiver) => ({ name: receiver.file, receiver, problem: null })),
@@ -149,12 +135,4 @@ async function test(options: NotifyRoutesOptions, { name = null }: JsonObject, b
     }),
   );
   return json({ results: await Promise.all(results) });
-}
-
-async function setLink({ records, links }: NotifyRoutesOptions, { url }: JsonObject): Promise<HttpReply> {
-  const base = typeof url === 'string' ? parseBase(url) : null;
-  if (url !== null && base === null)
-    return problem(400, 'expected an address without a password or a path, such as https://stellwerk.example.com');
-  const untold = await records.set({ [linkKey]: base });
-  return json({ link: links(), untold });
 }

@@ -1,20 +1,20 @@
 // The secret part of a stored receiver.
 
+import * as v from 'valibot';
 import { openCredentials, sealCredentials } from '../../../apps/model/credentials.ts';
-import { isObject, parseJson } from '../../../base/json.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { type Parsed, tryParse } from '../../../base/schema.ts';
 
-export interface Target {
-  readonly url: string;
-  readonly roots?: string;
-}
+const targetSchema = v.object({ url: v.string(), roots: v.exactOptional(v.string()) });
+
+export type Target = Parsed<typeof targetSchema>;
 
 export function sealTarget(target: Target, publicKey: string): string {
   return sealCredentials('notify', JSON.stringify(target), publicKey);
 }
 
 export function openTarget(sealed: string, keyFile: string): Target {
-  const value = parseJson(openCredentials('notify', sealed, keyFile));
-  const { url, roots } = isObject(value) ? value : {};
-  if (typeof url !== 'string') throw new Error('the sealed value has no URL');
-  return { url, ...(typeof roots === 'string' && { roots }) };
+  const target = tryParse(targetSchema, tryParseJson(openCredentials('notify', sealed, keyFile)));
+  if (target === undefined) throw new Error('the sealed value has no URL');
+  return target;
 }

@@ -2,12 +2,13 @@ import type { HostSettings } from '../../../apps/model/host-settings.ts';
 import type { LogAnswer } from '../../../apps/model/logs.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import { requestLogOf } from '../../../apps/router/layout.ts';
+import { askPeer } from '../../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
 import { loadMaster } from '../../../lithos/config/master.ts';
 import type { Member, Peers } from '../../../verwalter/ports.ts';
-import { urgentParameter } from '../../http-threads/request-queue.ts';
-import { askForLogs, isOwnAnswer, type LogQuestion, logHosts, merged, type NoLog, whyNoLog } from '../cluster-logs.ts';
-import type { Found, Search } from './scan.ts';
+import { askForLogs, type LogQuestion, logHosts, merged, type NoLog, whyNoLog } from '../cluster-logs.ts';
+import { logsContract } from '../contract.ts';
+import type { Found, Search } from '../messages.ts';
 import { type Searcher, searchTimeoutMs } from './thread.ts';
 
 export interface LogSearchOptions {
@@ -24,7 +25,6 @@ export interface LogSearch {
   all(question: LogQuestion & Search): Promise<LogAnswer | NoLog>;
 }
 
-export const peerSearchPath = '/v1/peer/log-search';
 const peerTimeoutMs = searchTimeoutMs + 2_000;
 const maxAnswerBytes = 64 * 1024 * 1024;
 
@@ -39,11 +39,9 @@ export function logSearch({ peers, http, searcher, masterFile, settings }: LogSe
     return loaded.kind === 'refused' ? nothing : searcher({ ...search, place: { folder: loaded.master.stdioLogDir } });
   }
 
-  async function ofPeer({ addr }: Member, search: Search): Promise<Found> {
-    const path = `${peerSearchPath}?${urgentParameter}`;
-    const answer = await http.postOnce(addr, path, search, peerTimeoutMs, maxAnswerBytes);
-    if (!isOwnAnswer({ places: {}, ...(answer as object) })) throw new Error('its answer is not understood');
-    return answer as Found;
+  function ofPeer({ addr }: Member, body: Search): Promise<Found> {
+    const request = { addr, query: { urgent: true }, body, timeoutMs: peerTimeoutMs, maxBytes: maxAnswerBytes };
+    return askPeer(http, logsContract, 'POST /v1/peer/log-search', { ...request, isOnce: true });
   }
 
   return {

@@ -1,4 +1,5 @@
 // Searches the logs of one host. It blocks, so it runs in a thread of its own (thread.ts).
+
 import { closeSync, existsSync, readSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { runInNewContext } from 'node:vm';
@@ -8,31 +9,14 @@ import { instanceLogOf, sharedLogOf } from '../../../lithos/logs/instance-log.ts
 import { instanceLogs } from '../../../lithos/logs/limit-logs.ts';
 import { inOrder, type OwnLine, parseLine, parseRequest } from '../line.ts';
 import { maxFiles, type OpenLog, openLog } from '../log-file.ts';
+import type { Found, Search } from '../messages.ts';
 import { isMeant, type LogName } from '../name.ts';
-import { compiled, type Pattern } from '../pattern.ts';
-
-export interface Search {
-  readonly name: LogName;
-  readonly lines: number;
-  readonly since: number | null;
-  readonly until: number | null;
-  readonly pattern: Pattern | null;
-}
+import { compiled } from '../pattern.ts';
 
 export interface SearchJob extends Search {
   /** The `stdio-log-dir` of lithos, or the router's log of the app. */
   readonly place: { readonly folder: string } | { readonly requests: string };
   readonly limitMs: number;
-}
-
-export interface Found {
-  /** The newest lines that match, oldest first. */
-  readonly lines: readonly OwnLine[];
-  /** Older lines match too. */
-  readonly more: boolean;
-  readonly notes: readonly string[];
-  /** Null: this host knows the name. Otherwise, the instances that it has. */
-  readonly others: readonly string[] | null;
 }
 
 interface Source {

@@ -1,7 +1,8 @@
 import { Worker } from 'node:worker_threads';
 import pLimit from 'p-limit';
 import { threadProgram } from '../../../native/thread-program.ts';
-import type { Found, SearchJob } from './scan.ts';
+import type { Found } from '../messages.ts';
+import type { SearchJob } from './scan.ts';
 
 export type Searcher = (job: Omit<SearchJob, 'limitMs'>) => Promise<Found>;
 

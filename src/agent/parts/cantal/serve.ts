@@ -13,6 +13,7 @@ import { sinkRoutes } from '../../../cantal/sinks/routes.ts';
 import type { Sinks } from '../../../cantal/sinks/sinks.ts';
 import { clusterRoutes, noClusterRoutes } from '../../../cluster/routes.ts';
 import type { Cluster } from '../../../cluster/shell.ts';
+import { route } from '../../../http/implement.ts';
 import { json, type Route } from '../../../http/route.ts';
 import { shareScanner } from '../../../native/export.ts';
 import { packageRoot } from '../../../native/load.ts';
@@ -26,6 +27,7 @@ import { relayedStream, relayStream } from '../../host-pages/streams.ts';
 import { type Front, startFront } from '../../http-threads/front.ts';
 import { type ReaderFacts, readerPaths } from '../../http-threads/reader-facts.ts';
 import type { PeerLink } from '../../peers/link.ts';
+import { monitorContract } from './contract.ts';
 import type { CantalPartOptions, MoreToServe } from './options.ts';
 import type { Scanning } from './scanning.ts';
 
@@ -144,16 +146,10 @@ function withRoutes(routes: readonly Route[], added: readonly Route[]): readonly
 }
 
 function readyRoute(notReady: () => string | null): Route {
-  return {
-    method: 'GET',
-    path: '/ready',
-    access: 'read',
-    summary: '200 after the first scan while scans run',
-    handle() {
-      const error = notReady();
-      return error === null ? json({ ok: true }) : json({ ok: false, error }, 503);
-    },
-  };
+  return route(monitorContract, 'GET /ready', () => {
+    const error = notReady();
+    return error === null ? json({ ok: true }) : json({ ok: false, error }, 503);
+  });
 }
 
 /** Adds the HTTP counters and the state of TLS to the agent's status. */

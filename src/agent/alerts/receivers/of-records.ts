@@ -1,15 +1,12 @@
 // The receivers of `stellwerk receivers`, which all hosts hold as shared records.
 import { existsSync } from 'node:fs';
 import { errorText } from '../../../base/error-text.ts';
-import { isObject, type Json } from '../../../base/json.ts';
-import { severities } from '../../../base/severity.ts';
 import type { RecordStore } from '../../records/store.ts';
-import { type StoredReceiver, storedKeyOf, storedKind } from '../api.ts';
+import { storedKeyOf } from '../api.ts';
+import { type ReceiverRecord, receiverRecords } from '../records.ts';
 import { checkedKind, receiverKinds } from './address.ts';
 import type { Receiver } from './receiver.ts';
 import { openTarget } from './sealing.ts';
-
-export type ReceiverRecord = Omit<StoredReceiver, 'name' | 'error'> & { readonly sealed: string };
 
 export interface StoredEntry {
   readonly name: string;
@@ -34,8 +31,7 @@ export function storedReceivers(
   records.onChange(() => {
     isCurrent = false;
   });
-  const entryOf = ([name, value]: readonly [string, Json]): StoredEntry => {
-    const record = readRecord(value);
+  const entryOf = ([name, record]: readonly [string, ReceiverRecord]): StoredEntry => {
     const known = entries.find((each) => each.name === name && JSON.stringify(each.record) === JSON.stringify(record));
     if (known?.receiver) return known;
     if (keyFile === null || !existsSync(keyFile)) return { name, record, receiver: null, problem: null };
@@ -48,23 +44,8 @@ export function storedReceivers(
   return () => {
     const isComplete = entries.every(({ receiver }) => receiver !== null);
     if (isCurrent && (isComplete || Math.abs(nowMs() - readMs) < reopenMs)) return entries;
-    [entries, isCurrent, readMs] = [[...records.all(storedKind)].map(entryOf), true, nowMs()];
+    [entries, isCurrent, readMs] = [[...receiverRecords.all(records)].map(entryOf), true, nowMs()];
     return entries;
-  };
-}
-
-function readRecord(value: Json): ReceiverRecord {
-  const { kind, origin, sealed, minSeverity, deployments, output, at, by } = isObject(value) ? value : {};
-  const textOf = (text: unknown): string => (typeof text === 'string' ? text : '');
-  return {
-    kind: textOf(kind),
-    origin: textOf(origin),
-    sealed: textOf(sealed),
-    minSeverity: severities.find((each) => each === minSeverity) ?? 'warning',
-    deployments: deployments === true,
-    output: output !== false,
-    at: typeof at === 'number' ? at : 0,
-    by: textOf(by),
   };
 }
 
