@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { type AppRoutesOptions, appRoutes } from '../../src/agent/apps/routes.ts';
 import type { UsageView } from '../../src/apps/model/api.ts';
-import { type Period, parsePeriod } from '../../src/apps/usage/period.ts';
+import type { Period } from '../../src/apps/usage/period.ts';
 import type { UsageQuery } from '../../src/apps/usage/rules.ts';
 import { measureUsage } from '../../src/apps/usage/usage.ts';
 import type { ClusterMember } from '../../src/cantal/remote/by-host.ts';
 import { type Cantal, startCantal } from '../../src/cantal/shell.ts';
+import type { HttpRequest } from '../../src/http/route.ts';
 import { SeriesKind } from '../../src/native/scanner.ts';
 import { memoryScanner } from '../cantal/memory-scanner.ts';
 
@@ -111,9 +113,13 @@ describe('the usage of an app', () => {
 
   it.each(['seconds=x', 'seconds=2592001', 'until=x', 'seconds=', 'points=0', 'points=16', 'points=1.5'])(
     'refuses %s',
-    (query) => {
-      expect(parsePeriod(new URLSearchParams(query))).toEqual({
-        error: expect.stringMatching(`^${query.split('=')[0]}`),
+    async (query) => {
+      const state = () => ({ apps: { shop: { name: 'shop' } } });
+      const routes = appRoutes({ state, scheduling: [] } as unknown as AppRoutesOptions);
+      const request = { params: { app: 'shop' }, query: new URLSearchParams(query) } as unknown as HttpRequest;
+      expect(await routes.find(({ path }) => path === '/v1/apps/:app/usage')?.handle(request)).toEqual({
+        status: 400,
+        json: { error: expect.stringMatching(`^${query.split('=')[0]}`) },
       });
     },
   );

@@ -7,13 +7,15 @@ import type { Release } from '../../apps/model/release.ts';
 import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
 import { storedSecrets } from '../../apps/model/stored-secrets.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { isObject } from '../../base/json.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
-import { failable, type HttpRequest, json, problem, RequestFailure, type Route } from '../../http/route.ts';
+import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import type { Summary } from '../../sync/protocols.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { RecordStore } from '../records/store.ts';
-import { forDeployers } from './for-deployers.ts';
+import { appsContract as contract } from './contract.ts';
+import { requireAgent, requireDeployer } from './for-deployers.ts';
 import type { Releases } from './releases.ts';
 
 export interface ContentsOptions {
@@ -26,12 +28,11 @@ export interface ContentsOptions {
   readonly http: Pick<PeerClient, 'postOnce'>;
 }
 
-const peerPath = '/v1/peer/release-contents';
 const peerTimeoutMs = 8_000;
 const maxPeerBytes = 64 * 1024 * 1024;
 
 export function contentsRoutes({ state, releases, records, placed, peers, http }: ContentsOptions): readonly Route[] {
-  function appOf(name: unknown): AppState {
+  function appOf(name: string): AppState {
     const app = appsOf(state()).find((each) => each.name === name);
     if (app === undefined) throw new RequestFailure(404, `there is no app ${name}`);
     return app;
@@ -43,7 +44,7 @@ export function contentsRoutes({ state, releases, records, placed, peers, http }
     return release;
   }
 
-  async function ownContents(app: AppState, number: number, indexed: readonly unknown[]): Promise<ContentsView> {
+  async function ownContents(app: AppState, number: number, indexed: readonly string[]): Promise<ContentsView> {
     const [release, images] = [releaseOf(app, number), releases.images(app.name)];
     const [configs, indexes]: [Record<string, string>, Record<string, string>] = [{}, {}];
     for (const { image, config } of programsOf(release).values()) {
@@ -68,18 +69,17 @@ export function contentsRoutes({ state, releases, records, placed, peers, http }
       .sort((a, b) => countOn(b.hostname) - countOn(a.hostname));
     for (const { addr } of holders.slice(0, 2)) {
       const body = { app: app.name, number, indexed };
-      const other = await http.postOnce(addr, peerPath, body, peerTimeoutMs, maxPeerBytes).catch(() => null);
-      if (!isObject(other)) continue;
-      const { configs, indexes } = other as unknown as ContentsView;
-      return { configs: { ...configs, ...own.configs }, indexes: { ...indexes, ...own.indexes } };
+      const request = { addr, body, timeoutMs: peerTimeoutMs, maxBytes: maxPeerBytes, isOnce: true } as const;
+      const other = await askPeer(http, contract, 'POST /v1/peer/release-contents', request).catch(() => null);
+      if (other !== null)
+        return { configs: { ...other.configs, ...own.configs }, indexes: { ...other.indexes, ...own.indexes } };
     }
     return own;
   }
 
-  async function variables({ params, query }: HttpRequest, hasValues: boolean): Promise<VariablesView> {
-    const app = appOf(params.app);
-    const number = query.has('release') ? Number(query.get('release')) : app.release;
-    const release = number !== undefined && query.has('release') ? releaseOf(app, number) : releases.find(app, number);
+  async function variables(app: AppState, asked: number | undefined, hasValues: boolean): Promise<VariablesView> {
+    const number = asked ?? app.release;
+    const release = asked === undefined ? releases.find(app, number) : releaseOf(app, asked);
     const { configs = {} } = release && number ? await contents(app, number, []) : {};
     const about = app.specs[`r${number}`]?.variables;
     const images: ImageReader = {
@@ -95,47 +95,27 @@ export function contentsRoutes({ state, releases, records, placed, peers, http }
   }
 
   return [
-    {
-      method: 'GET',
-      path: '/v1/apps/:app/changes',
-      access: 'read',
-      summary: 'how the release ?to=N differs from the release ?from=N; &full shortens less',
-      handle: failable(async ({ params, query }) => {
-        const app = appOf(params.app);
-        const [from = 0, to = 0] = ['from', 'to'].map((name) => Number(query.get(name)));
-        if (!(from > 0 && to > 0)) return problem(400, 'from and to are the numbers of two releases');
-        for (const number of [from, to]) releaseOf(app, number);
-        return json(await releases.compare(app, from, to, query.has('full') ? 'full' : 'brief'));
-      }),
-    },
-    {
-      method: 'GET',
-      path: '/v1/apps/:app/variables',
-      access: 'read',
-      summary: 'the names of the variables and secrets of an app; ?release=N',
-      handle: failable(async (request) => json(await variables(request, false))),
-    },
-    {
-      path: '/v1/apps/:app/variables/values',
-      summary: 'the same, with the values of the variables that are not sealed',
-      ...forDeployers((request) => variables(request, true)),
-    },
-    {
-      path: '/v1/apps/:app/releases/:number/contents',
-      summary: 'the container configs of a release, and the lists of files of the images ?index=ID',
-      ...forDeployers(({ params, query }) => contents(appOf(params.app), Number(params.number), query.getAll('index'))),
-    },
-    {
-      method: 'POST',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'the contents of a release, for agents that lack its images',
-      handle: failable(async ({ principal, body }) => {
-        if (principal !== 'cluster') return problem(403, 'only for agents with the cluster key');
-        const { app, number, indexed } = isObject(body) ? body : {};
-        return json(await ownContents(appOf(app), Number(number), Array.isArray(indexed) ? indexed : []));
-      }),
-    },
+    route(contract, 'GET /v1/apps/:app/changes', async ({ params, query: { from, to, full } }) => {
+      const app = appOf(params.app);
+      const comparison = await releases.compare(app, from, to, full ? 'full' : 'brief');
+      if (comparison !== null) return json(comparison);
+      return problem(404, `${app.name} has no release r${releases.find(app, from) === undefined ? from : to}`);
+    }),
+    route(contract, 'GET /v1/apps/:app/variables', async ({ params, query }) =>
+      json(await variables(appOf(params.app), query.release, false)),
+    ),
+    route(contract, 'GET /v1/apps/:app/variables/values', async ({ params, query, grant }) => {
+      requireDeployer(grant, params.app);
+      return json(await variables(appOf(params.app), query.release, true));
+    }),
+    route(contract, 'GET /v1/apps/:app/releases/:number/contents', async ({ params, query, grant }) => {
+      requireDeployer(grant, params.app);
+      return json(await contents(appOf(params.app), params.number, query.index));
+    }),
+    route(contract, 'POST /v1/peer/release-contents', async ({ principal, body }) => {
+      requireAgent(principal);
+      return json(await ownContents(appOf(body.app), body.number, body.indexed));
+    }),
   ];
 }
 

@@ -11,6 +11,7 @@ import type { DatabaseTrial, TrialResult } from '../../apps/storage/backup/datab
 import type { StorageOptions } from '../../apps/storage/context.ts';
 import { formatDuration } from '../../base/durations.ts';
 import { errorText } from '../../base/error-text.ts';
+import { retry } from '../../base/retry.ts';
 import type { HostTree } from '../containers/tree.ts';
 import { NotStarted, programOver, type RemoteProgram } from '../exec/program.ts';
 import { type ExecSink, hostSession, remoteSession } from '../exec/session.ts';
@@ -102,14 +103,13 @@ async function tried(
 }
 
 /** Repeats it while the scheduler asks for that, or while the container has not started. */
-async function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
-  for (const endMs = performance.now() + startMs; ; await sleep(pauseMs, undefined, { signal })) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!(error instanceof NotStarted) || performance.now() >= endMs) throw error;
-    }
-  }
+function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  return retry(attempt, {
+    when: (error) => error instanceof NotStarted,
+    withinMs: startMs,
+    pause: pauseMs,
+    clock: { nowMs: () => performance.now(), sleep: (ms) => sleep(ms, undefined, { signal }) },
+  });
 }
 
 async function act({ verwalter }: Options, app: string, action: AppAction): Promise<Place> {

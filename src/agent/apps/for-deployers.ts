@@ -1,15 +1,13 @@
 import { refusalFor } from '../../http/access/rights.ts';
-import { failable, type HttpRequest, json, problem } from '../../http/route.ts';
+import { type HttpRequest, RequestFailure } from '../../http/route.ts';
 
-/** The part of a GET route that answers with JSON, but only to those who may act on the app `:app`. */
-export function forDeployers(handle: (request: HttpRequest) => Promise<unknown>) {
-  return {
-    method: 'GET',
-    access: 'act',
-    byRole: true,
-    handle: failable(async (request) => {
-      const refusal = refusalFor(request.grant, request.params.app);
-      return refusal === null ? json(await handle(request)) : problem(403, refusal);
-    }),
-  } as const;
+/** For a route with `byRole`, which the server opens to tokens for any app. */
+export function requireDeployer(grant: HttpRequest['grant'], app: string): void {
+  const refusal = refusalFor(grant, app);
+  if (refusal !== null) throw new RequestFailure(403, refusal);
+}
+
+/** On a machine without a key, the access `cluster` admits others too. */
+export function requireAgent(principal: string): void {
+  if (principal !== 'cluster') throw new RequestFailure(403, 'only for agents with the cluster key');
 }

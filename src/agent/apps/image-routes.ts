@@ -1,11 +1,13 @@
 // Lets `promote` upload an image that only the cluster has. Hosts that have it under its old name ask for no pieces.
 import { imagePath } from '../../apps/model/missing-images.ts';
-import { isObject } from '../../base/json.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
-import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
+import { json, RequestFailure, type Route } from '../../http/route.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import { forDeployers } from './for-deployers.ts';
+import { appsContract as contract } from './contract.ts';
+import { requireAgent, requireDeployer } from './for-deployers.ts';
 
 export interface ImageRoutesOptions {
   readonly sync: Pick<Sync, 'summary' | 'mover'>;
@@ -13,7 +15,6 @@ export interface ImageRoutesOptions {
   readonly http: Pick<PeerClient, 'postOnce'>;
 }
 
-const peerPath = '/v1/peer/image-part';
 const timeoutMs = 10_000;
 const maxPeerBytes = 64 * 1024 * 1024;
 
@@ -38,8 +39,9 @@ export function imageParts({ sync, peers, http }: ImageRoutesOptions) {
       .members()
       .filter(({ hostname, liveness }) => liveness === 'alive' && sync.summary.ready[hostname]?.includes(path));
     for (const { addr } of holders.slice(0, 3)) {
-      const answer = await http.postOnce(addr, peerPath, { path, piece }, timeoutMs, maxPeerBytes).catch(() => null);
-      if (isObject(answer) && typeof answer.data === 'string') return answer.data;
+      const request = { addr, body: { path, piece }, timeoutMs, maxBytes: maxPeerBytes, isOnce: true } as const;
+      const answer = await askPeer(http, contract, 'POST /v1/peer/image-part', request).catch(() => null);
+      if (answer !== null && answer.data !== null) return answer.data;
     }
     throw new RequestFailure(404, `no host has ${piece === null ? '' : `the piece ${piece} of `}the image ${path}`);
   }
@@ -50,25 +52,13 @@ export function imageParts({ sync, peers, http }: ImageRoutesOptions) {
 export function imageRoutes(options: ImageRoutesOptions): readonly Route[] {
   const { ownPart, part } = imageParts(options);
   return [
-    {
-      path: '/v1/apps/:app/images/:image',
-      summary: '{data}: the deflated index of an image in Base64, or its content for ?piece=N',
-      ...forDeployers(async ({ params: { app = '', image = '' }, query }) => {
-        const piece = query.get('piece');
-        if (piece !== null && !/^\d{1,9}$/.test(piece)) throw new RequestFailure(400, 'piece is a number from 0');
-        return { data: await part(imagePath(app, image), piece === null ? null : Number(piece)) };
-      }),
-    },
-    {
-      method: 'POST',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'the index or a piece of an image, for agents that lack it',
-      async handle({ principal, body }) {
-        if (principal !== 'cluster') return problem(403, 'only for agents with the cluster key');
-        const { path, piece } = isObject(body) ? body : {};
-        return json({ data: await ownPart(String(path), typeof piece === 'number' ? piece : null) });
-      },
-    },
+    route(contract, 'GET /v1/apps/:app/images/:image', async ({ params: { app, image }, query, grant }) => {
+      requireDeployer(grant, app);
+      return json({ data: await part(imagePath(app, image), query.piece ?? null) });
+    }),
+    route(contract, 'POST /v1/peer/image-part', async ({ principal, body }) => {
+      requireAgent(principal);
+      return json({ data: await ownPart(body.path, body.piece) });
+    }),
   ];
 }

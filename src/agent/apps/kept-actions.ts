@@ -6,10 +6,12 @@ import type { Release } from '../../apps/model/release.ts';
 import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
 import { storedSecrets } from '../../apps/model/stored-secrets.ts';
 import { errorText } from '../../base/error-text.ts';
-import { isObject, type Json, type JsonObject, objectOf } from '../../base/json.ts';
-import { RequestFailure, type Route } from '../../http/route.ts';
+import { isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { route } from '../../http/implement.ts';
+import { json, RequestFailure, type Route } from '../../http/route.ts';
 import type { RecordStore } from '../records/store.ts';
-import { forDeployers } from './for-deployers.ts';
+import { appsContract as contract } from './contract.ts';
+import { requireDeployer } from './for-deployers.ts';
 import type { Releases } from './releases.ts';
 
 export interface KeptActionOptions {
@@ -21,15 +23,11 @@ export interface KeptActionOptions {
 }
 
 export function keptPlanRoute(options: KeptActionOptions): Route {
-  return {
-    ...forDeployers(async ({ params, body }) => {
-      const app = appNamed(options, params.app);
-      return (app && planOf(options, app, wishIn(objectOf(body as Json)))) ?? {};
-    }),
-    method: 'POST',
-    path: '/v1/apps/:app/rollback-release',
-    summary: '{to} → that release with the present secrets, restrictions and databases; it deploys nothing',
-  };
+  return route(contract, 'POST /v1/apps/:app/rollback-release', ({ params, body, grant }) => {
+    requireDeployer(grant, params.app);
+    const app = appNamed(options, params.app);
+    return json((app && planOf(options, app, body)) ?? {});
+  });
 }
 
 /** Adds `substitute`, the id of the release that is to run. Other actions stay as they are. */
@@ -72,6 +70,7 @@ function appNamed({ state }: KeptActionOptions, name: unknown): AppState | undef
   return appsOf(state()).find((app) => app.name === name);
 }
 
+/** The scheduler checks a button, and refuses it in its own words. */
 function wishIn({ action, to, withData, withSecrets }: JsonObject): KeptWish {
   return {
     action: action === 'deploy' ? action : 'rollback',

@@ -1,7 +1,7 @@
 import { type HostNotes, killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
 import { type Reach, reachWarnings } from '../../apps/host/reach-view.ts';
-import type { AllUsageView, AppsView, AppView } from '../../apps/model/api.ts';
-import { connectionsPath, connectionsView, connectionWarnings } from '../../apps/model/connections.ts';
+import type { AppView, PlanAnswer } from '../../apps/model/api.ts';
+import { connectionsView, connectionWarnings } from '../../apps/model/connections.ts';
 import { drillText } from '../../apps/model/drill.ts';
 import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
@@ -23,16 +23,18 @@ import { logWarnings, receiverHints } from '../../apps/storage/model/durability-
 import { logHints } from '../../apps/storage/model/log-notes.ts';
 import type { VolumesView } from '../../apps/storage/model/view.ts';
 import { idleVolumes } from '../../apps/storage/model/volume-view.ts';
-import { type Period, parsePeriod } from '../../apps/usage/period.ts';
+import { type Period, pointsRefusal } from '../../apps/usage/period.ts';
 import { trendPeriod, trendsView } from '../../apps/usage/trend.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
 import { isObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
 import { precedingView } from '../../formats/preceding.ts';
-import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { route } from '../../http/implement.ts';
+import { json, problem, type Reply, RequestFailure, type Route } from '../../http/route.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { OtherKeys } from '../peers/other-keys.ts';
 import type { AppChanges } from './app-changes.ts';
+import { appsContract as contract } from './contract.ts';
 import { lostSnapshots } from './lost-snapshots.ts';
 import type { Releases } from './releases.ts';
 
@@ -126,29 +128,20 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
     };
   }
 
-  function ofApp(
-    path: string,
-    summary: string,
-    handle: (app: AppState, request: HttpRequest, state: AppsState) => Promise<HttpReply>,
-  ): Route {
-    return reading(`/v1/apps/:app${path}`, summary, (request) => {
-      const state = options.state();
-      const app = appsOf(state).find(({ name }) => name === request.params.app);
-      return state && app ? handle(app, request, state) : problem(404, `there is no app ${request.params.app}`);
-    });
+  function find(name: string): { readonly state: AppsState; readonly app: AppState } {
+    const state = options.state();
+    const app = appsOf(state).find((each) => each.name === name);
+    if (state === null || app === undefined) throw new RequestFailure(404, `there is no app ${name}`);
+    return { state, app };
   }
 
   const measure = (apps: readonly AppState[], period: Period, isTrafficOnly = false) => {
     const processes = Object.fromEntries(apps.map((app) => [app.name, Object.keys(app.processes)]));
     return measureUsage(options.remote, { apps: processes, isTrafficOnly, ...period }, options.wallMs());
   };
-  const one = ofApp('', 'one app; ?unless=TAG waits for a change', async (app, { query }, state) => {
-    if (!query.has('unless')) return json(viewOf(state, app, await hostDetails(state, [app])));
-    return json({ ...viewOf(state, app, await hostDetails(state, [app], false)), tag: options.changes.tagOf(app) });
-  });
 
   return [
-    reading('/v1/apps', 'all apps with their releases, instances and jobs; ?only=APP', async ({ query }) => {
+    route(contract, 'GET /v1/apps', async ({ query: { only } }) => {
       const state = options.state();
       if (state === null)
         return json({
@@ -160,13 +153,12 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
           strict: [],
           idleVolumes: [],
           ...(options.isScheduleLost() && { isLost: true }),
-        } satisfies AppsView);
-      const only = query.get('only');
+        });
       const all = appsOf(state);
       const shown = all.filter(({ name }) => name === (only ?? name));
       const details = await hostDetails(state, shown, only !== '');
       const backups = options.backups();
-      const apps = shown.map((app) => viewOf(state, app, details, only !== null, backups));
+      const apps = shown.map((app) => viewOf(state, app, details, only !== undefined, backups));
       const architectures = Object.fromEntries(
         Object.entries(state.hosts).map(([name, host]) => [name, host.architecture ?? null]),
       );
@@ -178,79 +170,52 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
         architectures,
         strict: Object.entries(state.hosts).flatMap(([name, { strict }]) => (strict ? name : [])),
         idleVolumes: details.idle,
-      } satisfies AppsView);
+      });
     }),
-    {
-      ...one,
-      async handle(request) {
-        const tag = request.query.get('unless');
-        if (tag) await options.changes.awaitOther(request.params.app ?? '', tag);
-        return one.handle(request);
-      },
-    },
-    ofApp('/releases/:number', 'the settings of a release', async (app, { params }) => {
-      const release = options.release(app, Number(params.number));
-      return release ? json(release) : problem(404, `${app.name} has no release r${params.number}`);
+    route(contract, 'GET /v1/apps/:app', async ({ params, query: { unless } }) => {
+      if (unless) await options.changes.awaitOther(params.app, unless);
+      const { state, app } = find(params.app);
+      const view = viewOf(state, app, await hostDetails(state, [app], unless === undefined));
+      return json(unless === undefined ? view : { ...view, tag: options.changes.tagOf(app) });
     }),
-    ofApp('/usage', 'requests, paths, memory and CPU; ?seconds=60&points=1&until=MS', async (app, { query }) => {
-      const period = parsePeriod(query);
-      if ('error' in period) return problem(400, period.error);
-      return json((await measure([app], period))[app.name]);
+    route(contract, 'GET /v1/apps/:app/releases/:number', ({ params: { app, number } }) => {
+      const release = options.release(find(app).app, number);
+      return release ? json(release) : problem(404, `${app} has no release r${number}`);
     }),
-    reading('/v1/usage', 'one interval of the usage of all apps; ?seconds=60&traffic or ?trend', async ({ query }) => {
-      const period = parsePeriod(query);
-      if ('error' in period) return problem(400, period.error);
+    route(contract, 'GET /v1/apps/:app/usage', async ({ params, query }) => {
+      const { app } = find(params.app);
+      const refusal = pointsRefusal(query);
+      if (refusal !== null) return problem(400, refusal);
+      const usage = (await measure([app], query))[app.name];
+      return usage ? json(usage) : problem(404, `there is no app ${app.name}`);
+    }),
+    route(contract, 'GET /v1/usage', async ({ query: { traffic, trend, ...period } }) => {
       if (period.points > 1) return problem(400, 'only /v1/apps/APP/usage has several points');
       const apps = appsOf(options.state());
-      if (apps.length === 0) return json({ apps: {} } satisfies AllUsageView);
-      if (query.has('trend')) return json(trendsView(await measure(apps, trendPeriod(options.wallMs()), true)));
-      return json({ apps: await measure(apps, period, query.has('traffic')) } satisfies AllUsageView);
+      if (apps.length === 0) return json({ apps: {} });
+      if (trend) return json(trendsView(await measure(apps, trendPeriod(options.wallMs()), true)));
+      return json({ apps: await measure(apps, period, traffic) });
     }),
     planRoute(options.scheduling),
-    reading(connectionsPath, 'the processes of other apps and the networks that apps may reach', () =>
-      json(connectionsView(options.state())),
-    ),
-    reading('/v1/doors', 'the ports of processes on this host, and the other hosts to which they forward', () =>
-      json(options.doors() ?? { hosts: [], doors: [] }),
-    ),
+    route(contract, 'GET /v1/connections', () => json(connectionsView(options.state()))),
+    route(contract, 'GET /v1/doors', () => json(options.doors() ?? { hosts: [], doors: [] })),
   ];
-}
-
-function reading(path: string, summary: string, handle: Route['handle']): Route {
-  return { method: 'GET', path, access: 'read', summary, handle };
 }
 
 /** A plan is an action that changes nothing, so that the cluster's actual scheduler answers it. */
 function planRoute(scheduling: readonly Route[]): Route {
   const path = '/v1/wait_action';
-  const action = scheduling.find((route) => route.path === path) as Route;
-  return {
-    method: 'POST',
-    path: '/v1/apps/:app/plan',
-    access: 'act',
-    byRole: true,
-    summary: '{release, bytes} → whether and where the release would run',
-    async handle(request) {
-      const { release, bytes = 0, takeFrom, history, unrelated, standby } = isObject(request.body) ? request.body : {};
-      if (!isObject(release) || typeof bytes !== 'number')
-        return problem(400, 'the body is {"release": …, "bytes": N}');
-      const button = {
-        role: request.params.app,
-        action: 'plan',
-        release,
-        bytes,
-        ...(takeFrom !== undefined && { takeFrom }),
-        ...(history !== undefined && { history }),
-        ...(unrelated !== undefined && { unrelated }),
-        ...(standby !== undefined && { standby }),
-      };
-      const reply = await action.handle({ ...request, path, body: { button } });
-      if (reply.status >= 300) return reply;
-      const { error = null, ...answer } = 'json' in reply && isObject(reply.json) ? reply.json : {};
-      const unsupported =
-        'The scheduler of this cluster does not run apps. Add the module stellwerk/apps to it: see docs/concepts/deploy.md.';
-      const refusal = error ?? ('processes' in answer ? null : unsupported);
-      return json({ refusal, release: 1, urls: [], processes: [], warnings: [], ...answer });
-    },
-  };
+  const action = scheduling.find((each) => each.path === path) as Route;
+  return route(contract, 'POST /v1/apps/:app/plan', async ({ params, body, raw }) => {
+    const button = { role: params.app, action: 'plan', ...body };
+    const reply = await action.handle({ ...raw, path, body: { button } });
+    // The scheduler is written in Lua, so the compiler cannot check its answers.
+    if (reply.status >= 300) return reply as Reply<never>;
+    const given = 'json' in reply && isObject(reply.json) ? reply.json : {};
+    const { error = null, ...answer } = given as Partial<PlanAnswer> & { readonly error?: string };
+    const unsupported =
+      'The scheduler of this cluster does not run apps. Add the module stellwerk/apps to it: see docs/concepts/deploy.md.';
+    const refusal = error ?? ('processes' in answer ? null : unsupported);
+    return json({ refusal, release: 1, urls: [], processes: [], warnings: [], ...answer });
+  });
 }

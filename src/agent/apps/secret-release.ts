@@ -3,26 +3,26 @@
 import { derivedRelease } from '../../apps/model/release.ts';
 import { type SecretReleaseAnswer, withSecrets } from '../../apps/model/secret-release.ts';
 import { appsOf } from '../../apps/model/state.ts';
-import { type HttpRequest, RequestFailure, type Route } from '../../http/route.ts';
+import { type RequestTo, route } from '../../http/implement.ts';
+import { json, RequestFailure, type Route } from '../../http/route.ts';
 import { parseWire } from '../../lithos/secrets/secret.ts';
+import { appsContract as contract } from './contract.ts';
 import { type DerivedReleaseOptions, uploadDerived } from './derived-release.ts';
-import { forDeployers } from './for-deployers.ts';
+import { requireDeployer } from './for-deployers.ts';
 import { maxBytes, sealedValuesIn, tooLarge } from './secrets.ts';
 
 export function secretReleaseRoute(options: DerivedReleaseOptions): Route {
-  return {
-    ...forDeployers((request) => uploadRelease(options, request)),
-    method: 'POST',
-    path: '/v1/apps/:app/secret-release',
-    summary: '{name, sealed} → uploads the serving release with this secret; it neither stores nor deploys it',
-  };
+  return route(contract, 'POST /v1/apps/:app/secret-release', async (request) => {
+    requireDeployer(request.grant, request.params.app);
+    return json(await uploadRelease(options, request));
+  });
 }
 
 async function uploadRelease(
   options: DerivedReleaseOptions,
-  { params, body, principal }: HttpRequest,
+  { params, body, principal }: RequestTo<typeof contract, 'POST /v1/apps/:app/secret-release'>,
 ): Promise<SecretReleaseAnswer> {
-  const changes = changesIn(body);
+  const changes = checkedChanges(sealedValuesIn(body));
   const app = appsOf(options.state()).find(({ name }) => name === params.app);
   if (app === undefined) throw new RequestFailure(404, `there is no app ${params.app}`);
   const old = options.release(app, app.release);
@@ -35,9 +35,7 @@ async function uploadRelease(
   return { id, from: app.release, switches };
 }
 
-function changesIn(body: unknown): ReadonlyMap<string, string | null> {
-  const given = sealedValuesIn(body);
-  if (typeof given === 'string') throw new RequestFailure(400, given);
+function checkedChanges(given: ReturnType<typeof sealedValuesIn>): ReadonlyMap<string, string | null> {
   if (given.length === 0) throw new RequestFailure(400, 'secrets: expected at least one');
   for (const [name, sealed] of given) {
     const wire = sealed === null ? null : parseWire(sealed);

@@ -3,13 +3,16 @@
 import type { ImageGuard } from '../../apps/host/image-guard.ts';
 import { type ImageDamage, type ImageDamages, imagePath, type PlacedImages } from '../../apps/model/missing-images.ts';
 import type { AppsState } from '../../apps/model/state.ts';
-import { isObject } from '../../base/json.ts';
 import { ownEntry } from '../../base/own-entry.ts';
+import type { BodyOf } from '../../http/endpoint.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
-import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
+import { json, type Route } from '../../http/route.ts';
 import { askHost, askMembers } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
-import { forDeployers } from './for-deployers.ts';
+import { appsContract as contract } from './contract.ts';
+import { requireAgent, requireDeployer } from './for-deployers.ts';
 
 export interface VerifyRoutesOptions {
   readonly guard: Pick<ImageGuard, 'verify' | 'awaitRepair'>;
@@ -19,7 +22,6 @@ export interface VerifyRoutesOptions {
   readonly http: Pick<PeerClient, 'postOnce'>;
 }
 
-const peerPath = '/v1/peer/verify-images';
 /** A host that takes longer verifies its copy before it starts a container. */
 const timeoutMs = 6_000;
 /** A host waits 15 s for a repair. */
@@ -27,6 +29,9 @@ const repairTimeoutMs = 18_000;
 const maxBytes = 256 * 1024;
 
 export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutesOptions): readonly Route[] {
+  const askOther = (addr: string, body: BodyOf<'POST /v1/peer/verify-images'>, timeoutMs: number) =>
+    askPeer(http, contract, 'POST /v1/peer/verify-images', { addr, body, timeoutMs, maxBytes, isOnce: true });
+
   async function ownDamages(paths: readonly string[]): Promise<readonly ImageDamage[]> {
     const host = peers.self.hostname;
     const found = await Promise.all(paths.map(async (path) => ({ host, path, damage: await guard.verify(path) })));
@@ -42,9 +47,9 @@ export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutes
       );
     const [own, replies] = await Promise.all([
       ownDamages(paths),
-      askMembers(holders, { other: ({ addr }) => http.postOnce(addr, peerPath, { paths }, timeoutMs, maxBytes) }),
+      askMembers(holders, { other: ({ addr }) => askOther(addr, { paths }, timeoutMs) }),
     ]);
-    const damaged: ImageDamage[] = [...own, ...replies.flatMap(({ value }) => (Array.isArray(value) ? value : []))];
+    const damaged = [...own, ...replies.flatMap(({ value = [] }) => value.filter((each) => typeof each === 'object'))];
     const hasSoundCopy = (path: string): boolean =>
       Object.entries(before).some(
         ([host, own]) => own.includes(path) && !damaged.some((each) => each.host === host && each.path === path),
@@ -62,43 +67,30 @@ export function verifyRoutes({ guard, placed, state, peers, http }: VerifyRoutes
     const repairable = async (host: string): Promise<readonly string[]> => {
       const paths = lost.filter((path) => damaged.some((each) => each.host === host && each.path === path));
       if (paths.length === 0) return [];
-      const { value: stuck } = await askHost(peers, host, {
+      const { value: stuck } = await askHost<string, readonly unknown[]>(peers, host, {
         own: () => ownStuck(paths),
-        other: ({ addr }) => http.postOnce(addr, peerPath, { paths, repair: true }, repairTimeoutMs, maxBytes),
+        other: ({ addr }) => askOther(addr, { paths, repair: true }, repairTimeoutMs),
       });
-      return Array.isArray(stuck) ? paths.filter((path) => !stuck.includes(path)) : [];
+      return stuck === undefined ? [] : paths.filter((path) => !stuck.includes(path));
     };
     const saved = (await Promise.all([...new Set(damaged.map(({ host }) => host))].map(repairable))).flat();
     return { damaged, lost: lost.filter((path) => !saved.includes(path)) };
   }
 
   return [
-    {
-      path: '/v1/apps/:app/verify-images',
-      summary: '{images: [ID]} or {release: N or "previous"} → the damaged copies, which their hosts then fetch again',
-      ...forDeployers(async ({ params: { app: name = '' }, body }) => {
-        const { images, release } = isObject(body) ? body : {};
-        if (!Array.isArray(images) && release === undefined)
-          throw new RequestFailure(400, 'the body is {"images": [ID]} or {"release": N}');
-        const app = ownEntry(state()?.apps, name);
-        const kept = app?.releases.find(({ number }) => number === (release === 'previous' ? app.previous : release));
-        const ids = Array.isArray(images) ? images.map(String) : (kept?.images.split(' ') ?? []);
-        const found = await damages([...new Set(ids)].map((id) => imagePath(name, id)));
-        // A client that names images has their files, and uploads them without this wait.
-        return Array.isArray(images) ? found : afterRepairs(found);
-      }),
-      method: 'POST',
-    },
-    {
-      method: 'POST',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'verifies images of this host, for the agent that a deployment has asked',
-      async handle({ principal, body }) {
-        if (principal !== 'cluster') return problem(403, 'only for agents with the cluster key');
-        const { paths, repair } = isObject(body) ? body : {};
-        return json(await (repair === true ? ownStuck : ownDamages)(Array.isArray(paths) ? paths.map(String) : []));
-      },
-    },
+    route(contract, 'POST /v1/apps/:app/verify-images', async ({ params: { app: name }, body, grant }) => {
+      requireDeployer(grant, name);
+      const damagesOf = (ids: readonly string[]) => damages([...new Set(ids)].map((id) => imagePath(name, id)));
+      // A client that names images has their files, and uploads them without the wait for repairs.
+      if ('images' in body) return json(await damagesOf(body.images));
+      const app = ownEntry(state()?.apps, name);
+      const wanted = body.release === 'previous' ? app?.previous : body.release;
+      const kept = app?.releases.find(({ number }) => number === wanted);
+      return json(await afterRepairs(await damagesOf(kept?.images.split(' ') ?? [])));
+    }),
+    route(contract, 'POST /v1/peer/verify-images', async ({ principal, body: { paths, repair } }) => {
+      requireAgent(principal);
+      return json(await (repair ? ownStuck(paths) : ownDamages(paths)));
+    }),
   ];
 }

@@ -1,18 +1,13 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { refusalFor } from '../../http/access/rights.ts';
-import { type HttpReply, problem, type Route } from '../../http/route.ts';
+import { type HttpRequest, type JsonReply, problem, type Refusal, RequestFailure } from '../../http/route.ts';
 import type { Overview, OverviewNode } from '../overview/api.ts';
 
-/** Opens a route for the containers `*name` to tokens that are limited to the app of these containers. */
-export function forOwnApp(handle: Route['handle'], refusalOf = refusalFor): Pick<Route, 'byRole' | 'handle'> {
-  return {
-    byRole: true,
-    handle(request) {
-      const [sandbox = ''] = (request.params.name ?? '').split('/');
-      const refusal = refusalOf(request.grant, appOfSandbox(sandbox));
-      return refusal === null ? handle(request) : problem(403, refusal);
-    },
-  };
+/** For a route with `byRole`: admits the tokens for the app of the containers `SANDBOX[/…]`. */
+export function requireOwnApp(grant: HttpRequest['grant'], name: string, refusalOf = refusalFor): void {
+  const [sandbox = ''] = name.split('/');
+  const refusal = refusalOf(grant, appOfSandbox(sandbox));
+  if (refusal !== null) throw new RequestFailure(403, refusal);
 }
 
 /**
@@ -23,7 +18,7 @@ export function nodeWith(
   { nodes }: Pick<Overview, 'nodes'>,
   name: string,
   host: string | null,
-): { readonly node: OverviewNode } | { readonly refusal: HttpReply } {
+): { readonly node: OverviewNode } | { readonly refusal: JsonReply<Refusal> } {
   const asked = host === null ? nodes : nodes.filter(({ id, hostname }) => id === host || hostname === host);
   if (asked.length === 0) return { refusal: problem(404, `there is no host ${host}`) };
   const [node, ...others] = asked.filter(({ containers }) => containers.some((each) => each.name === name));

@@ -1,9 +1,12 @@
 import { errorText } from '../../base/error-text.ts';
-import { isObject, type JsonObject } from '../../base/json.ts';
+import type { JsonObject } from '../../base/json.ts';
 import { precedingLevel } from '../../formats/preceding.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { hostContract as contract } from './contract.ts';
 import type { HostFacts } from './facts.ts';
 
 export interface ExchangeOptions {
@@ -15,7 +18,6 @@ export interface ExchangeOptions {
   readonly onSent?: (leaderId: string, error: string | null) => void;
 }
 
-const path = '/v1/peer/host';
 const timeoutMs = 2_000;
 const retryMs = 1_000;
 /** Repairs the leader's copy if a request that had timed out has overtaken a later one. */
@@ -33,22 +35,11 @@ export class FactExchange {
   #sent = { key: '', untilMs: 0 };
   #isSending = false;
 
-  readonly route: Route = {
-    method: 'POST',
-    path,
-    access: 'cluster',
-    maxBodyBytes: 1024 * 1024,
-    summary: 'capacity, labels and instances of another host, for the scheduler',
-    handle: ({ body }) => {
-      const { id, epoch, facts } = isObject(body) ? body : {};
-      if (typeof id !== 'string' || typeof epoch !== 'number' || !isObject(facts))
-        return problem(400, 'the body is {id, epoch, facts}');
-      if (!this.#options.peers.members().some((member) => member.id === id))
-        return problem(409, `${id} is not a member`);
-      this.#take(id, epoch, JSON.stringify(facts));
-      return json({});
-    },
-  };
+  readonly route: Route = route(contract, 'POST /v1/peer/host', ({ body: { id, epoch, facts } }) => {
+    if (!this.#options.peers.members().some((member) => member.id === id)) return problem(409, `${id} is not a member`);
+    this.#take(id, epoch, JSON.stringify(facts));
+    return json({});
+  });
 
   constructor(options: ExchangeOptions) {
     this.#options = options;
@@ -101,7 +92,8 @@ export class FactExchange {
     if (addr === undefined) return;
     this.#isSending = true;
     const sent = { ...facts, apps: facts.apps && { ...facts.apps, ...precedingLevel } };
-    const failure = await http.postJson(addr, path, { id: peers.self.id, epoch, facts: sent }, timeoutMs, 4096).then(
+    const request = { addr, body: { id: peers.self.id, epoch, facts: sent }, timeoutMs, maxBytes: 4096 };
+    const failure = await askPeer(http, contract, 'POST /v1/peer/host', request).then(
       () => null,
       (cause: Error) => cause,
     );

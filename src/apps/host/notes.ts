@@ -1,34 +1,23 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { splitAddr } from '../../base/address.ts';
+import type { AnswerOf } from '../../http/endpoint.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, type Route } from '../../http/route.ts';
 import { doorAddress } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
-import type { Kill, TreeStatus, VolumeCopies, VolumeSizes } from '../../lithos/tree/status.ts';
+import type { TreeStatus, VolumeSizes } from '../../lithos/tree/status.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import { describeKill } from '../model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../model/names.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
-import type { CopyNotes } from '../storage/host-storage.ts';
-import { type LogNote, logNotes } from '../storage/model/log-notes.ts';
+import { logNotes } from '../storage/model/log-notes.ts';
 import type { KeeperList } from '../storage/pool/api.ts';
+import { hostContract as contract } from './contract.ts';
 
 /** Figures of a host that only people need. They would change the schedule too often. */
-export interface HostNotes {
-  readonly volumes: VolumeSizes;
-  /** Absent while the tree does not answer, like `kills`. */
-  readonly copies?: VolumeCopies | undefined;
-  readonly copying?: CopyNotes;
-  /** By `APP/VOLUME`. Absent if there is none. */
-  readonly logs?: Readonly<Record<string, LogNote>>;
-  readonly refused: readonly {
-    readonly app: string;
-    readonly process: string;
-    readonly target: string;
-    readonly count: number;
-  }[];
-  readonly kills?: readonly Kill[] | undefined;
-}
+export type HostNotes = AnswerOf<(typeof contract)['GET /v1/peer/app-notes']>;
 
 export interface NotesOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
@@ -36,7 +25,6 @@ export interface NotesOptions {
   readonly own: () => Promise<HostNotes>;
 }
 
-const path = '/v1/peer/app-notes';
 const freshMs = 2_000;
 /** Commands poll the view of an app, and a slow host must not delay them. */
 const waitMs = 300;
@@ -84,8 +72,10 @@ export function clusterNotes({ peers, http, own }: NotesOptions): {
   const notes = new Map<string, HostNotes>();
   let last = { atMs: Number.NEGATIVE_INFINITY, done: Promise.resolve<unknown>(null) };
   async function ask({ hostname, addr }: Pick<Peers['self'], 'hostname' | 'addr'>): Promise<void> {
-    const answer = hostname === peers.self.hostname ? own() : http.getJson(addr, path, freshMs, 1024 * 1024);
-    notes.set(hostname, (await answer) as HostNotes);
+    const request = { addr, timeoutMs: freshMs, maxBytes: 1024 * 1024 };
+    const answer =
+      hostname === peers.self.hostname ? own() : askPeer(http, contract, 'GET /v1/peer/app-notes', request);
+    notes.set(hostname, await answer);
   }
   function askAll(names: readonly string[]): Promise<unknown> {
     const alive = [peers.self, ...peers.members().filter(({ liveness }) => liveness === 'alive')];
@@ -100,13 +90,7 @@ export function clusterNotes({ peers, http, own }: NotesOptions): {
       await askAll(names);
       return notes;
     },
-    route: {
-      method: 'GET',
-      path,
-      access: 'cluster',
-      summary: 'volumes and refused connections of apps, for other agents',
-      handle: async () => json(await own()),
-    },
+    route: route(contract, 'GET /v1/peer/app-notes', async () => json(await own())),
     async byHost(state) {
       if (performance.now() - last.atMs >= freshMs) {
         last = { atMs: performance.now(), done: askAll(Object.keys(state.hosts)) };

@@ -2,12 +2,13 @@
 // and reaches the hosts that join.
 import type { Records } from '../certificates/catalog.ts';
 import type { Origin } from '../storage/backup/api.ts';
+import { drillRecord } from './records.ts';
 
-export const drillKey = 'backups/drill';
+export const drillKey = drillRecord.key;
 
 /** Undefined: the cluster is no drill. */
 export function drillOf(records: Pick<Records, 'all'>): Origin | undefined {
-  return records.all('backups').get('drill') as Origin | undefined;
+  return drillRecord.read(records.all('backups').get('drill')) ?? undefined;
 }
 
 export const drillText =

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../base/error-text.ts';
 import { type Repeater, repeater } from '../../base/repeater.ts';
 import { type Caller, Channel, type Handlers } from '../../sync/channel.ts';
-import { readSiteReport, type SiteProtocol, type SiteReport } from './protocol.ts';
+import { readSiteReport, type SiteProtocol, type SiteReport, siteMessages } from './messages.ts';
 
 export interface ConversationOptions {
   readonly site: string;
@@ -64,6 +64,7 @@ export class Conversation implements Caller<SiteProtocol> {
     };
     const handlers = { ...this.#options.handlers, exchange };
     const channel: SiteChannel = new Channel<SiteProtocol, SiteProtocol>(stream, handlers, {
+      messages: siteMessages,
       maxBytes,
       stallMs,
       idleMs: 3 * stallMs,

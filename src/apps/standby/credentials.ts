@@ -6,8 +6,8 @@ import type { Records } from '../certificates/catalog.ts';
 import type { CertificateExchange } from '../certificates/exchange.ts';
 import type { Release } from '../model/release.ts';
 import { domainsOf, type RouterRole } from '../model/sites.ts';
-import { secretsKind, storedSecrets } from '../model/stored-secrets.ts';
-import { type Credentials, toldText } from './protocol.ts';
+import { secretChanges, storedSecrets } from '../model/stored-secrets.ts';
+import { type Credentials, toldText } from './messages.ts';
 import { AppSeals } from './seals.ts';
 
 export interface CredentialSources {
@@ -62,8 +62,7 @@ export async function storeCredentials(sources: CredentialSources, app: string, 
     ),
     ...[...before.keys()].flatMap((name) => (Object.hasOwn(given.secrets, name) ? [] : [[name, null] as const])),
   ];
-  if (changes.length > 0)
-    await records.set(Object.fromEntries(changes.map(([name, value]) => [`${secretsKind}/${app}:${name}`, value])));
+  if (changes.length > 0) await records.set(secretChanges(app, changes));
   const domains = standbyDomainsOf(role(), app);
   await certificates.adopt(
     app,

@@ -5,7 +5,7 @@ import { ownEntry } from '../../base/own-entry.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { PairFacts, PairReport, PairState, PartnerFacts, SiteRouters } from '../model/standby.ts';
 import { recoveredText, type StandbyView } from '../model/standby-view.ts';
-import type { PairFigures, SiteReport } from './protocol.ts';
+import type { PairFigures, SiteReport } from './messages.ts';
 import { isServing, originOf, type PairedApp } from './report.ts';
 
 type Table<T> = Readonly<Record<string, T>>;

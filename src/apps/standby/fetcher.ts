@@ -11,7 +11,7 @@ import { imagePath, releasePath } from '../model/missing-images.ts';
 import type { AppState } from '../model/state.ts';
 import { packReleaseAsIs } from '../project/image/pack-release.ts';
 import { type CredentialSources, sealedRelease, storeCredentials } from './credentials.ts';
-import { imageIdPattern, readCredentials, type SiteProtocol, toldText } from './protocol.ts';
+import { imageIdPattern, type SiteProtocol, toldText } from './messages.ts';
 import { originOf } from './report.ts';
 
 export interface FetcherSources extends CredentialSources {
@@ -96,7 +96,7 @@ export class Fetcher {
   async #fetch({ app, origins, digest, stamp }: Wish, signal: AbortSignal): Promise<void> {
     this.files = Object.fromEntries(Object.entries(this.files).filter(([origin]) => origins.includes(origin)));
     if (this.stored === undefined || this.stored.digest !== digest || this.stored.stamp !== stamp) {
-      const given = readCredentials(await this.#site.call('credentials', { app: app.name }));
+      const given = await this.#site.call('credentials', { app: app.name });
       signal.throwIfAborted();
       await storeCredentials(this.#sources, app.name, given);
       this.stored = { digest: given.digest, stamp };
@@ -124,7 +124,7 @@ export class Fetcher {
     const site = this.#site;
     const { id, bytes, indexBytes } = await site.call('image', { app, image });
     // The placer verifies all content against this id.
-    if (!String(id).startsWith(image)) throw new Error(`the image ${image} has other content in the active site`);
+    if (!id.startsWith(image)) throw new Error(`the image ${image} has other content in the active site`);
     const inTurn = pLimit(1);
     const gate: UploadOptions['openGate'] = (target) =>
       openGate(target, {

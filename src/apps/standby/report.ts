@@ -5,8 +5,8 @@ import { formatBytes } from '../../base/quantities.ts';
 import type { PairedVolume, PairReport, StandbyState, ToldSettings, Unpaired } from '../model/standby.ts';
 import type { PartnerLimits } from '../model/standby-view.ts';
 import { type AppState, type AppsState, appsOf, identityOf, type KeptRelease } from '../model/state.ts';
+import { namePattern, type SiteReport, toldText } from './messages.ts';
 import { acceptsApp } from './partners.ts';
-import { namePattern, type SiteReport, toldText } from './protocol.ts';
 
 export type PairedApp = AppState & { readonly standby: StandbyState };
 

@@ -1,17 +1,14 @@
 // The routes for pairs of sites.
 import { randomBytes } from 'node:crypto';
-import { fields, flag, list, nullable, optional, text, whole } from '../../base/checks.ts';
-import { isObject, type Json } from '../../base/json.ts';
-import { siteNamePattern } from '../../datacenters/report.ts';
-import { failable, type HttpReply, json, problem, type Route } from '../../http/route.ts';
+import type { Json } from '../../base/json.ts';
+import { type ReplyOf, type RequestTo, route } from '../../http/implement.ts';
+import { json, problem, type Reply, type Route } from '../../http/route.ts';
 import type { Records } from '../certificates/catalog.ts';
 import { openCredentials, sealCredentials } from '../model/credentials.ts';
-import { plainNamePattern } from '../model/names.ts';
-import { type PartnerAnswer, type PartnerChange, type StandbysView, standbyPath } from '../model/standby-view.ts';
-import { sitePath } from '../storage/replication/site-channel.ts';
-import { encryptedRoute } from '../storage/replication/wire.ts';
-import { partnersKind, readPartners } from './partners.ts';
-import { type VolumeCall, volumeCalls } from './protocol.ts';
+import type { StandbysView } from '../model/standby-view.ts';
+import { standbyContract as contract } from './contract.ts';
+import type { VolumeCall } from './messages.ts';
+import { partnerRecords } from './records.ts';
 
 export interface StandbyRouteOptions {
   readonly records: Pick<Records, 'all' | 'set'>;
@@ -22,72 +19,32 @@ export interface StandbyRouteOptions {
   readonly view: () => Promise<StandbysView | null>;
   /** Null unless this host leads. */
   readonly ownView: () => StandbysView | null;
-  readonly send: (site: string, call: VolumeCall, body: Json) => Promise<HttpReply>;
+  readonly send: (site: string, call: VolumeCall, body: Json) => Promise<Reply<never>>;
 }
 
-export const leaderViewPath = '/v1/peer/standby';
-
-const isChange = fields({
-  site: text(siteNamePattern),
-  key: optional(text(/^[0-9a-f]{64}$/)),
-  newKey: flag,
-  showKey: flag,
-  remove: flag,
-  apps: optional(nullable(list(text(plainNamePattern)))),
-  spaceBytes: optional(nullable(whole(1))),
-  mbit: optional(nullable(whole(1))),
-});
-
 export function standbyRoutes(options: StandbyRouteOptions): readonly Route[] {
-  const answer = (view: StandbysView | null): HttpReply =>
+  const answer = (view: StandbysView | null): Reply<StandbysView> =>
     view === null ? problem(503, 'no leader answers') : json(view);
   return [
-    {
-      method: 'GET',
-      path: standbyPath,
-      access: 'read',
-      summary: 'the sites that may keep a standby here, and the state of each app that has one',
-      handle: async () => answer(await options.view()),
-    },
-    {
-      method: 'POST',
-      path: standbyPath,
-      access: 'admin',
-      summary:
-        '{"site", "key"?, "newKey"?, "showKey"?, "apps"?, "spaceBytes"?, "mbit"?, "remove"?} → accepts another site for standbys',
-      handle: failable(async ({ body }) =>
-        isChange(body)
-          ? change(options, body as unknown as PartnerChange)
-          : problem(
-              400,
-              'site is the name of a site, key has 64 hex digits, apps lists names, and spaceBytes and mbit are whole numbers from 1',
-            ),
-      ),
-    },
-    {
-      method: 'GET',
-      path: leaderViewPath,
-      access: 'cluster',
-      summary: 'the state of the standbys, for the other agents',
-      handle: () => answer(options.ownView()),
-    },
-    encryptedRoute(sitePath, 'a request about a copy, which the leader passes on to another site', ({ body }) => {
-      const { site, call, body: passed = null } = isObject(body) ? body : {};
-      const known = volumeCalls.find((each) => each === call);
-      return known === undefined
-        ? problem(400, 'the body is {site, call, body}')
-        : options.send(String(site), known, passed);
-    }),
+    route(contract, 'GET /v1/standby', async () => answer(await options.view())),
+    route(contract, 'POST /v1/standby', ({ body }) => change(options, body)),
+    route(contract, 'GET /v1/peer/standby', () => answer(options.ownView())),
+    route(contract, 'POST /v1/peer/standby-copy', ({ encrypted, body: { site, call, body } }) =>
+      encrypted ? options.send(site, call, body) : problem(403, 'volumes travel only over TLS'),
+    ),
   ];
 }
 
-async function change(options: StandbyRouteOptions, wish: PartnerChange): Promise<HttpReply> {
+async function change(
+  options: StandbyRouteOptions,
+  wish: RequestTo<typeof contract, 'POST /v1/standby'>['body'],
+): Promise<ReplyOf<typeof contract, 'POST /v1/standby'>> {
   const { records, secretsKeyFile } = options;
   const { site } = wish;
-  const [here, publicKey, before] = [options.here(), options.publicKey(), readPartners(records).get(site)];
+  const [here, publicKey, before] = [options.here(), options.publicKey(), partnerRecords.all(records).get(site)];
   if (wish.remove) {
     if (before === undefined) return problem(404, `this site has not accepted ${site}`);
-    await records.set({ [`${partnersKind}/${site}`]: null });
+    await records.set(partnerRecords.change(site, null));
     return json({});
   }
   if (here === null) return problem(409, 'this cluster is no site yet. Link it first: stellwerk sites name NAME');
@@ -101,7 +58,7 @@ async function change(options: StandbyRouteOptions, wish: PartnerChange): Promis
   const limits = { ...(apps && { apps }), ...(spaceBytes && { spaceBytes }), ...(mbit && { mbit }) };
   const sealed = key === undefined ? former : sealCredentials('standby', key, publicKey);
   if (key !== undefined || JSON.stringify(limits) !== JSON.stringify(kept))
-    await records.set({ [`${partnersKind}/${site}`]: { ...limits, sealed } });
+    await records.set(partnerRecords.change(site, { ...limits, sealed }));
   const shown = created ?? (wish.showKey && openCredentials('standby', sealed, secretsKeyFile));
-  return json({ here, site, ...limits, ...(shown && { key: shown }) } satisfies PartnerAnswer);
+  return json({ here, site, ...limits, ...(shown && { key: shown }) });
 }

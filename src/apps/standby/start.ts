@@ -5,6 +5,7 @@ import { errorText } from '../../base/error-text.ts';
 import { repeater } from '../../base/repeater.ts';
 import type { DatacentersView } from '../../datacenters/api.ts';
 import type { DirectAccess } from '../../datacenters/port.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerStream } from '../../http/peers/peer-streams.ts';
 import { problem, type Route } from '../../http/route.ts';
 import { followedLeader } from '../../verwalter/leader.ts';
@@ -13,21 +14,22 @@ import { readSettings } from '../ingress/settings.ts';
 import { openCredentials } from '../model/credentials.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { imagePath } from '../model/missing-images.ts';
+import { secretRecords } from '../model/records.ts';
 import type { StandbyFacts } from '../model/standby.ts';
 import type { StandbysView } from '../model/standby-view.ts';
 import type { AppState, AppsState } from '../model/state.ts';
-import { secretsKind } from '../model/stored-secrets.ts';
 import { unfinishedRecovery } from '../storage/backup/context.ts';
 import type { Lifetime, StorageOptions } from '../storage/context.ts';
 import { encryptedChannel } from '../storage/replication/wire.ts';
 import { siteChannels } from './channels.ts';
 import { isCleared } from './clearance.ts';
+import { standbyContract } from './contract.ts';
 import { pairView, partnerFacts } from './facts.ts';
-import { readPartners } from './partners.ts';
 import { Partnership, type PartnershipOptions } from './partnership.ts';
+import { partnerRecords } from './records.ts';
 import { type PairedApp, pairsOf } from './report.ts';
 import { ownRouters } from './routers.ts';
-import { leaderViewPath, standbyRoutes } from './routes.ts';
+import { standbyRoutes } from './routes.ts';
 
 export interface StandbyOptions
   extends Pick<StorageOptions, 'verwalter' | 'cluster' | 'sync' | 'records' | 'http' | 'keys' | 'connector'>,
@@ -80,7 +82,7 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
   });
 
   function admit(): void {
-    const partners = [...readPartners(records)];
+    const partners = [...partnerRecords.all(records)];
     const grounds = JSON.stringify([
       sites.name(),
       partners.map(([site, { sealed }]) => [site, sealed]),
@@ -119,12 +121,12 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
       ...options,
       ...{ site, state, encrypted, imageBytes, addrOf, addr: peers.self.addr, log: warn, onChange: loop.wake },
       here: () => sites.name() ?? 'this site',
-      partner: () => readPartners(records).get(site),
+      partner: () => partnerRecords.all(records).get(site),
       isRecovering() {
         const recovery = unfinishedRecovery(options.settings);
         return recovery !== null && !recovery.isHeld;
       },
-      secretsVersion: (app) => options.recordsVersion(secretsKind, `${app}:`),
+      secretsVersion: (app) => options.recordsVersion(secretRecords.kind, `${app}:`),
       roles: () => Object.keys(verwalter.schedule()?.data.roles ?? {}),
       notes: () => notes,
       ownRouters: () => ownRouters(state(), readSettings(records), options.settings()),
@@ -135,7 +137,7 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
   }
 
   function facts(): StandbyFacts | undefined {
-    const accepted = [...readPartners(records).keys()];
+    const accepted = [...partnerRecords.all(records).keys()];
     if (!leads() || accepted.length + partnerships.size === 0) return undefined;
     return {
       here: sites.name() ?? 'this site',
@@ -150,7 +152,7 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
     admit();
     const pairs = pairsOf(options.state());
     const wanted = new Set(
-      leads() ? [...readPartners(records).keys(), ...pairs.map(({ standby }) => standby.site)] : [],
+      leads() ? [...partnerRecords.all(records).keys(), ...pairs.map(({ standby }) => standby.site)] : [],
     );
     for (const [site, partnership] of partnerships) {
       if (wanted.has(site)) continue;
@@ -189,7 +191,7 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
       const knowledge = known.get(app.standby.site);
       return knowledge === undefined ? [] : [[app.name, pairView(app, knowledge, storedTimes(app), Date.now())]];
     });
-    const partners = [...readPartners(records)].map(([site, { sealed: _, ...limits }]) => {
+    const partners = [...partnerRecords.all(records)].map(([site, { sealed: _, ...limits }]) => {
       const { isCurrent = false, silence = `The site ${site} does not answer.` } = known.get(site) ?? {};
       return { site, ...limits, problem: isCurrent ? null : silence };
     });
@@ -199,9 +201,8 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
   async function view(): Promise<StandbysView | null> {
     const addr = followedLeader(peers)?.addr;
     if (addr === undefined) return ownView();
-    return (await options.http
-      .getJson(addr, leaderViewPath, askLeaderMs, 2 ** 22)
-      .catch(() => null)) as StandbysView | null;
+    const request = { addr, timeoutMs: askLeaderMs, maxBytes: 2 ** 22 };
+    return askPeer(options.http, standbyContract, 'GET /v1/peer/standby', request).catch(() => null);
   }
 
   let wasCleared = false;
@@ -214,7 +215,10 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
   }, warn);
   const wakeIfUsed = (): void => {
     if (!wasCleared) queueMicrotask(clearing.wake);
-    if (partnerships.size > 0 || (leads() && (readPartners(records).size > 0 || pairsOf(options.state()).length > 0)))
+    if (
+      partnerships.size > 0 ||
+      (leads() && (partnerRecords.all(records).size > 0 || pairsOf(options.state()).length > 0))
+    )
       loop.wake();
   };
   loop.wake();

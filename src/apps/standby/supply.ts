@@ -10,7 +10,7 @@ import { imagePath } from '../model/missing-images.ts';
 import type { Release } from '../model/release.ts';
 import type { AppState } from '../model/state.ts';
 import { type CredentialSources, ownCredentials } from './credentials.ts';
-import { imageIdPattern, type SiteProtocol } from './protocol.ts';
+import type { SiteProtocol } from './messages.ts';
 import { originOf } from './report.ts';
 import { AppSeals } from './seals.ts';
 
@@ -35,7 +35,6 @@ export function supplyHandlers(
 
   function imageOf({ app, image: id }: SiteProtocol['image'][0]) {
     activeApp(app);
-    if (!imageIdPattern.test(id)) throw new Error('the id of the image is malformed');
     const path = imagePath(app, id);
     const known = opened.get(path);
     known?.timer.refresh();

@@ -4,12 +4,13 @@
 import { errorText } from '../../base/error-text.ts';
 import { isObject, type Json } from '../../base/json.ts';
 import { ownEntry } from '../../base/own-entry.ts';
+import { tryParse } from '../../base/schema.ts';
 import type { PeerRelay } from '../../http/peers/peer-http.ts';
-import { type HttpReply, problem } from '../../http/route.ts';
+import { problem, type Reply } from '../../http/route.ts';
 import type { AppState } from '../model/state.ts';
 import { chunkBytes, paths, requestMs } from '../storage/replication/wire.ts';
 import type { Source } from './fetcher.ts';
-import { type SiteProtocol, volumeCalls } from './protocol.ts';
+import { type SiteProtocol, volumeOffer } from './messages.ts';
 
 type Call = SiteProtocol['volume'][0];
 type Answer = SiteProtocol['volume'][1];
@@ -43,7 +44,7 @@ export class VolumeTunnel {
   }
 
   /** Passes on the request of a host of this site. */
-  async send({ call, body }: Call): Promise<HttpReply> {
+  async send({ call, body }: Call): Promise<Reply<never>> {
     const { site, activeApp, isUrgent } = this.#options;
     try {
       if (call === 'offer') {
@@ -59,8 +60,6 @@ export class VolumeTunnel {
         : isUrgent(app)
           ? fetch()
           : site.paced(fetch));
-      if (!Number.isInteger(status) || status < 200 || status > 599)
-        throw new Error('the answer of the other site is malformed');
       return {
         status,
         text: data,
@@ -74,7 +73,6 @@ export class VolumeTunnel {
   /** Answers the other site. */
   async receive({ call, body }: Call): Promise<Answer> {
     const { http, addrOf } = this.#options;
-    if (!volumeCalls.includes(call)) throw new Error('unknown request');
     const addr = addrOf(call === 'offer' ? this.#receiverOf(body) : this.#holderOf(body));
     const { status, bytes } = await http.relay(
       addr,
@@ -114,10 +112,9 @@ export class VolumeTunnel {
 }
 
 function offerIn(body: Json): { ticket: string; app: string; volume: string; volumes: readonly string[] } {
-  const { ticket, volumes: given } = isObject(body) ? body : {};
-  const titles = Array.isArray(given) ? given.map(String) : [];
+  const { ticket, volumes: titles = [] } = tryParse(volumeOffer, body) ?? {};
   const [app = ''] = titles[0]?.split('/') ?? [];
-  if (typeof ticket !== 'string' || titles.length === 0 || !titles.every((title) => title.startsWith(`${app}/`)))
+  if (ticket === undefined || titles.length === 0 || !titles.every((title) => title.startsWith(`${app}/`)))
     throw new Error('an offer has a ticket and the volumes of one app');
   const volumes = titles.map((title) => title.slice(app.length + 1));
   return { ticket, app, volume: volumes[0] ?? '', volumes };

@@ -3,31 +3,22 @@ export interface Period {
   readonly seconds: number;
   readonly points: number;
   /** Its end in ms since the epoch; default: now. */
-  readonly until?: number;
+  readonly until?: number | undefined;
   /** One of the app's own metrics; empty: the first. */
-  readonly metric?: string;
+  readonly metric?: string | undefined;
 }
 
 /** The length of cantal's history in memory. */
 export const historySeconds = 3_600;
-const longestSeconds = 30 * 86_400;
-const maxPoints = 1_000;
+export const longestSeconds = 30 * 86_400;
+export const maxPoints = 1_000;
 /** Two scans, so that every host has a sample in every interval. */
-const shortestIntervalSeconds = 4;
+export const shortestIntervalSeconds = 4;
 
-/** Reads the query of GET /v1/apps/APP/usage. */
-export function parsePeriod(query: URLSearchParams): Period | { readonly error: string } {
-  const seconds = Number(query.get('seconds') ?? 60);
-  if (!Number.isInteger(seconds) || seconds < shortestIntervalSeconds || seconds > longestSeconds)
-    return { error: `seconds must be a whole number from ${shortestIntervalSeconds} to ${longestSeconds}` };
-  const points = Number(query.get('points') ?? 1);
-  const max = Math.min(maxPoints, Math.floor(seconds / shortestIntervalSeconds));
-  if (!Number.isInteger(points) || points < 1 || points > max)
-    return { error: `points must be a whole number from 1 to ${max} for ${seconds} seconds` };
-  const until = query.get('until');
-  const metric = query.get('metric');
-  if (until !== null && !/^\d{1,15}$/.test(until)) return { error: 'until must be a time in milliseconds since 1970' };
-  return { seconds, points, ...(until !== null && { until: Number(until) }), ...(metric !== null && { metric }) };
+/** Null: its intervals are long enough. */
+export function pointsRefusal({ seconds, points }: Period): string | null {
+  const max = Math.floor(seconds / shortestIntervalSeconds);
+  return points > max ? `points: expected a whole number from 1 to ${max} for ${seconds} seconds` : null;
 }
 
 /** Whether the period needs the archive. */

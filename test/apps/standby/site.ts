@@ -4,7 +4,7 @@ import type { PartnerLimits, StandbysView } from '../../../src/apps/model/standb
 import { appsStateOf } from '../../../src/apps/model/state.ts';
 import { isCleared } from '../../../src/apps/standby/clearance.ts';
 import { type Knowledge, pairView, partnerFacts } from '../../../src/apps/standby/facts.ts';
-import { readSiteReport, type SiteReport } from '../../../src/apps/standby/protocol.ts';
+import { readSiteReport, type SiteReport } from '../../../src/apps/standby/messages.ts';
 import { originOf, ownReport, pairsOf, refusalsOf } from '../../../src/apps/standby/report.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import { bootWaitMs } from '../../../src/lithos/tree/boot-wait.ts';

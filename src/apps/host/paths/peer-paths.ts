@@ -1,16 +1,18 @@
 import { connect } from 'node:net';
 import { splitAddr } from '../../../base/address.ts';
-import { isObject } from '../../../base/json.ts';
 import type { Cluster } from '../../../cluster/shell.ts';
 import type { PeerView } from '../../../cluster/views.ts';
+import { route } from '../../../http/implement.ts';
+import { askPeer } from '../../../http/peers/ask-peer.ts';
 import { type PeerClient, PeerError } from '../../../http/peers/peer-http.ts';
-import { json, problem, type Route } from '../../../http/route.ts';
+import { json, type Route } from '../../../http/route.ts';
 import type { DoorTable } from '../../../lithos/doors/api.ts';
 import { isTestDoorTaken, type PathResult, testDoor } from '../../../lithos/paths/api.ts';
 import { connectToDoor, testConnection } from '../../../lithos/paths/echo.ts';
 import { lastingFailures, roundMs, type Streaks, streaksAfter } from '../../../lithos/paths/streak.ts';
 import type { TreeStatus } from '../../../lithos/tree/status.ts';
 import type { AppsState } from '../../model/state.ts';
+import { hostContract as contract } from '../contract.ts';
 import { type Way, wayTo } from '../ways.ts';
 import {
   type Answer,
@@ -45,8 +47,8 @@ interface Neighbour {
   readonly streaks: Streaks<PeerPath>;
 }
 
-const path = '/v1/peer/paths';
 const answerMs = 2_000;
+const maxPorts = 8;
 
 /** Tests the paths from this host to the ports and the doors of its neighbours. */
 export class PeerPaths {
@@ -55,18 +57,10 @@ export class PeerPaths {
   /** The firewalls that other hosts have reported, by hostname. */
   readonly #told = new Map<string, { readonly cause: string; readonly atMs: number }>();
 
-  readonly route: Route = {
-    method: 'POST',
-    path,
-    access: 'cluster',
-    summary: 'the ports at which another host can test its paths to this one',
-    handle: ({ body }) => {
-      const { hostname, cause } = isObject(body) ? body : {};
-      if (typeof hostname !== 'string') return problem(400, 'the body is {hostname, cause}');
-      if (typeof cause === 'string') this.#told.set(hostname, { cause, atMs: performance.now() });
-      return json({ ...this.#offerTo(hostname) });
-    },
-  };
+  readonly route: Route = route(contract, 'POST /v1/peer/paths', ({ body: { hostname, cause } }) => {
+    if (cause !== null) this.#told.set(hostname, { cause, atMs: performance.now() });
+    return json(this.#offerTo(hostname));
+  });
 
   constructor(options: PeerPathsOptions) {
     this.#options = options;
@@ -160,20 +154,11 @@ export class PeerPaths {
     const { http, peers } = this.#options;
     try {
       const body = { hostname: peers.self.hostname, cause: this.#cause() };
-      return offerIn(await http.postJson(addr, path, body, answerMs, 16_384));
+      const request = { addr, body, timeoutMs: answerMs, maxBytes: 16_384 };
+      const offer = await askPeer(http, contract, 'POST /v1/peer/paths', request);
+      return offer === null ? 'declined' : { ...offer, ports: offer.ports.slice(0, maxPorts) };
     } catch (error) {
       return error instanceof PeerError && error.status !== null && error.status < 500 ? 'declined' : 'silent';
     }
   }
-}
-
-const maxPorts = 8;
-
-function offerIn(value: unknown): Answer {
-  if (!isObject(value) || !Array.isArray(value.ports)) return 'declined';
-  return {
-    ports: value.ports.filter((port) => Number.isInteger(port) && port > 0 && port < 65_536).slice(0, maxPorts),
-    hasDoor: value.hasDoor === true,
-    cause: typeof value.cause === 'string' ? value.cause : null,
-  };
 }

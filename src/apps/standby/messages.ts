@@ -1,10 +1,11 @@
 // What the leaders of two sites ask each other. The other site is trusted with its own apps only, so all input is checked.
 import { isIP } from 'node:net';
-import { type Check, fields, flag, list, nullable, oneOf, optional, table, text, whole } from '../../base/checks.ts';
-import type { Json } from '../../base/json.ts';
+import * as v from 'valibot';
+import { isDeeper } from '../../base/json.ts';
+import { anyJson, type Parsed, type Schema, table, text, tryParse, whole } from '../../base/schema.ts';
 import { volumeIdPattern } from '../../lithos/volumes/record.ts';
-import type { Data, PieceRequest, SourceProtocol } from '../../sync/protocols.ts';
-import type { GivenCertificate } from '../certificates/exchange.ts';
+import type { ProtocolOf } from '../../sync/channel.ts';
+import { pieceRequest, senderMessages } from '../../sync/messages.ts';
 import { plainNamePattern, secretNamePattern } from '../model/names.ts';
 import type { EndedPair, PairReport, SiteRouters, Unpaired } from '../model/standby.ts';
 import { snapshotIdPattern } from '../storage/pool/api.ts';
@@ -44,41 +45,28 @@ export interface SiteReport {
   readonly mbit?: number | undefined;
 }
 
-export interface Credentials {
-  readonly digest: string;
-  readonly secrets: Table<{ readonly value: string; readonly at: number; readonly by: string }>;
-  readonly certificates: readonly GivenCertificate[];
-}
-
-interface OfImage {
-  readonly app: string;
-  readonly image: string;
-}
-
 export const volumeCalls = ['offer', 'contents', 'chunk'] as const;
 export type VolumeCall = (typeof volumeCalls)[number];
 
-export type SiteProtocol = {
-  exchange: [{ readonly report: SiteReport }, { readonly report: SiteReport }];
-  /** Its sealed values are opened; see seals.ts. */
-  release: [{ readonly app: string; readonly origin: string }, { readonly release: Json }];
-  credentials: [{ readonly app: string }, Credentials];
-  image: [OfImage, { readonly id: string; readonly bytes: number; readonly indexBytes: number }];
-  index: [OfImage, SourceProtocol['index'][1]];
-  piece: [OfImage & { readonly request: PieceRequest }, SourceProtocol['piece'][1]];
-  /** A request of the replication of volumes, for the host that has or gets them. */
-  volume: [{ readonly call: VolumeCall; readonly body: Json }, Data & { readonly status: number }];
-};
-
 export const imageIdPattern = /^[0-9a-f]{20}$/;
 
-const words = (most: number): Check => text(new RegExp(`^[^\\0-\\x09\\x0b-\\x1f\\x7f-\\x9f]{0,${most}}$`));
-const time: Check = (value) => typeof value === 'number' && value >= 0 && value <= 8.64e15;
+const maxEntries = 1000;
+const { exactOptional: optional, nullable, picklist: oneOf } = v;
+/** A later version may add fields to a report. They reach the schedule, whose size and depth have limits. */
+const fields = v.looseObject;
+const most = { bytes: 2 * 2 ** 20, depth: 10 } as const;
+
+const list = <S extends v.GenericSchema>(item: S) => v.pipe(v.array(item), v.maxLength(maxEntries));
+const keyed = <S extends v.GenericSchema>(keys: RegExp, value: S) =>
+  v.pipe(table(text(keys), value), v.maxEntries(maxEntries));
+const flag = optional(v.literal(true));
+const words = (most: number) => text(new RegExp(`^[^\\0-\\x09\\x0b-\\x1f\\x7f-\\x9f]{0,${most}}$`));
+const time = v.pipe(v.number(), v.minValue(0), v.maxValue(8.64e15));
 const count = whole(0, 2 ** 40);
 const word = text(/^[\w-]{1,64}$/);
-const byApp = (check: Check): Check => table(plainNamePattern, check);
+const byApp = <S extends v.GenericSchema>(value: S) => keyed(plainNamePattern, value);
 export const namePattern = /^\w[\w.-]{0,63}$/;
-const byName = (check: Check): Check => table(namePattern, check);
+const byName = <S extends v.GenericSchema>(value: S) => keyed(namePattern, value);
 const identity = { id: text(volumeIdPattern), generation: whole(1, 2 ** 40) };
 const person = words(1000);
 
@@ -87,9 +75,9 @@ const bases = byName(fields({ ...identity, snapshot: text(snapshotIdPattern), up
 
 const pairReport = fields({
   pair: word,
-  role: oneOf('active', 'standby'),
+  role: oneOf(['active', 'standby']),
   epoch: count,
-  handed: optional(oneOf('switch', 'return')),
+  handed: optional(oneOf(['switch', 'return'])),
   bases,
   obstacle: optional(words(2000)),
   recovered: flag,
@@ -115,7 +103,7 @@ const pairReport = fields({
   }),
 });
 
-const siteReport = fields({
+const siteReport: Schema<SiteReport> = fields({
   apps: byApp(pairReport),
   figures: byApp(
     fields({
@@ -138,11 +126,16 @@ const siteReport = fields({
   ),
   names: list(text(plainNamePattern)),
   ended: byApp(fields({ pair: word, epoch: count, bases })),
-  unpaired: byApp(oneOf('absent', 'continued', 'other')),
+  unpaired: byApp(oneOf(['absent', 'continued', 'other'])),
   refusals: byApp(words(2000)),
   routers: optional(
     fields({
-      addresses: list((value) => typeof value === 'string' && /^[0-9a-f.:]+$/i.test(value) && isIP(value) !== 0),
+      addresses: list(
+        v.pipe(
+          text(/^[0-9a-f.:]+$/i),
+          v.check((address) => isIP(address) !== 0),
+        ),
+      ),
       http: whole(1, 65_535),
       https: whole(1, 65_535),
       domain: optional(words(255)),
@@ -151,18 +144,11 @@ const siteReport = fields({
   mbit: optional(whole(1)),
 });
 
-/** A later version may add fields. They reach the schedule, whose size and depth have limits. */
-const most = { bytes: 2 * 2 ** 20, depth: 10 } as const;
-
-function isShallow(value: unknown, depth: number): boolean {
-  if (typeof value !== 'object' || value === null) return true;
-  return depth > 0 && Object.values(value).every((each) => isShallow(each, depth - 1));
-}
-
 export function readSiteReport(given: unknown): SiteReport {
-  if (!isShallow(given, most.depth) || !siteReport(given)) throw new Error('its report is malformed');
+  const report = isDeeper(given, most.depth) ? undefined : tryParse(siteReport, given);
+  if (report === undefined) throw new Error('its report is malformed');
   if (Buffer.byteLength(JSON.stringify(given)) > most.bytes) throw new Error('its report is too large');
-  return given as SiteReport;
+  return report;
 }
 
 /** Makes a text of this site fit into a report, which the other one would otherwise refuse as a whole. */
@@ -170,14 +156,34 @@ export function toldText(given: string, most = 1000): string {
   return given.replace(/[^\P{Cc}\n]/gu, ' ').slice(0, most);
 }
 
-const anyText: Check = (value) => typeof value === 'string';
-const credentials = fields({
+const credentials = v.object({
   digest: word,
-  secrets: table(secretNamePattern, fields({ value: anyText, at: time, by: person })),
-  certificates: list(fields({ domain: words(255), source: oneOf('acme', 'own'), pem: nullable(anyText) })),
+  secrets: keyed(secretNamePattern, v.object({ value: v.string(), at: time, by: person })),
+  certificates: list(v.object({ domain: words(255), source: oneOf(['acme', 'own']), pem: nullable(v.string()) })),
 });
 
-export function readCredentials(given: unknown): Credentials {
-  if (!credentials(given)) throw new Error('its secrets are malformed');
-  return given as Credentials;
-}
+export type Credentials = Parsed<typeof credentials>;
+
+const ofImage = v.object({ app: v.string(), image: text(imageIdPattern, 'the id of an image') });
+/** The receiver reads it with `readSiteReport`. */
+const withReport = v.object({ report: v.unknown() });
+
+export const siteMessages = {
+  exchange: [withReport, withReport],
+  /** Its sealed values are opened; see seals.ts. */
+  release: [v.object({ app: v.string(), origin: v.string() }), v.object({ release: anyJson })],
+  credentials: [v.object({ app: v.string() }), credentials],
+  image: [ofImage, v.object({ id: v.string(), bytes: whole(), indexBytes: whole() })],
+  index: [ofImage, senderMessages.index[1]],
+  piece: [v.object({ ...ofImage.entries, request: pieceRequest }), senderMessages.piece[1]],
+  /** A request of the replication of volumes, for the host that has or gets them. */
+  volume: [
+    v.object({ call: oneOf(volumeCalls), body: anyJson }),
+    v.object({ data: v.custom<Buffer>(Buffer.isBuffer, 'expected bytes'), status: whole(200, 599) }),
+  ],
+} as const;
+
+export type SiteProtocol = ProtocolOf<typeof siteMessages>;
+
+/** The body of the call `offer`, as far as the leaders need it. Its volumes are given as `APP/NAME`. */
+export const volumeOffer = v.object({ ticket: v.string(), volumes: v.array(v.string()) });
