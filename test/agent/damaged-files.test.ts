@@ -74,7 +74,7 @@ test('setup.json keeps unknown keys, and an invalid value is not replaced', () =
   writeChoices(folder, choices);
   expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ later: 1, ...choices, format: 1 });
   writeFileSync(file, '{"http": "8080"}');
-  expect(() => readChoices(folder)).toThrow('setup.json: http has an invalid value');
+  expect(() => readChoices(folder)).toThrow('setup.json: http: expected a whole number from 1 to 65535');
 });
 
 test('the images of apps stay until a damaged schedule is given up', async () => {

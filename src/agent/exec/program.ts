@@ -2,6 +2,7 @@
 import { PassThrough } from 'node:stream';
 import { noteStreamed } from '../../base/stream-buffers.ts';
 import { blockOf, dataOf, type FromClient, maxBlockBytes, type Packet, packetOf, type ToClient } from './messages.ts';
+import { readHostMessage } from './read-message.ts';
 import { batchMs, noPace, paceAfter, windowBytes, windowOf } from './window.ts';
 
 export class NotStarted extends Error {}
@@ -75,8 +76,11 @@ export function programOver(
     });
 
   const ended = new Promise<Ending>((resolve, reject) => {
-    const receive = (message: ToClient): void => {
-      if ('taken' in message) {
+    const receive = (message: ToClient | undefined): void => {
+      if (message === undefined) {
+        reject(new Error('the host has sent a malformed message'));
+        connection.close();
+      } else if ('taken' in message) {
         untaken -= message.taken;
         pace = paceAfter(pace, message.taken, performance.now());
         wake();
@@ -102,7 +106,7 @@ export function programOver(
         if (isOver) return;
         noteStreamed(message.length);
         const packet = packetOf(message);
-        if (typeof packet === 'string') receive(JSON.parse(packet));
+        if (typeof packet === 'string') receive(readHostMessage(packet));
         else passOutput(dataOf(packet));
       },
       lost: reject,

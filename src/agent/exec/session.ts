@@ -3,7 +3,7 @@ import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket } from '../../http/peers/peer-socket.ts';
 import { frameReader } from '../../lithos/instance/exec-frames.ts';
 import type { HostTree } from '../containers/tree.ts';
-import { bytesOf, type Packet, packetOf, type ToClient } from './messages.ts';
+import { bytesOf, type ExecRequest, type Packet, packetOf, type ToClient } from './messages.ts';
 import { readPacket } from './read-message.ts';
 import { Relay } from './relay.ts';
 import { windowBytes, windowGrants } from './window.ts';
@@ -19,16 +19,6 @@ export interface ExecSession {
   receive(packet: Packet): void;
   /** Ends the program after the client has disconnected. */
   leave(): void;
-}
-
-/** The container and the user of a session. */
-export interface ExecRequest {
-  /** SANDBOX/PROCESS.N */
-  readonly name: string;
-  readonly principal: string;
-  readonly address: string;
-  /** The client and its agent take blocks and a large window. */
-  readonly isBulk?: boolean;
 }
 
 /** A stream for other agents; its first message is an ExecRequest. */

@@ -1,4 +1,6 @@
 import { sandboxOf } from '../../apps/model/names.ts';
+import { tryParseJson } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
 import type { Audit } from '../../http/access/audit.ts';
 import { subjectOf } from '../../http/answers/streams.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
@@ -8,17 +10,9 @@ import type { Peers } from '../../verwalter/ports.ts';
 import { runningContainer } from '../containers/find.ts';
 import type { HostTree } from '../containers/tree.ts';
 import type { Overview } from '../overview/api.ts';
-import { bytesOf, type Packet, packetOf } from './messages.ts';
-import { readClientMessage } from './read-message.ts';
-import {
-  type ExecRequest,
-  type ExecSession,
-  type ExecSink,
-  fail,
-  hostSession,
-  peerPath,
-  remoteSession,
-} from './session.ts';
+import { bytesOf, type ExecRequest, execRequest, type Packet, packetOf } from './messages.ts';
+import { readClientMessage, readHostMessage } from './read-message.ts';
+import { type ExecSession, type ExecSink, fail, hostSession, peerPath, remoteSession } from './session.ts';
 import { bulkBytes } from './window.ts';
 
 export interface ExecOptions {
@@ -72,7 +66,8 @@ export function execStreams(options: ExecOptions): { readonly stream: Stream; re
             if (session !== null) return session.receive(packet);
             // On a machine without a key anybody could claim to be an agent.
             if (keys.length === 0) return fail(sink, 'running a program for another agent requires a cluster key');
-            const request = JSON.parse(`${packet}`) as ExecRequest;
+            const request = tryParse(execRequest, tryParseJson(`${packet}`));
+            if (request === undefined) return fail(sink, 'the first message must name a container and its user');
             session = audited(audit, request, sink, (asked, to) => hostSession(tree, asked, to));
           },
           drained() {},
@@ -147,8 +142,8 @@ function audited(
     });
   const session = open(request, {
     post(packet) {
-      if (typeof packet === 'string' && packet.startsWith('{"failed"'))
-        note(403, String((JSON.parse(packet) as { failed: unknown }).failed));
+      const message = typeof packet === 'string' && packet.startsWith('{"failed"') && readHostMessage(packet);
+      if (message && 'failed' in message) note(403, message.failed);
       sink.post(packet);
     },
     close: (code, reason) => sink.close(code, reason),

@@ -1,13 +1,8 @@
 // The addresses from which Cloudflare's proxy connects.
 import { isIP } from 'node:net';
-import { isObject } from '../../base/json.ts';
+import * as v from 'valibot';
+import { type Parsed, text } from '../../base/schema.ts';
 import { scopeOf } from '../certificates/check-rules.ts';
-
-export type CloudflareList = {
-  /** The day on which it was current, as YYYY-MM-DD. */
-  readonly date: string;
-  readonly networks: readonly string[];
-};
 
 /** The word for the list in `--trusted-proxy`. */
 export const cloudflare = 'cloudflare';
@@ -33,11 +28,20 @@ export function isEdgeNetwork(value: unknown): value is string {
   return isIP(ip) !== 0 && scopeOf(ip) === 'public' && Number(bits) >= shortest && Number(bits) <= longest;
 }
 
+export const cloudflareList = v.object({
+  /** The day on which it was current. */
+  date: text(/^\d{4}-\d\d-\d\d$/, 'a day as YYYY-MM-DD'),
+  networks: v.pipe(
+    v.array(v.custom<string>(isEdgeNetwork, 'expected a public network')),
+    v.minLength(1),
+    v.maxLength(maxNetworks),
+  ),
+});
+
+export type CloudflareList = Parsed<typeof cloudflareList>;
+
 export function isCloudflareList(value: unknown): value is CloudflareList {
-  const { date, networks } = isObject(value) ? value : {};
-  const isDated = typeof date === 'string' && /^\d{4}-\d\d-\d\d$/.test(date);
-  const count = Array.isArray(networks) && networks.every(isEdgeNetwork) ? networks.length : 0;
-  return isDated && count > 0 && count <= maxNetworks;
+  return v.is(cloudflareList, value);
 }
 
 /** An upgrade may bring a newer list than the last refresh. */
