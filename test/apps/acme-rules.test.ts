@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../../src/apps/certificates/catalog.ts';
 import { checkedVariables, secretsIn } from '../../src/apps/certificates/credentials.ts';
 import { choose, isDue, isNight } from '../../src/apps/certificates/decide.ts';
 import { byPriority, heldUntil, loadOf, mayOrder, withAttempt } from '../../src/apps/certificates/pace.ts';
+import type { Entry } from '../../src/apps/certificates/records.ts';
 import { firstRenewal, planRenewal } from '../../src/apps/certificates/renewal.ts';
 import type { Doubt } from '../../src/apps/certificates/self-check.ts';
 import { type Provider, providerOf, wildcardFor } from '../../src/apps/certificates/settings.ts';

@@ -1,5 +1,5 @@
 // The routes below /v1/acme.
-import type { Provider } from './settings.ts';
+import type { StoredProvider } from './records.ts';
 
 export const acmePath = '/v1/acme';
 
@@ -10,7 +10,7 @@ export interface AcmeView {
   /** Clients seal credentials for it. Null: this host is not set up for apps. */
   readonly publicKey: string | null;
   readonly binding: { readonly authority: string; readonly keyId: string } | null;
-  readonly providers: readonly Omit<Provider, 'sealed'>[];
+  readonly providers: readonly Omit<StoredProvider, 'sealed'>[];
   readonly certificates: readonly OrderView[];
 }
 
@@ -31,7 +31,7 @@ export interface OrderView {
   readonly problem: string | null;
 }
 
-/** The answer to POST /v1/acme/renew with `{domain}`. `domain` is the wildcard if the domain uses one. */
+/** POST /v1/acme/renew. `domain` is the wildcard if the domain uses one. */
 export interface RenewAnswer {
   readonly domain: string;
   readonly request: string;

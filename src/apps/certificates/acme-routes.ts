@@ -1,25 +1,17 @@
 import { randomUUID } from 'node:crypto';
-import { splitAddr } from '../../base/address.ts';
 import { redactCredentials } from '../../base/credentials.ts';
-import { isObject, type JsonObject } from '../../base/json.ts';
 import { utcText } from '../../base/time-text.ts';
-import { failable, json, RequestFailure, type Route } from '../../http/route.ts';
-import { isDomain } from '../router/names.ts';
-import { type AcmeView, acmePath, type OrderView, type RenewAnswer } from './acme-api.ts';
+import { type RequestTo, route } from '../../http/implement.ts';
+import { json, RequestFailure, type Route } from '../../http/route.ts';
+import { dnsProviderRecords } from '../ingress/records.ts';
+import type { AcmeView, OrderView, RenewAnswer } from './acme-api.ts';
 import type { Records } from './catalog.ts';
+import { certificatesContract as contract } from './contract.ts';
 import type { Choice } from './decide.ts';
 import type { OrdererOptions } from './orderer.ts';
 import { heldUntil, type Load, loadOf } from './pace.ts';
-import {
-  bindingKey,
-  ingressProvider,
-  openRequest,
-  type Provider,
-  providerKey,
-  providerOf,
-  requestKey,
-  settingsStamp,
-} from './settings.ts';
+import { accountRecords, bindingName, providerRecords, requestRecords } from './records.ts';
+import { openRequest, type Provider, providerOf, requestName, settingsStamp } from './settings.ts';
 
 interface RouteOptions
   extends Pick<
@@ -31,29 +23,15 @@ interface RouteOptions
   readonly whyNotOrdered: (domain: string) => string | null;
 }
 
-const maxNames = 100;
-const longestPropagationMs = 3_600_000;
+type Body<N extends keyof typeof contract> = RequestTo<typeof contract, N>['body'];
 
 export function acmeRoutes(options: RouteOptions): readonly Route[] {
-  const change = (
-    name: string,
-    summary: string,
-    act: (body: JsonObject, options: RouteOptions) => Promise<unknown>,
-  ): Route => ({
-    ...{ method: 'POST', path: `${acmePath}/${name}`, access: 'admin', summary },
-    handle: failable(async ({ body }) => json((await act(isObject(body) ? body : {}, options)) ?? viewOf(options))),
-  });
+  const view = () => json(viewOf(options));
   return [
-    {
-      method: 'GET',
-      path: acmePath,
-      access: 'read',
-      summary: 'the authority, the DNS providers and the state of each order',
-      handle: () => json(viewOf(options)),
-    },
-    change('renew', 'orders a new certificate for a domain now', renew),
-    change('dns', 'sets or removes a DNS provider', setProvider),
-    change('binding', 'sets or removes the external account binding', setBinding),
+    route(contract, 'GET /v1/acme', view),
+    route(contract, 'POST /v1/acme/renew', async ({ body }) => json(await renew(body.domain, options))),
+    route(contract, 'POST /v1/acme/dns', ({ body }) => setProvider(body, options).then(view)),
+    route(contract, 'POST /v1/acme/binding', ({ body }) => setBinding(body, options).then(view)),
   ];
 }
 
@@ -95,9 +73,8 @@ function orderView({ domain, entry = { domain } }: Choice, load: Load, options: 
   };
 }
 
-async function renew(body: JsonObject, options: RouteOptions): Promise<RenewAnswer> {
+async function renew(asked: string, options: RouteOptions): Promise<RenewAnswer> {
   const [settings, nowMs] = [options.shared(), options.nowMs()];
-  const asked = String(body.domain).toLowerCase();
   const choice = options.choices().find(({ domain }) => domain === asked);
   if (choice === undefined) throw new RequestFailure(404, `no app has the domain ${asked} with tls: auto`);
   if (choice.source === 'own')
@@ -117,36 +94,25 @@ async function renew(body: JsonObject, options: RouteOptions): Promise<RenewAnsw
     throw new RequestFailure(409, `the authority allows no order before ${utcText(until)}${last}`);
   }
   const id = randomUUID();
-  await options.records.set({ [requestKey(domain, settings, Math.random())]: { domain, id, at: nowMs } });
+  await options.records.set(
+    requestRecords.change(requestName(domain, settings, Math.random()), { domain, id, at: nowMs }),
+  );
   return { domain, request: id };
 }
 
-async function setProvider(body: JsonObject, options: RouteOptions): Promise<undefined> {
+async function setProvider(body: Body<'POST /v1/acme/dns'>, options: RouteOptions): Promise<undefined> {
   const { records, shared } = options;
-  const { code, propagationMs = null, sealed, fromIngress } = body;
-  if (typeof code !== 'string' || !/^[a-z][a-z\d-]{0,39}$/.test(code))
-    throw new RequestFailure(400, 'code: expected a provider, such as rfc2136');
+  const { code } = body;
   const others = shared().providers.filter((each) => each.code !== code);
   if (body.remove === true) {
     if (others.length === shared().providers.length) throw new RequestFailure(404, `${code} is not configured`);
-    return void (await records.set({ [providerKey(code)]: null }));
+    return void (await records.set(providerRecords.change(code, null)));
   }
-  if (['exec', 'manual'].includes(code))
-    throw new RequestFailure(400, `${code} is not allowed: it needs a program or a person`);
-  const lender = fromIngress === true ? ingressProvider(records, code) : undefined;
-  if (lender === null)
+  const { fromIngress, zones, resolvers, propagationMs, sealed } = body;
+  const lender = fromIngress ? dnsProviderRecords.all(records).get(code) : undefined;
+  if (fromIngress && lender === undefined)
     throw new RequestFailure(409, `"stellwerk ingress dns" has no provider ${code}; give --credentials instead`);
-  const isName = (text: string): boolean => isDomain(text) && /\.[a-z][^.]*$/.test(text);
-  const provider: Provider = {
-    code,
-    names: listOf({ names: lender?.names ?? [], ...body }, 'names', isName, 'such as *.example.com'),
-    zones: listOf(body, 'zones', (text) => isDomain(`a.${text}`), 'such as example.com'),
-    resolvers: listOf(body, 'resolvers', (text) => splitAddr(text) !== null, 'such as 192.0.2.53:53'),
-    propagationMs: propagationMs === null ? null : Number(propagationMs),
-    sealed: String(sealed),
-  };
-  if (!(Number(propagationMs) >= 0 && Number(propagationMs) <= longestPropagationMs))
-    throw new RequestFailure(400, 'propagationMs: expected at most an hour');
+  const provider = { code, names: body.names ?? lender?.names ?? [], zones, resolvers, propagationMs };
   if (provider.names.length + provider.zones.length === 0) throw new RequestFailure(400, 'expected names or zones');
   for (const other of others) {
     const [taken] = (['names', 'zones'] as const).flatMap((key) =>
@@ -158,14 +124,16 @@ async function setProvider(body: JsonObject, options: RouteOptions): Promise<und
         `${taken} belongs to ${other.code}; first run: stellwerk acme dns ${other.code} --remove`,
       );
   }
-  const isBuiltIn = lender !== undefined || ((await checkCredentials(provider, options)) && body.lego !== true);
-  const { sealed: _, ...unsealed } = provider;
-  const stored = lender ? { ...unsealed, fromIngress: true } : provider;
-  await records.set({ [providerKey(code)]: { ...stored, ...(isBuiltIn && { isBuiltIn }) } });
+  const isBuiltIn = fromIngress || ((await checkCredentials({ code, sealed }, options)) && !body.lego);
+  const credentials = fromIngress ? { fromIngress } : { sealed };
+  await records.set(providerRecords.change(code, { ...provider, ...credentials, ...(isBuiltIn && { isBuiltIn }) }));
 }
 
 /** Returns whether the agent can use them without lego. */
-async function checkCredentials({ code, sealed }: Provider, { secretsKeyFile }: RouteOptions): Promise<boolean> {
+async function checkCredentials(
+  { code, sealed }: Pick<Provider, 'code' | 'sealed'>,
+  { secretsKeyFile }: RouteOptions,
+): Promise<boolean> {
   const { checkedVariables, suitsBuiltIn } = await import('./credentials.ts');
   const { openCredentials } = await import('../model/credentials.ts');
   try {
@@ -176,18 +144,10 @@ async function checkCredentials({ code, sealed }: Provider, { secretsKeyFile }: 
   }
 }
 
-function listOf(body: JsonObject, key: string, isValid: (text: string) => boolean, example: string): readonly string[] {
-  const { [key]: list = [] } = body;
-  if (Array.isArray(list) && list.length <= maxNames && list.every((each) => typeof each === 'string' && isValid(each)))
-    return [...new Set(list as readonly string[])];
-  throw new RequestFailure(400, `${key}: expected up to ${maxNames} values ${example}`);
-}
-
 /** Creates the account at once, so that a wrong key is never stored. */
-async function setBinding({ keyId, sealed, remove }: JsonObject, options: RouteOptions): Promise<undefined> {
-  if (remove === true) return void (await options.records.set({ [bindingKey]: null }));
-  if (typeof keyId !== 'string' || !/^[!-~]{1,256}$/.test(keyId) || typeof sealed !== 'string')
-    throw new RequestFailure(400, 'expected {keyId, sealed}, or {remove: true}');
+async function setBinding(body: Body<'POST /v1/acme/binding'>, options: RouteOptions): Promise<undefined> {
+  if (body.remove === true) return void (await options.records.set(accountRecords.change(bindingName, null)));
+  const { keyId, sealed } = body;
   const { url, roots } = options.settings()?.acme ?? {};
   const account = options.account();
   if (url === undefined || account === null)
@@ -202,5 +162,5 @@ async function setBinding({ keyId, sealed, remove }: JsonObject, options: RouteO
       );
     },
   );
-  await options.records.set({ [bindingKey]: binding });
+  await options.records.set(accountRecords.change(bindingName, binding));
 }

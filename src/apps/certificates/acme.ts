@@ -4,10 +4,13 @@ import { createHmac, sign } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs } from '../../base/backoff.ts';
 import { errorText } from '../../base/error-text.ts';
+import { parseJson, tryParseJson } from '../../base/json.ts';
+import { type Frozen, type Parsed, parse, type Schema, tryParse } from '../../base/schema.ts';
 import { version } from '../../base/version.ts';
 import { retryAfterMs } from '../../http/retry-after.ts';
 import { type ShortAnswer, shortRequest } from '../../http/short-request.ts';
 import type { Account } from './account.ts';
+import { authorizationSchema, directorySchema, orderSchema, problemSchema } from './messages.ts';
 import { signingRequest } from './signing-request.ts';
 
 export interface AcmeOptions {
@@ -57,30 +60,8 @@ export class AcmeDelay extends Error {
   }
 }
 
-interface Directory extends Readonly<Record<'newNonce' | 'newAccount' | 'newOrder', string>> {
-  readonly renewalInfo?: string;
-  readonly meta?: { readonly externalAccountRequired?: boolean };
-}
-
-interface Problem {
-  readonly type?: string;
-  readonly detail?: string;
-}
-
-interface Resource {
-  readonly status: string;
-  readonly error?: Problem;
-}
-
-interface Order extends Resource {
-  readonly authorizations: readonly string[];
-  readonly finalize: string;
-  readonly certificate?: string;
-}
-
-interface Authorization extends Resource {
-  readonly challenges: readonly (Resource & Readonly<Record<'type' | 'url' | 'token', string>>)[];
-}
+type Directory = Parsed<typeof directorySchema>;
+type Resource = { readonly status: string };
 
 /** A signed request. Without a payload it only reads. */
 type Post = (url: string, payload?: object) => Promise<ShortAnswer>;
@@ -114,8 +95,7 @@ export async function acmeClient(options: AcmeOptions): Promise<AcmeClient> {
   return {
     async newOrder(value, replaces) {
       const order = { identifiers: [{ type: 'dns', value }] };
-      if (replaces === null || directory.renewalInfo === undefined)
-        return locationOf(await post(directory.newOrder, order));
+      if (replaces === null || directory.renewalInfo === null) return locationOf(await post(directory.newOrder, order));
       // The certificate may be of another authority or account, or an abandoned order may have claimed it.
       const answer = await post(directory.newOrder, { ...order, replaces }).catch((error: unknown) =>
         error instanceof AcmeDelay ? Promise.reject(error) : post(directory.newOrder, order),
@@ -123,17 +103,17 @@ export async function acmeClient(options: AcmeOptions): Promise<AcmeClient> {
       return locationOf(answer);
     },
     async complete(url, domain, key, solver) {
-      const read = (states: readonly string[], last?: ShortAnswer): Promise<Order> =>
-        readAfter({ post, url, states, solver, last });
+      const read = (states: readonly string[], last?: ShortAnswer): Promise<Parsed<typeof orderSchema>> =>
+        readAfter(orderSchema, { post, url, states, solver, last });
       let order = await read([]);
       if (order.status === 'pending') {
         for (const authorization of order.authorizations) await authorize(post, authorization, solver);
         order = await read(['pending']);
       }
       const csr = signingRequest(domain, key).toString('base64url');
-      const finalized = order.status === 'ready' ? await post(order.finalize, { csr }) : undefined;
+      const finalized = order.status === 'ready' && order.finalize ? await post(order.finalize, { csr }) : undefined;
       order = await read(['ready', 'processing'], finalized);
-      if (order.certificate === undefined) throw new AcmeRefusal(order.error?.detail ?? `the order is ${order.status}`);
+      if (!order.certificate) throw new AcmeRefusal(order.error?.detail ?? `the order is ${order.status}`);
       return (await post(order.certificate)).text;
     },
   };
@@ -142,16 +122,16 @@ export async function acmeClient(options: AcmeOptions): Promise<AcmeClient> {
 /** Null if the authority has no renewal information. The function's `answer` is null for an unknown certificate. */
 export async function renewalInfoClient(server: Server) {
   const { renewalInfo } = await readDirectory(server);
-  if (renewalInfo === undefined) return null;
+  if (renewalInfo === null) return null;
   return async (id: string): Promise<{ readonly answer: unknown; readonly waitMs: number | null }> => {
     const reply = await send(server, 'GET', `${renewalInfo.replace(/\/$/, '')}/${id}`);
     if (reply.status === 429 || reply.status >= 500) accepted(reply, 'account');
-    return { answer: reply.status === 200 ? problemOf(reply) : null, waitMs: waitOf(reply) };
+    return { answer: reply.status === 200 ? tryParseJson(reply.text) : null, waitMs: waitOf(reply) };
   };
 }
 
 async function readDirectory(server: Server): Promise<Directory> {
-  return JSON.parse(accepted(await send(server, 'GET', server.url), 'account').text);
+  return contentOf(directorySchema, server.url, accepted(await send(server, 'GET', server.url), 'account'));
 }
 
 async function register(post: Post, directory: Directory, { account, binding }: AcmeOptions): Promise<ShortAnswer> {
@@ -175,14 +155,14 @@ async function register(post: Post, directory: Directory, { account, binding }: 
 }
 
 async function authorize(post: Post, url: string, solver: Solver): Promise<void> {
-  let state = await readAfter<Authorization>({ post, url, states: [], solver });
+  let state = await readAfter(authorizationSchema, { post, url, states: [], solver });
   if (state.status === 'pending') {
     const challenge = state.challenges.find(({ type }) => type === solver.type);
-    if (challenge === undefined) throw new AcmeRefusal(`the authority does not offer the challenge ${solver.type}`);
+    if (!challenge?.token) throw new AcmeRefusal(`the authority does not offer the challenge ${solver.type}`);
     await solver.solve(challenge.token, async () => {
       if (challenge.status === 'pending') await solver.onValidation();
       const last = challenge.status === 'pending' ? await post(challenge.url, {}) : undefined;
-      state = await readAfter({ post, url, states: ['pending'], solver, last });
+      state = await readAfter(authorizationSchema, { post, url, states: ['pending'], solver, last });
     });
   }
   if (state.status === 'valid') return;
@@ -200,7 +180,10 @@ interface Polling {
 }
 
 /** Reads a resource until it has none of these states. */
-async function readAfter<T extends Resource>({ post, url, states, solver, last }: Polling): Promise<T> {
+async function readAfter<T extends Resource>(
+  schema: Schema<T>,
+  { post, url, states, solver, last }: Polling,
+): Promise<Frozen<T>> {
   const endMs = performance.now() + longestWaitMs;
   let answer = last;
   for (let attempt = 0; ; attempt += 1) {
@@ -210,14 +193,14 @@ async function readAfter<T extends Resource>({ post, url, states, solver, last }
       throw new AcmeDelay('the authority has not finished the order', 'order', askedMs || postponeMs);
     await sleep(waitMs, undefined, { ref: false });
     answer = await post(url);
-    const resource: T = JSON.parse(answer.text);
+    const resource = contentOf(schema, url, answer);
     if (!states.includes(resource.status)) return resource;
   }
 }
 
 async function send(server: Server, method: string, url: string, body = ''): Promise<ShortAnswer> {
   if (!server.mayContinue()) throw new Error('the order was interrupted');
-  if (!String(url).startsWith('https://')) throw new Error(`${url} is not an https URL`);
+  if (!url.startsWith('https://')) throw new Error(`${url} is not an https URL`);
   const headers = { 'user-agent': `stellwerk/${version}`, 'content-type': 'application/jose+json' };
   return shortRequest(url, { method, headers, body, ca: server.roots, timeoutMs: 30_000 }).catch((error: Error) => {
     throw new Error(`${url}: ${errorText(error)}`);
@@ -239,7 +222,8 @@ function signed({ key }: Account, header: object, content: object | undefined): 
 function accepted(answer: ShortAnswer, scope: 'domain' | 'account'): ShortAnswer {
   const { status } = answer;
   if (status < 300) return answer;
-  const { type, detail = `the authority answers with status ${status}` } = problemOf(answer);
+  const { type, detail: given } = problemOf(answer);
+  const detail = given ?? `the authority answers with status ${status}`;
   if (status < 500 && status !== 429 && type !== `${errorPrefix}rateLimited`) throw new AcmeRefusal(detail);
   const waitMs = waitOf(answer);
   throw waitMs === null ? new Error(detail) : new AcmeDelay(detail, status >= 500 ? 'account' : scope, waitMs);
@@ -251,12 +235,16 @@ function waitOf({ headers }: ShortAnswer): number | null {
   return waitMs && Math.min(waitMs, longestDelayMs);
 }
 
-function problemOf({ text }: ShortAnswer): Problem {
+function contentOf<T>(schema: Schema<T>, url: string, { text }: ShortAnswer): Frozen<T> {
   try {
-    return JSON.parse(text) ?? {};
-  } catch {
-    return {};
+    return parse(schema, parseJson(text));
+  } catch (error) {
+    throw new Error(`${url}: the answer is invalid: ${errorText(error)}`);
   }
+}
+
+function problemOf({ text }: ShortAnswer): Parsed<typeof problemSchema> {
+  return tryParse(problemSchema, tryParseJson(text)) ?? { type: null, detail: null };
 }
 
 function locationOf({ headers }: ShortAnswer): string {

@@ -1,42 +1,31 @@
 // The certificates that a standby has got from the other site. They have their own kind of record, so that they
 // replace none of this site.
-import type { Entry, Issued, Records, Source } from './catalog.ts';
+import type { Records } from './catalog.ts';
 import { type Choice, isRenewable, type TlsSite } from './decide.ts';
+import { type Adopted, adoptedRecords } from './records.ts';
 
-/** It serves exactly this domain, and only while that belongs to the app. */
-export type Adopted = Pick<Entry, 'domain' | 'previous'> & {
-  readonly app: string;
-  readonly source: Source;
-  readonly issued: Issued;
-};
-
-export const adoptedKind = 'adopted-certificate';
 /** Numbered records are reused, so the other site cannot exhaust those of the cluster. */
 const maxAdopted = 500;
 
-function recordsOf(records: Records): ReadonlyMap<string, Adopted> {
-  return records.all(adoptedKind) as ReadonlyMap<string, Adopted>;
-}
-
 export function readAdopted(records: Records): readonly Adopted[] {
-  return [...recordsOf(records).values()];
+  return [...adoptedRecords.all(records).values()];
 }
 
 /** Only the leader calls this, for one entry at a time. */
 export async function setAdopted(records: Records, entry: Adopted): Promise<void> {
-  const all = recordsOf(records);
+  const all = adoptedRecords.all(records);
   const name =
     [...all].find(([, { app, domain }]) => app === entry.app && domain === entry.domain)?.[0] ??
     Array.from({ length: maxAdopted }, (_, index) => String(index)).find((number) => !all.has(number));
   if (name === undefined) throw new Error(`a site keeps at most ${maxAdopted} certificates of other sites`);
-  await records.set({ [`${adoptedKind}/${name}`]: entry });
+  await records.set(adoptedRecords.change(name, entry));
 }
 
 /** Returns whether there was any. */
 export async function dropAdopted(records: Records, isDropped: (entry: Adopted) => boolean): Promise<boolean> {
-  const dropped = [...recordsOf(records)].filter(([, entry]) => isDropped(entry));
+  const dropped = [...adoptedRecords.all(records)].filter(([, entry]) => isDropped(entry));
   if (dropped.length > 0)
-    await records.set(Object.fromEntries(dropped.map(([name]) => [`${adoptedKind}/${name}`, null])));
+    await records.set(Object.fromEntries(dropped.map(([name]) => [adoptedRecords.key(name), null])));
   return dropped.length > 0;
 }
 

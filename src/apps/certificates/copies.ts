@@ -1,6 +1,7 @@
 // Keeps a copy of each certificate of the catalog on this host.
-import type { Catalog, Entry } from './catalog.ts';
+import type { Catalog } from './catalog.ts';
 import type { KeyFiles } from './key-files.ts';
+import type { Entry } from './records.ts';
 
 export interface Copies {
   /**

@@ -1,30 +1,29 @@
 // The secrets of the account binding and of DNS providers. No message contains a value.
-import { isObject } from '../../base/json.ts';
+import * as v from 'valibot';
+import { isObject, tryParseJson } from '../../base/json.ts';
+import { table, text, tryParse } from '../../base/schema.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 
 /** With these, lego would load code, read or write files of the host, or take other options. */
 const refusedName = /^(?:LD_|LEGO_(?!DISABLE_CNAME_SUPPORT$))|_(?:FILE|PATH|DIR|APPLICATION_CREDENTIALS)$/;
 
-/** Reads the JSON text of a provider's variables. */
-export function checkedVariables(text: string): Variables {
-  let variables: unknown;
-  try {
-    variables = JSON.parse(text);
-  } catch {
-    // The parser's message would quote the text.
-  }
-  if (!isObject(variables) || Object.keys(variables).length === 0)
+const variablesSchema = table(text(/^[A-Z][A-Z\d]*(?:_[A-Z\d]+)+$/), v.pipe(v.string(), v.excludes('\0')));
+
+/** Reads the JSON text of a provider's variables. The messages of the parsers would quote parts of it. */
+export function checkedVariables(json: string): Variables {
+  const given = tryParseJson(json);
+  if (!isObject(given) || Object.keys(given).length === 0)
     throw new Error('the credentials are missing; expected lines such as CF_DNS_API_TOKEN=VALUE');
-  for (const [name, value] of Object.entries(variables)) {
-    if (!/^[A-Z][A-Z\d]*(?:_[A-Z\d]+)+$/.test(name) || typeof value !== 'string' || value.includes('\0'))
-      throw new Error(
-        'the credentials have an invalid variable; a name needs capitals and an underscore, as in CF_DNS_API_TOKEN',
-      );
-    if (refusedName.test(name))
-      throw new Error(`${name} is not allowed: it would give the provider's program access to the host`);
-  }
-  return variables as Variables;
+  const variables = tryParse(variablesSchema, given);
+  if (variables === undefined)
+    throw new Error(
+      'the credentials have an invalid variable; a name needs capitals and an underscore, as in CF_DNS_API_TOKEN',
+    );
+  const refused = Object.keys(variables).find((name) => refusedName.test(name));
+  if (refused !== undefined)
+    throw new Error(`${refused} is not allowed: it would give the provider's program access to the host`);
+  return variables;
 }
 
 /** Only if the variables mean the same to lego. It has further ones, and another default for the algorithm of TSIG. */

@@ -7,7 +7,8 @@ import type { CertificateView } from '../model/api.ts';
 import type { Site } from '../model/sites.ts';
 import { wildcardsOf } from '../router/names.ts';
 import { noAuthority } from './authority.ts';
-import type { Catalog, Entry, Issued, Source } from './catalog.ts';
+import type { Catalog, Source } from './catalog.ts';
+import type { Entry, Issued } from './records.ts';
 import { type Provider, wildcardFor } from './settings.ts';
 
 export interface TlsSite extends Pick<Site, 'tls'> {

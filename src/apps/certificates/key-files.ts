@@ -3,14 +3,16 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isObject } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import { askMembers } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { routerPath } from '../router/layout.ts';
+import { certificatesContract as contract } from './contract.ts';
 
 export interface KeyFileOptions {
   readonly settings: () => HostSettings | null;
@@ -30,7 +32,6 @@ export interface KeyFiles {
   readonly routes: readonly Route[];
 }
 
-const peerPath = '/v1/peer/certificates';
 const digestPattern = /^[0-9a-f]{64}$/;
 const timeoutMs = 3_000;
 const maxBytes = 512 * 1024;
@@ -74,8 +75,9 @@ export function keyFiles({ settings, peers, http }: KeyFileOptions): KeyFiles {
     if (settings() === null || !digestPattern.test(digest)) return false;
     for (const { addr } of from) {
       if (has(digest)) break;
-      const answer = await http.getJson(addr, `${peerPath}/${digest}`, timeoutMs, maxBytes).catch(() => null);
-      if (isObject(answer) && typeof answer.pem === 'string' && digestOf(answer.pem) === digest) write(answer.pem);
+      const request = { addr, params: { digest }, timeoutMs, maxBytes };
+      const answer = await askPeer(http, contract, 'GET /v1/peer/certificates/:digest', request).catch(() => null);
+      if (answer !== null && digestOf(answer.pem) === digest) write(answer.pem);
     }
     return has(digest);
   }
@@ -88,7 +90,10 @@ export function keyFiles({ settings, peers, http }: KeyFileOptions): KeyFiles {
       write(text);
       // The others fetch it: only the server of a request knows whether the connection is encrypted.
       const news = { digest: digestOf(text), from: peers.self.id };
-      await askMembers(others(), { other: ({ addr }) => http.postJson(addr, peerPath, news, timeoutMs, maxBytes) });
+      await askMembers(others(), {
+        other: ({ addr }) =>
+          askPeer(http, contract, 'POST /v1/peer/certificates', { addr, body: news, timeoutMs, maxBytes }),
+      });
       return news.digest;
     },
     keepOnly(digests) {
@@ -105,28 +110,15 @@ export function keyFiles({ settings, peers, http }: KeyFileOptions): KeyFiles {
       return old.length === unused.length;
     },
     routes: [
-      {
-        method: 'GET',
-        path: `${peerPath}/:digest`,
-        access: 'cluster',
-        summary: 'a certificate with its key, for another agent',
-        handle({ params, encrypted }) {
-          if (encrypted !== true) return problem(403, 'keys are sent only over TLS (--peer-tls)');
-          const pem = read(params.digest ?? '');
-          return pem === null ? problem(404, 'this host does not have the file') : json({ pem });
-        },
-      },
-      {
-        method: 'POST',
-        path: peerPath,
-        access: 'cluster',
-        summary: 'the digest of a new certificate, from another agent',
-        async handle({ body }) {
-          if (!isObject(body) || typeof body.digest !== 'string') return problem(400, 'expected {digest, from}');
-          const sender = others().filter(({ id }) => id === body.from);
-          return json({ stored: await fetch(body.digest, sender) });
-        },
-      },
+      route(contract, 'GET /v1/peer/certificates/:digest', ({ params, encrypted }) => {
+        if (encrypted !== true) return problem(403, 'keys are sent only over TLS (--peer-tls)');
+        const pem = read(params.digest);
+        return pem === null ? problem(404, 'this host does not have the file') : json({ pem });
+      }),
+      route(contract, 'POST /v1/peer/certificates', async ({ body }) => {
+        const sender = others().filter(({ id }) => id === body.from);
+        return json({ stored: await fetch(body.digest, sender) });
+      }),
     ],
   };
 }

@@ -4,12 +4,13 @@ import { splitAddr } from '../../base/address.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { Account } from './account.ts';
 import { isPublicAuthority, whyNotOrdered } from './authority.ts';
-import { type Entry, withIssued } from './catalog.ts';
+import { withIssued } from './catalog.ts';
 import type { Copies } from './copies.ts';
 import { type Choice, isDue } from './decide.ts';
 import type { KeyFileOptions } from './key-files.ts';
 import type { Ordering } from './order.ts';
 import { byPriority, type Load, loadOf, mayOrder } from './pace.ts';
+import type { Entry } from './records.ts';
 import type { SelfCheck } from './self-check.ts';
 import { openRequest, providerOf, settingsStamp } from './settings.ts';
 

@@ -1,6 +1,6 @@
 // When an order may begin. All that this needs is in the catalog, so a new leader keeps the pace.
 import { backoffMs } from '../../base/backoff.ts';
-import type { Entry } from './catalog.ts';
+import type { Entry } from './records.ts';
 import type { Doubt } from './self-check.ts';
 
 /** What the orders of all domains have caused. */

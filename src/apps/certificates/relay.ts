@@ -1,12 +1,16 @@
 // lego has no command that only sets a DNS record. This ACME server on loopback offers it one challenge, that of the
 // real order. So lego sets and removes the record, while the order, its limits and the key stay with our client.
+
 import { createPublicKey, randomUUID, verify } from 'node:crypto';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseJson } from '../../base/json.ts';
+import { parse } from '../../base/schema.ts';
 import type { Account } from './account.ts';
+import { signedRequestSchema } from './messages.ts';
 import { loopbackCertificate, newKey } from './signing-request.ts';
 
 export interface RelayOptions {
@@ -90,7 +94,7 @@ async function isSignedBy({ key }: Account, request: IncomingMessage): Promise<b
     text += chunk;
     if (text.length > maxBodyLength) return false;
   }
-  const { protected: head, payload, signature } = JSON.parse(text);
+  const { protected: head, payload, signature } = parse(signedRequestSchema, parseJson(text));
   const publicKey = { key: createPublicKey(key), dsaEncoding: 'ieee-p1363' } as const;
   return verify('sha256', Buffer.from(`${head}.${payload}`), publicKey, Buffer.from(signature, 'base64url'));
 }

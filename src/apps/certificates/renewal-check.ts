@@ -1,8 +1,8 @@
 // Asks the authority when certificates should be renewed. It is loaded on the leader when the first answer is due.
 import { readFileSync } from 'node:fs';
 import { AcmeDelay, renewalInfoClient } from './acme.ts';
-import type { Entry } from './catalog.ts';
 import type { Ordering } from './order.ts';
+import type { Entry } from './records.ts';
 import { certificateId, planRenewal } from './renewal.ts';
 
 const unsupportedMs = 6 * 3_600_000;

@@ -1,9 +1,11 @@
 // Renewal information (RFC 9773): the authority suggests when each certificate is renewed.
+
 import { X509Certificate } from 'node:crypto';
-import { isObject } from '../../base/json.ts';
-import type { Entry, Issued, Renewal } from './catalog.ts';
+import { tryParse } from '../../base/schema.ts';
 import { isNight } from './decide.ts';
 import { elementsIn, oid, tags } from './der.ts';
+import { renewalInfoSchema } from './messages.ts';
+import type { Entry, Issued, Renewal } from './records.ts';
 
 const checkMs = { min: 60_000, usual: 6 * 3_600_000, max: 86_400_000 };
 /** Enough to hit the night of a window of a day or more almost always. */
@@ -30,9 +32,8 @@ export function planRenewal(
   random: () => number,
 ): Renewal {
   const checkAt = nowMs + Math.min(checkMs.max, Math.max(checkMs.min, waitMs ?? checkMs.usual));
-  const window = isObject(answer) && isObject(answer.suggestedWindow) ? answer.suggestedWindow : {};
-  const [start, end] = [Date.parse(String(window.start)), Date.parse(String(window.end))];
-  if (!(start < end) || (start === before?.start && end === before.end)) return { ...before, checkAt };
+  const { start, end } = tryParse(renewalInfoSchema, answer)?.suggestedWindow ?? { start: 0, end: 0 };
+  if (start >= end || (start === before?.start && end === before.end)) return { ...before, checkAt };
   const times = Array.from({ length: draws }, () => Math.floor(start + random() * (end - start)));
   // The window of a revoked certificate has begun, and must not wait for the night.
   const atNight = start > nowMs ? times.find((time) => isNight(new Date(time))) : undefined;

@@ -9,14 +9,16 @@ import type { CertificateView } from '../model/api.ts';
 import { drillOf } from '../model/drill.ts';
 import { type Account, accountOf } from './account.ts';
 import { acmeRoutes } from './acme-routes.ts';
-import { type Adopted, adoptedKind, dropAdopted, readAdopted, withAdopted } from './adopted.ts';
+import { dropAdopted, readAdopted, withAdopted } from './adopted.ts';
 import { whyNotOrdered } from './authority.ts';
-import { type Entry, isCatalogComplete, type Records, readCatalog, setOrdered } from './catalog.ts';
+import { isCatalogComplete, type Records, readCatalog, setOrdered } from './catalog.ts';
 import { copiesIn } from './copies.ts';
 import { type Choice, choose, lifeLeft, type TlsSite, viewOf, warningOf } from './decide.ts';
 import { type CertificateExchange, certificateExchange } from './exchange.ts';
 import { fileNameOf, type KeyFileOptions, keyFiles } from './key-files.ts';
 import { orderer } from './orderer.ts';
+import type { Entry } from './records.ts';
+import { type Adopted, adoptedRecords } from './records.ts';
 import { certificateRoutes } from './routes.ts';
 import type { SelfCheck } from './self-check.ts';
 import { providerOf, readSettings } from './settings.ts';
@@ -128,7 +130,7 @@ export function startCertificates(options: CertificateOptions, isRouterUp: () =>
     if (settings() === null) return restMs;
     const pauseMs = await copies.update(
       catalog,
-      isCatalogComplete(records) && records.isComplete(adoptedKind),
+      isCatalogComplete(records) && records.isComplete(adoptedRecords.kind),
       adopted,
     );
     const before = served;

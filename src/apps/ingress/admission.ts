@@ -2,7 +2,7 @@
 import { type Advice, advice, adviceText, command, stellwerk } from '../../base/advice.ts';
 import type { FloatingObstacle } from '../../lithos/floating/api.ts';
 import type { RouterView } from './api.ts';
-import type { AddressTrial } from './report.ts';
+import type { AddressTrial } from './messages.ts';
 import { type BlockedPath, blockedText } from './vrrp-paths.ts';
 
 export const hookPath = '/etc/lithos/floating/hook';

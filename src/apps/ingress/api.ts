@@ -72,7 +72,7 @@ export interface NameStatus {
   readonly problem: string | null;
 }
 
-/** The answer to POST /v1/ingress/dns with `{code, names, ttl, sealed, plan?}`. */
+/** POST /v1/ingress/dns */
 export interface DnsPlan {
   readonly changes: readonly {
     readonly name: string;

@@ -1,31 +1,11 @@
-// What an agent tells the others about its router and its addresses.
+// What an agent finds out about the addresses of its host.
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { lastingAddresses, systemAddresses } from '../../cluster/own-addresses.ts';
-import type { FloatingStatus } from '../../lithos/floating/api.ts';
 import { linkAround } from '../../lithos/floating/links.ts';
-import { mayFloat } from '../../lithos/floating/requests.ts';
-import type { Readiness } from '../router/readiness.ts';
-import type { DnsStatus } from './api.ts';
-
-export const reportPath = '/v1/peer/ingress';
-export const trialPath = '/v1/peer/ingress-trial';
-export const vrrpPath = '/v1/peer/ingress-vrrp';
-
-export interface RouterReport {
-  readonly readiness: Readiness;
-  /** Of its interfaces, except `holds`. */
-  readonly addresses: readonly string[];
-  /** The floating addresses that it has, including removed ones. */
-  readonly holds: readonly string[];
-  readonly hasDnsHook: boolean;
-  readonly floating: FloatingStatus | null;
-  readonly dns: DnsStatus | null;
-}
-
-/** What a host finds out about an address that is about to float. */
-export type AddressTrial = 'own' | 'routed' | 'taken' | 'free';
+import { mayFloat } from '../../lithos/floating/messages.ts';
+import type { AddressTrial } from './messages.ts';
 
 export const probeMs = 1_500;
 /** The kernel gives up on ARP and NDP after 3 s. */

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { scopeOf } from '../certificates/check-rules.ts';
 import type { Readiness } from '../router/readiness.ts';
 import type { RouterView } from './api.ts';
-import type { RouterReport } from './report.ts';
+import type { RouterReport } from './messages.ts';
 import type { IngressSettings } from './settings.ts';
 
 export interface RouterHost {

@@ -1,37 +1,19 @@
-// The shared records of ingress.
+// What the shared records of ingress say.
 
 import { createHash } from 'node:crypto';
 import type { FloatingAddress } from '../../lithos/floating/api.ts';
 import type { Records } from '../certificates/catalog.ts';
 import { drillOf } from '../model/drill.ts';
-import type { ProviderView } from './api.ts';
-
-export const kinds = {
-  /** By address: a FloatingAddress. */
-  floating: 'ingress-address',
-  /** By code: a Provider. */
-  provider: 'ingress-dns',
-  /** By machine id: the addresses that an administrator has given for a router. */
-  given: 'ingress-router',
-  /** By address: the hostname of its router. It is written before the address enters DNS, and removed after it has left. */
-  owned: 'ingress-owned',
-  /** By address: a SiteAddress. */
-  ofSite: 'ingress-site',
-  /** By address: when a record expires that had a longer TTL before the cluster took it over. */
-  cached: 'ingress-cached',
-} as const;
-
-export interface Provider extends ProviderView {
-  /** Its variables, as JSON. */
-  readonly sealed: string;
-}
-
-/** A router of a linked site has answered at this address. */
-export type SiteAddress = {
-  readonly site: string;
-  /** The site puts the address back into these names when it returns. */
-  readonly names: readonly string[];
-};
+import {
+  cachedRecords,
+  dnsProviderRecords,
+  floatingRecords,
+  givenRecords,
+  ownedRecords,
+  type Provider,
+  type SiteAddress,
+  siteAddressRecords,
+} from './records.ts';
 
 export interface IngressSettings {
   readonly floating: readonly FloatingAddress[];
@@ -46,12 +28,12 @@ export interface IngressSettings {
 export function readSettings(all: Pick<Records, 'all'>): IngressSettings {
   const records = drillOf(all) ? { all: () => new Map() } : all;
   return {
-    floating: [...records.all(kinds.floating).values()] as FloatingAddress[],
-    providers: [...records.all(kinds.provider).values()] as unknown as Provider[],
-    given: records.all(kinds.given) as IngressSettings['given'],
-    owned: records.all(kinds.owned) as IngressSettings['owned'],
-    ofSites: records.all(kinds.ofSite) as IngressSettings['ofSites'],
-    cachedUntil: records.all(kinds.cached) as IngressSettings['cachedUntil'],
+    floating: [...floatingRecords.all(records).values()],
+    providers: [...dnsProviderRecords.all(records).values()],
+    given: givenRecords.all(records),
+    owned: ownedRecords.all(records),
+    ofSites: siteAddressRecords.all(records),
+    cachedUntil: cachedRecords.all(records),
   };
 }
 

@@ -20,10 +20,12 @@ import { siteWatch } from './dns/site-watch.ts';
 import { isOnDuty } from './duty.ts';
 import { entryOf } from './entry.ts';
 import { tableFeeder } from './floating-table.ts';
-import { interfaceAddresses, probeMs, type RouterReport } from './report.ts';
+import type { RouterReport } from './messages.ts';
+import { floatingRecords } from './records.ts';
+import { interfaceAddresses, probeMs } from './report.ts';
 import { type RouterHost, routerViews } from './routers.ts';
 import { ingressRoutes } from './routes.ts';
-import { isUsed, kinds, readSettings } from './settings.ts';
+import { isUsed, readSettings } from './settings.ts';
 import { probeAsker, type SurveyOptions, survey } from './survey.ts';
 
 export interface IngressOptions extends Pick<SurveyOptions, 'peers' | 'http'>, Pick<FollowerOptions, 'stanceOf'> {
@@ -111,7 +113,7 @@ export function startIngress(options: IngressOptions): Ingress {
     ...{ id: peers.self.id, routers, log },
     addresses() {
       const host = settings();
-      if (host === null || !records.isComplete(kinds.floating)) return null;
+      if (host === null || !records.isComplete(floatingRecords.kind)) return null;
       return host.router === undefined || options.isRemoved(peers.self.id) ? [] : shared.floating;
     },
     hasSites: () => !isIdle(),

@@ -1,21 +1,15 @@
 // Asks all routers how they are.
 
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
 import type { VrrpCount, VrrpProbe } from '../../lithos/floating/api.ts';
 import { askHost } from '../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { Readiness } from '../router/readiness.ts';
 import type { DnsStatus } from './api.ts';
-import {
-  type AddressTrial,
-  probeMs,
-  type RouterReport,
-  reportPath,
-  trialMs,
-  trialPath,
-  tryAddress,
-  vrrpPath,
-} from './report.ts';
+import { ingressContract as contract } from './contract.ts';
+import type { AddressTrial, RouterReport } from './messages.ts';
+import { probeMs, trialMs, tryAddress } from './report.ts';
 import type { Observed, RouterHost } from './routers.ts';
 import type { AskProbe } from './vrrp-paths.ts';
 
@@ -38,7 +32,8 @@ async function reportOf(options: SurveyOptions, id: string): Promise<RouterRepor
     { id },
     {
       own: options.ownReport,
-      other: ({ addr }) => options.http.getJson(addr, reportPath, reportMs, maxBytes) as Promise<RouterReport>,
+      other: ({ addr }) =>
+        askPeer(options.http, contract, 'GET /v1/peer/ingress', { addr, timeoutMs: reportMs, maxBytes }),
     },
   );
   return value ?? null;
@@ -64,18 +59,20 @@ export async function dnsStatusOf(options: SurveyOptions, observed: readonly Obs
 
 /** Null: the host has not answered. */
 export async function trialOn(options: SurveyOptions, host: RouterHost, ip: string): Promise<AddressTrial | null> {
+  const request = { body: { ip }, timeoutMs: trialMs + reportMs, maxBytes, isOnce: true } as const;
   const { value } = await askHost(options.peers, host, {
     own: async () => ({ trial: await tryAddress(ip) }),
-    other: ({ addr }) => options.http.postOnce(addr, trialPath, { ip }, trialMs + reportMs, maxBytes),
+    other: ({ addr }) => askPeer(options.http, contract, 'POST /v1/peer/ingress-trial', { addr, ...request }),
   });
-  return (value as { readonly trial: AddressTrial } | undefined)?.trial ?? null;
+  return value?.trial ?? null;
 }
 
 export function probeAsker(options: SurveyOptions): AskProbe {
   return async (host, probe) => {
+    const request = { body: probe, timeoutMs: trialMs, maxBytes, isOnce: true } as const;
     const { value } = await askHost(options.peers, host, {
       own: () => options.ownProbe(probe),
-      other: ({ addr }) => options.http.postOnce(addr, vrrpPath, { ...probe }, trialMs, maxBytes) as Promise<VrrpCount>,
+      other: ({ addr }) => askPeer(options.http, contract, 'POST /v1/peer/ingress-vrrp', { addr, ...request }),
     });
     return value?.received ?? null;
   };

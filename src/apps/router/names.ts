@@ -15,6 +15,11 @@ export function isDomain(text: string): boolean {
   return text.length <= 253 && labels.every((label) => labelPattern.test(label));
 }
 
+/** Excludes single labels and IP addresses, which no DNS provider serves. */
+export function isPublicName(text: string): boolean {
+  return isDomain(text) && /\.[a-z][^.]*$/.test(text);
+}
+
 /** `/`, or a prefix without a final slash that the router does not use itself. */
 export function isSitePath(text: string): boolean {
   if (text === '/') return true;

@@ -1,5 +1,7 @@
 // Validates the router options of a location again, because the author of a release controls only one app.
+import * as v from 'valibot';
 import { isObject } from '../../base/json.ts';
+import { type Schema, table, text, whole } from '../../base/schema.ts';
 import { generatedHashPattern } from '../model/copied-data.ts';
 import type { RouterOptions } from '../model/router-options.ts';
 import { isSitePath } from './names.ts';
@@ -17,53 +19,43 @@ import {
   userPattern,
 } from './option-values.ts';
 
-type Test = (value: unknown) => boolean;
-
-function textThat(test: (text: string) => boolean): Test {
-  return (value) => typeof value === 'string' && test(value);
+function textThat(test: (text: string) => boolean): v.GenericSchema<string> {
+  return v.pipe(v.string(), v.check(test));
 }
 
-function listOf(item: Test): Test {
-  return (value) => Array.isArray(value) && value.length <= maxEntries && value.every(item);
+function listOf(item: Schema): Schema {
+  return v.pipe(v.array(item), v.maxLength(maxEntries));
 }
 
-function tableOf(key: (name: string) => boolean, item: Test, max = maxEntries): Test {
-  return (value) =>
-    isObject(value) &&
-    Object.keys(value).length <= max &&
-    Object.entries(value).every(([name, each]) => key(name) && item(each));
+function tableOf(key: v.GenericSchema<string>, item: Schema, max = maxEntries): Schema {
+  return v.pipe(table(key, item), v.maxEntries(max));
 }
 
-const tests: Readonly<Record<keyof RouterOptions, Test>> = {
-  compress: (value) => value === false,
-  retry: (value) => value === false,
-  streamUploads: (value) => value === true,
-  sticky: (value) => value === true,
-  http2: listOf(textThat(() => true)),
-  basicAuth: tableOf(
-    (user) => userPattern.test(user),
-    textThat((hash) => hashPattern.test(hash) || generatedHashPattern.test(hash)),
-  ),
-  allow: listOf(textThat((network) => networkOf(network) === network)),
-  login: (value) => value === 'team',
-  loginExempt: listOf(textThat(isExemptPath)),
-  rateLimit: (value) =>
-    isObject(value) &&
-    (value.per === 's' || value.per === 'min') &&
-    Number.isInteger(value.requests) &&
-    Number(value.requests) >= 1 &&
-    Number(value.requests) <= maxRequests,
-  headers: tableOf(isSitePath, tableOf(isHeaderName, textThat(isHeaderValue), 2 * maxEntries), maxHeaderPaths),
-  fallback: textThat(isPagePath),
-  errorPages: tableOf((status) => errorStatuses.some((each) => each === status), textThat(isPagePath)),
-};
+const schemas = new Map<string, Schema>(
+  Object.entries({
+    compress: v.literal(false),
+    retry: v.literal(false),
+    streamUploads: v.literal(true),
+    sticky: v.literal(true),
+    http2: listOf(v.string()),
+    basicAuth: tableOf(text(userPattern), v.union([text(hashPattern), text(generatedHashPattern)])),
+    allow: listOf(textThat((network) => networkOf(network) === network)),
+    login: v.literal('team'),
+    loginExempt: listOf(textThat(isExemptPath)),
+    rateLimit: v.object({ per: v.picklist(['s', 'min']), requests: whole(1, maxRequests) }),
+    headers: tableOf(
+      textThat(isSitePath),
+      tableOf(textThat(isHeaderName), textThat(isHeaderValue), 2 * maxEntries),
+      maxHeaderPaths,
+    ),
+    fallback: textThat(isPagePath),
+    errorPages: tableOf(v.picklist(errorStatuses), textThat(isPagePath)),
+  } satisfies Record<keyof RouterOptions, Schema>),
+);
 
 /** An unknown option is a problem too, because it may be a restriction of a later version. */
 export function optionsProblem(options: unknown): string | null {
   if (!isObject(options)) return 'its options are not an object';
-  const [name] =
-    Object.entries(options).find(
-      ([each, value]) => !Object.hasOwn(tests, each) || !tests[each as keyof RouterOptions](value),
-    ) ?? [];
+  const [name] = Object.entries(options).find(([each, value]) => !v.is(schemas.get(each) ?? v.never(), value)) ?? [];
   return name === undefined ? null : `its option ${JSON.stringify(name.slice(0, 50))} is invalid`;
 }

@@ -1,7 +1,10 @@
 // Changes to the nginx program that the distribution has installed. upgrade-step.ts has the decisions.
+
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { parseJson } from '../../base/json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
+import { parse } from '../../base/schema.ts';
 import { startTimeOf } from '../../lithos/instance/process-identity.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { HostSettings } from '../model/host-settings.ts';
@@ -11,6 +14,7 @@ import { routerPath } from './layout.ts';
 import { workerWatch } from './lost-workers.ts';
 import { currentWorkersOf, hasManyOldWorkers, replacedFilesOf, stampOf, workersOf } from './masters.ts';
 import { nginxProblem } from './nginx.ts';
+import { rosterSchema } from './stored.ts';
 import { firstRoster, type Master, processesOf, type Roster, step, upgradeFrom } from './upgrade-step.ts';
 
 export interface UpgradeOptions {
@@ -145,11 +149,9 @@ function masterOf(container: ContainerStatus): Master {
   return { workers, failure: isOutdated ? 'its files were replaced again' : null };
 }
 
-/** The names go into a template, and nginx can write to this folder. */
 function readRoster(file: string): Roster {
   try {
-    const roster: Roster = JSON.parse(readFileSync(file, 'utf8'));
-    return processesOf(roster).every((name) => /^nginx(?:-\d+)?$/.test(name)) ? roster : firstRoster;
+    return parse(rosterSchema, parseJson(readFileSync(file, 'utf8')));
   } catch {
     return firstRoster;
   }

@@ -22,6 +22,7 @@ const records = [
   record('d', '*.cdn.example.com', 'A', '192.0.2.1', { proxied: true }),
   record('f', '_acme-challenge.example.com', 'TXT', '"quoted"'),
   record('g', '_acme-challenge.example.com', 'TXT', 'bare'),
+  record('h', 'odd.example.com', 'A', '192.0.2.1', { ttl: 'auto' }),
   record('e', 'www.example.com', 'CNAME', 'example.com'),
 ];
 const changes: unknown[] = [];
@@ -82,4 +83,5 @@ it('names what is wrong', async () => {
   await expect(zonesOf('other').read('example.com')).rejects.toThrow('status 403: Invalid access token (9109)');
   await expect(zonesOf().read('example.org')).rejects.toThrow('no zone for example.org');
   await expect(zonesOf().read('www.example.com')).rejects.toThrow('is an alias');
+  await expect(zonesOf().read('odd.example.com')).rejects.toThrow('the answer is invalid: 0.ttl');
 });

@@ -1,7 +1,8 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { type Entry, type Records, readCatalog } from '../../../src/apps/certificates/catalog.ts';
+import { type Records, readCatalog } from '../../../src/apps/certificates/catalog.ts';
+import type { Entry } from '../../../src/apps/certificates/records.ts';
 import { type Certificates, startCertificates } from '../../../src/apps/certificates/start.ts';
 import { drillKey } from '../../../src/apps/model/drill.ts';
 import type { Site } from '../../../src/apps/model/sites.ts';

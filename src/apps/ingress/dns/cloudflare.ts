@@ -1,5 +1,9 @@
 // Version 4 of Cloudflare's API. The variables are those of lego, so one file serves `acme dns` too.
-import { isObject, tryParseJson } from '../../../base/json.ts';
+
+import * as v from 'valibot';
+import { errorText } from '../../../base/error-text.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { type Frozen, type Parsed, parse, type Schema, tryParse } from '../../../base/schema.ts';
 import { version } from '../../../base/version.ts';
 import { plainIp } from '../../../cluster/wire/ips.ts';
 import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
@@ -8,14 +12,21 @@ import { usualTtl } from '../api.ts';
 import type { DnsRecord } from './plan.ts';
 import { aliasError, possibleZones, recordType, requestMs, required, type Texts, type Zones } from './provider.ts';
 
-interface Listed {
-  readonly id: string;
-  readonly type: string;
-  readonly name: string;
-  readonly content: string;
-  readonly ttl: number;
-  readonly proxied?: boolean;
-}
+const envelope = v.object({
+  result: v.optional(v.unknown()),
+  errors: v.fallback(v.array(v.object({ message: v.string(), code: v.number() })), []),
+});
+const zoneList = v.array(v.object({ id: v.string() }));
+const listedRecord = v.object({
+  id: v.string(),
+  type: v.string(),
+  name: v.string(),
+  /** Other types than ours may have `data` instead. */
+  content: v.nullish(v.string(), ''),
+  ttl: v.number(),
+  proxied: v.nullish(v.boolean()),
+});
+type Listed = Parsed<typeof listedRecord>;
 
 /** The TTL 1 means "automatic", which is this for a record that is not proxied. */
 const automaticTtl = 300;
@@ -50,9 +61,7 @@ export function cloudflareZones(variables: Variables): Zones & Texts {
 
   async function recordsPath(name: string): Promise<string> {
     for (const zone of zones.has(name) ? [] : possibleZones(name).slice(0, -1)) {
-      const [found] = (await call('GET', `/zones?name=${zone}`, undefined, zoneToken)) as readonly {
-        readonly id: string;
-      }[];
+      const [found] = understood(zoneList, await call('GET', `/zones?name=${zone}`, undefined, zoneToken));
       if (found === undefined) continue;
       zones.set(name, found.id);
       break;
@@ -69,7 +78,7 @@ export function cloudflareZones(variables: Variables): Zones & Texts {
       zones.delete(name);
       throw error;
     });
-    return (answer as readonly Listed[]).filter((each) => each.name.toLowerCase() === name);
+    return understood(v.array(listedRecord), answer).filter((each) => each.name.toLowerCase() === name);
   }
 
   async function textsWith(name: string, value: string): Promise<readonly Listed[]> {
@@ -110,11 +119,15 @@ function recordOf({ id, content, ttl, proxied }: Listed): DnsRecord {
 }
 
 function resultOf(status: number, text: string): unknown {
-  const body = tryParseJson(text);
-  const { result, errors } = isObject(body) ? body : {};
+  const { result, errors = [] } = tryParse(envelope, tryParseJson(text)) ?? {};
   if (status < 300 && result !== undefined && result !== null) return result;
-  const reasons = (Array.isArray(errors) ? errors : []).flatMap((each) =>
-    isObject(each) ? `${each.message} (${each.code})` : [],
-  );
-  throw new Error([`status ${status}`, ...reasons].join(': '));
+  throw new Error([`status ${status}`, ...errors.map(({ message, code }) => `${message} (${code})`)].join(': '));
+}
+
+function understood<T>(schema: Schema<T>, result: unknown): Frozen<T> {
+  try {
+    return parse(schema, result);
+  } catch (error) {
+    throw new Error(`Cloudflare: the answer is invalid: ${errorText(error)}`);
+  }
 }

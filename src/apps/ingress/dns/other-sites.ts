@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DatacentersView } from '../../../datacenters/api.ts';
 import type { SiteDns } from '../../../datacenters/report.ts';
-import type { SiteAddress } from '../settings.ts';
+import type { SiteAddress } from '../records.ts';
 
 export interface LinkedSite extends SiteDns {
   readonly name: string;

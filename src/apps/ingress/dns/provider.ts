@@ -1,6 +1,6 @@
 // The interface of DNS providers.
 import type { Variables } from '../../certificates/credentials.ts';
-import type { Provider } from '../settings.ts';
+import type { Provider } from '../records.ts';
 import type { Change, DnsRecord } from './plan.ts';
 
 export interface Zones {

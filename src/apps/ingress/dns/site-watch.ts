@@ -2,7 +2,8 @@
 import { errorText } from '../../../base/error-text.ts';
 import type { Records } from '../../certificates/catalog.ts';
 import type { Readiness } from '../../router/readiness.ts';
-import { type IngressSettings, kinds } from '../settings.ts';
+import { siteAddressRecords } from '../records.ts';
+import type { IngressSettings } from '../settings.ts';
 import { claimedAddresses, type Links, lostAddresses, releasedAddresses, unheardAddresses } from './other-sites.ts';
 
 export interface SiteWatchOptions {
@@ -47,9 +48,9 @@ export function siteWatch(options: SiteWatchOptions): (listed: readonly string[]
     const changes = [
       ...releasedAddresses(observations, listed).map((ip) => [ip, null] as const),
       ...[...claimed].filter(([ip]) => answers.get(ip) !== 'down'),
-    ].map(([ip, site]) => [`${kinds.ofSite}/${ip}`, site]);
+    ].map(([ip, site]) => siteAddressRecords.change(ip, site));
     if (changes.length > 0)
-      await records.setWithoutMajority(Object.fromEntries(changes)).catch((error) => log(`DNS: ${errorText(error)}`));
+      await records.setWithoutMajority(Object.assign({}, ...changes)).catch((error) => log(`DNS: ${errorText(error)}`));
     const { sites } = observations.links;
     return {
       reported: sites.flatMap(({ addresses }) => addresses).sort(),

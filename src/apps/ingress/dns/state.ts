@@ -1,7 +1,8 @@
 // What the host on duty knows about each name, and what follows from that.
 import { isDeepStrictEqual } from 'node:util';
 import type { DnsStatus, NameStatus, RouterView } from '../api.ts';
-import type { IngressSettings, Provider } from '../settings.ts';
+import type { Provider } from '../records.ts';
+import type { IngressSettings } from '../settings.ts';
 import {
   type Change,
   type Choice,

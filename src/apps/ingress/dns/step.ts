@@ -3,7 +3,7 @@
 import { backoffMs } from '../../../base/backoff.ts';
 import { errorText } from '../../../base/error-text.ts';
 import type { RouterView } from '../api.ts';
-import { kinds } from '../settings.ts';
+import { cachedRecords, ownedRecords } from '../records.ts';
 import { type Change, changesAddresses, checkScope, type DnsRecord, mayAdd } from './plan.ts';
 import { healthAfter, unknownHealth } from './router-health.ts';
 import type { OtherSites } from './site-watch.ts';
@@ -116,7 +116,7 @@ function noteListing(state: State, former: Name, listed: readonly DnsRecord[], e
   // The next host on duty cannot see that the TTL was longer.
   const longer = (expiry > expiryOf(listed) + 1000 ? before : [])
     .filter((ip) => expiry > (env.shared.cachedUntil.get(ip) ?? 0))
-    .map((ip) => [`${kinds.cached}/${ip}`, expiry]);
+    .map((ip) => [cachedRecords.key(ip), expiry]);
   if (longer.length === 0) return proceed(state, entry, env);
   return [entry, { kind: 'store', entry, records: Object.fromEntries(longer) }];
 }
@@ -161,5 +161,5 @@ export function ownerChanges(state: State, env: Env): readonly (readonly [string
   return [
     ...[...present].filter(([ip, hostname]) => recorded.get(ip) !== hostname),
     ...[...recorded.keys()].filter((ip) => !present.has(ip) && !mayBeListed(ip)).map((ip) => [ip, null] as const),
-  ].map(([ip, owner]) => [`${kinds.owned}/${ip}`, owner]);
+  ].map(([ip, owner]) => [ownedRecords.key(ip), owner]);
 }
