@@ -4,7 +4,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { ChunkReader } from '../../src/apps/storage/replication/chunks.ts';
 import { leaseStopMs } from '../../src/apps/storage/replication/lease.ts';
-import { encryptedChannel, encryptedRoute } from '../../src/apps/storage/replication/wire.ts';
+import { encryptedChannel, overTls } from '../../src/apps/storage/replication/wire.ts';
 import { type HttpRequest, json } from '../../src/http/route.ts';
 
 describe('the chunks of a copy', () => {
@@ -33,7 +33,7 @@ describe('without TLS', () => {
   });
 
   it('a host answers nothing', async () => {
-    const route = encryptedRoute('/', '', () => json('data'));
+    const route = overTls({ method: 'POST', path: '/', access: 'cluster', summary: '', handle: () => json('data') });
     const statusOf = async (encrypted: boolean) => (await route.handle({ encrypted } as HttpRequest)).status;
     expect([await statusOf(false), await statusOf(true)]).toEqual([403, 200]);
   });

@@ -4,19 +4,21 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskOf } from '../../base/disk-budget.ts';
 import { errorText } from '../../base/error-text.ts';
-import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
+import { json, problem, type Reply, type Route } from '../../http/route.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { logsFolderOf, plainFolderOf } from '../../lithos/volumes/pool.ts';
 import { writtenRootOf } from '../../lithos/written/places.ts';
 import { askHosts, valueOrReason } from '../../verwalter/ask-hosts.ts';
 import { diskFile as builderDiskFile } from '../builder/service/places.ts';
 import type { StorageContext } from './context.ts';
-import { type DiskPart, type DisksView, diskPath, type HostDisk } from './model/disk.ts';
+import { storageContract as contract } from './contract.ts';
+import type { DiskPart, DisksView, HostDisk } from './model/disk.ts';
 import { volumesRootOf } from './pool/installed.ts';
 import { poolFileOf } from './pool/pool.ts';
 import { run } from './pool/programs.ts';
 
-const peerPath = '/v1/peer/disk';
 const measureMs = 120_000;
 const maxBytes = 16 * 1024 * 1024;
 
@@ -83,14 +85,13 @@ export function diskRoutes(context: StorageContext): readonly Route[] {
     return running;
   }
 
-  async function all({ query }: HttpRequest): Promise<HttpReply> {
+  async function all(only: string | undefined): Promise<Reply<DisksView>> {
     const known = [...new Set([...Object.keys(state()?.hosts ?? {}), peers.self.hostname])].sort();
-    const only = query.get('host');
-    if (only !== null && !known.includes(only)) return problem(404, `there is no host ${only}`);
-    const replies = await askHosts(peers, only === null ? known : [only], {
+    if (only !== undefined && !known.includes(only)) return problem(404, `there is no host ${only}`);
+    const replies = await askHosts(peers, only === undefined ? known : [only], {
       own,
       other: async ({ addr }) =>
-        ((await http.getJson(addr, peerPath, measureMs, maxBytes)) as { readonly disk: HostDisk | string }).disk,
+        (await askPeer(http, contract, 'GET /v1/peer/disk', { addr, timeoutMs: measureMs, maxBytes })).disk,
     });
     const answers = replies.map((reply) => [reply.host, valueOrReason(reply)]);
     const view: DisksView = {
@@ -101,19 +102,7 @@ export function diskRoutes(context: StorageContext): readonly Route[] {
   }
 
   return [
-    {
-      method: 'GET',
-      path: diskPath,
-      access: 'read',
-      summary: 'what takes the disks of the hosts; ?host=NAME',
-      handle: all,
-    },
-    {
-      method: 'GET',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'what takes the disk of this host, for other agents',
-      handle: async () => json({ disk: await own() }),
-    },
+    route(contract, 'GET /v1/disk', ({ query }) => all(query.host)),
+    route(contract, 'GET /v1/peer/disk', async () => json({ disk: await own() })),
   ];
 }

@@ -76,8 +76,7 @@ export class HostStorage {
     await this.#save(confirmed());
     const inspected = this.#inspections.ended();
     const list = await keeper.list().catch((error) => {
-      if (!(error instanceof KeeperError && error.code === 'absent'))
-        problems.push(`storage service: ${errorText(error)}`);
+      if (!(error instanceof KeeperError && error.code === 'absent')) problems.push(`keeper: ${errorText(error)}`);
       return null;
     });
     problems.push(...(list?.strayLogs ?? []));

@@ -4,7 +4,10 @@ import { existsSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Readable } from 'node:stream';
 import { workOn } from '../../base/at-once.ts';
-import { type HttpReply, type HttpRequest, json, problem, type Route } from '../../http/route.ts';
+import type { Answer } from '../../http/endpoint.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
+import { json, problem, type Reply, type Route } from '../../http/route.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import { canHoldOverlay } from '../../lithos/written/disk.ts';
 import { formerFolder, keptFoldersOf, leafOf, unusedMarkOf, upperOf } from '../../lithos/written/places.ts';
@@ -12,6 +15,7 @@ import { askHosts, valueOrReason } from '../../verwalter/ask-hosts.ts';
 import { parseInstance, sandboxOf } from '../model/names.ts';
 import { type AppState, containerName, specOf } from '../model/state.ts';
 import type { StorageContext } from './context.ts';
+import { storageContract as contract } from './contract.ts';
 import { writtenRootIn } from './disk-routes.ts';
 import {
   type DataFolder,
@@ -22,12 +26,9 @@ import {
 } from './model/written.ts';
 import { listMs, listWritten, mostListedBytes, writtenTar } from './written-files.ts';
 
-const peerPath = '/v1/peer/written';
 const searchesAtOnce = 6;
 
-type HostAnswer = Required<Pick<WrittenView, 'instances' | 'discarded'>> & Pick<WrittenView, 'cannotKeep'>;
-
-function appNamed({ state }: StorageContext, name: unknown): AppState | undefined {
+function appNamed({ state }: StorageContext, name: string | undefined): AppState | undefined {
   return Object.values(state()?.apps ?? {}).find((app) => app.name === name);
 }
 
@@ -109,7 +110,7 @@ export function writtenRoutes(context: StorageContext): readonly Route[] {
     return found;
   }
 
-  async function own(app: AppState, withDiscarded: boolean): Promise<HostAnswer> {
+  async function own(app: AppState, withDiscarded: boolean): Promise<Answer<'GET /v1/peer/written'>> {
     const { containers } = await tree.client().status();
     // With keep-files: false, the author has declared the files disposable.
     const serving = servingOf(app).flatMap(([name, { release, process }]) =>
@@ -137,24 +138,25 @@ export function writtenRoutes(context: StorageContext): readonly Route[] {
     return { instances: instances.flat(), discarded, ...(isInMemory && { cannotKeep: [peers.self.hostname] }) };
   }
 
-  async function all({ params, query }: HttpRequest): Promise<HttpReply> {
-    const app = appNamed(context, params.app);
-    if (app === undefined) return problem(404, `there is no app ${params.app}`);
+  async function all(name: string, wanted: string | undefined): Promise<Reply<WrittenView>> {
+    const app = appNamed(context, name);
+    if (app === undefined) return problem(404, `there is no app ${name}`);
     const writers = [
       ...servingOf(app).map(([, each]) => each),
       ...Object.values(app.halt ? (app.parked ?? {}) : {}),
     ].filter((each) => specOf(app, each.release)?.processes[each.process]?.imageMode);
     const mayHaveWritten =
       app.release === undefined ||
-      query.get('discarded') === 'all' ||
+      wanted === 'all' ||
       Object.values(app.specs).some(({ processes }) => Object.values(processes).some(({ imageMode }) => imageMode));
     // Former instances may have run on any host.
-    const withDiscarded = query.has('discarded') && mayHaveWritten;
+    const withDiscarded = wanted !== undefined && mayHaveWritten;
     const hosts = withDiscarded ? Object.keys(state()?.hosts ?? {}) : [...new Set(writers.map(({ host }) => host))];
-    const path = `${peerPath}?app=${app.name}${withDiscarded ? '&discarded' : ''}`;
+    const query = { app: app.name, discarded: withDiscarded };
+    const request = { query, timeoutMs: 2 * listMs, maxBytes: mostListedBytes };
     const replies = await askHosts(peers, hosts.sort(), {
       own: () => own(app, withDiscarded),
-      other: ({ addr }) => http.getJson(addr, path, 2 * listMs, mostListedBytes) as Promise<HostAnswer | string>,
+      other: ({ addr }) => askPeer(http, contract, 'GET /v1/peer/written', { addr, ...request }),
       lostText: 'its agent does not answer',
     });
     const answers = replies.map((reply) => [reply.host, valueOrReason(reply)] as const);
@@ -170,7 +172,7 @@ export function writtenRoutes(context: StorageContext): readonly Route[] {
     const view: WrittenView = {
       instances: [...found.flatMap(({ instances }) => instances), ...unlisted],
       ...(withDiscarded && {
-        discarded: discarded.filter(({ folders }) => folders.length > 0 || query.get('discarded') === 'all'),
+        discarded: discarded.filter(({ folders }) => folders.length > 0 || wanted === 'all'),
       }),
       ...(cannotKeep.length > 0 && { cannotKeep }),
       silent,
@@ -179,22 +181,10 @@ export function writtenRoutes(context: StorageContext): readonly Route[] {
   }
 
   return [
-    {
-      method: 'GET',
-      path: '/v1/apps/:app/written',
-      access: 'read',
-      summary: 'folders outside the volumes in which instances have written what looks like data; ?discarded[=all]',
-      handle: all,
-    },
-    {
-      method: 'GET',
-      path: peerPath,
-      access: 'cluster',
-      summary: 'the same of this host, for other agents; ?app=NAME',
-      async handle({ query }) {
-        const app = appNamed(context, query.get('app'));
-        return json(app === undefined ? { instances: [], discarded: [] } : await own(app, query.has('discarded')));
-      },
-    },
+    route(contract, 'GET /v1/apps/:app/written', ({ params, query }) => all(params.app, query.discarded)),
+    route(contract, 'GET /v1/peer/written', async ({ query }) => {
+      const app = appNamed(context, query.app);
+      return json(app === undefined ? { instances: [], discarded: [] } : await own(app, query.discarded));
+    }),
   ];
 }

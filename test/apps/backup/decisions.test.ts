@@ -7,12 +7,7 @@ import { backupFindings } from '../../../src/agent/problems/backups.ts';
 import type { StorageView } from '../../../src/apps/model/api.ts';
 import type { AppState, AppsState } from '../../../src/apps/model/state.ts';
 import { checkedAccess, locationOf } from '../../../src/apps/storage/backup/access.ts';
-import {
-  type Ancestry,
-  lastNumbered,
-  nextAncestry,
-  undecidedSubjects,
-} from '../../../src/apps/storage/backup/ancestry.ts';
+import { lastNumbered, nextAncestry, undecidedSubjects } from '../../../src/apps/storage/backup/ancestry.ts';
 import { type LeftBackup, usualPolicy } from '../../../src/apps/storage/backup/api.ts';
 import {
   type Backup,
@@ -25,9 +20,10 @@ import {
 import { chooseBackups, lastSaved } from '../../../src/apps/storage/backup/choose.ts';
 import { Comparisons, numberBackup } from '../../../src/apps/storage/backup/comparison.ts';
 import { confirmation } from '../../../src/apps/storage/backup/confirmation.ts';
+import { backupsContract } from '../../../src/apps/storage/backup/contract.ts';
 import { noteFetched } from '../../../src/apps/storage/backup/fetches.ts';
 import { isTaskOf, planTasks, setRulesOf, type Task } from '../../../src/apps/storage/backup/plan.ts';
-import { changedPolicy, type Result, readShared, type Shared } from '../../../src/apps/storage/backup/records.ts';
+import { type Ancestry, type Result, readShared, type Shared } from '../../../src/apps/storage/backup/records.ts';
 import { chooseVolumes } from '../../../src/apps/storage/backup/recovery-point.ts';
 import { versionProblem } from '../../../src/apps/storage/backup/restic-version.ts';
 import {
@@ -41,6 +37,7 @@ import { runNext } from '../../../src/apps/storage/backup/runner.ts';
 import { originOfNewSeries } from '../../../src/apps/storage/backup/setup.ts';
 import { combined, recordOf } from '../../../src/apps/storage/backup/upkeep.ts';
 import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
+import { parse } from '../../../src/base/schema.ts';
 import { dueText } from '../../../src/cli/apps/backups/show.ts';
 import { chooseState, olderStateLines } from '../../../src/cli/host/backup/choose-state.ts';
 import { wishesOf } from '../../../src/cli/host/backup/recover.ts';
@@ -536,8 +533,8 @@ describe('the settings', () => {
   ])('judge the program "%s"', (output, problem) => expect(versionProblem('restic', output)).toEqual(problem));
 
   it('always keep a backup', () => {
-    expect(() => changedPolicy(usualPolicy, { keepLast: 0 })).toThrow(
-      'keepLast: expected a whole number of at least 1',
+    expect(() => parse(backupsContract['POST /v1/cluster-backups/policy'].body, { keepLast: 0 })).toThrow(
+      'keepLast: expected a whole number from 1',
     );
   });
 });

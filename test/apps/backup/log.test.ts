@@ -21,12 +21,12 @@ import {
   baseDueMs,
   groupStep,
   inheritedGap,
-  type LogRecord,
   nextSaveMs,
   unseenRecord,
 } from '../../../src/apps/storage/backup/log/state.ts';
 import { endOf, extentOf, within } from '../../../src/apps/storage/backup/log/transfer.ts';
 import { gapAfter, gapsBefore, logTestOf } from '../../../src/apps/storage/backup/log/trial.ts';
+import type { LogRecord } from '../../../src/apps/storage/backup/records.ts';
 import { replayOf } from '../../../src/apps/storage/backup/recovery-point.ts';
 import { expiredBackups } from '../../../src/apps/storage/backup/retention.ts';
 import { backupsCommand } from '../../../src/cli/apps/backups/command.ts';

@@ -44,7 +44,7 @@ it('a stopped inbox answers the offers that wait, and leaves no timer that would
 
 it('a copy that the disk has damaged twice is refused, and fetched again for the next move', async () => {
   let [token, transfers] = ['first move', 0];
-  const parts = [{ volume: 'shop/data', meta: { id: 's1', volume: data }, parents: [] }];
+  const parts = [{ volume: 'shop/data', meta: { id: 's1', atMs: 1, firstId: 0, volume: data }, parents: [] }];
   const keeper = {
     list: async () => ({ volumes: {} }),
     received: async () => 0,

@@ -2,7 +2,8 @@
 import { Readable } from 'node:stream';
 import { type Keeper, KeeperError, type ReceiveRequest } from '../../../src/apps/storage/pool/api.ts';
 import type { LogKeeper } from '../../../src/apps/storage/pool/log/api.ts';
-import { metaFields } from '../../../src/apps/storage/pool/requests.ts';
+import { metaSchema } from '../../../src/apps/storage/pool/stored.ts';
+import { parse } from '../../../src/base/schema.ts';
 import type { Disk } from './disk.ts';
 import type { World } from './world.ts';
 
@@ -145,6 +146,6 @@ export class KeeperProcess {
     const isComplete = incoming.bytes.equals(this.#bytesOf(meta.id, parent));
     this.#world.check('a stream that ends is complete', isComplete, `${meta.id} of ${volume} has other bytes`);
     this.#world.count(parent === undefined ? 'full stream' : 'incremental stream');
-    return disk.arrive(volume, metaFields(meta));
+    return disk.arrive(volume, parse(metaSchema, meta));
   }
 }

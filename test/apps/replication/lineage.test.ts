@@ -3,8 +3,8 @@ import { divergencesOn } from '../../../src/apps/storage/model/diverged.ts';
 import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
 import { type Descendant, hasLeft, maxBranches, nextLineage } from '../../../src/apps/storage/pool/lineage.ts';
 import { marked } from '../../../src/apps/storage/pool/take.ts';
+import type { Part } from '../../../src/apps/storage/replication/contract.ts';
 import { leftCopies } from '../../../src/apps/storage/replication/left-copies.ts';
-import type { Part } from '../../../src/apps/storage/replication/wire.ts';
 
 const volume = { id: 'v', generation: 1 };
 let count = 0;

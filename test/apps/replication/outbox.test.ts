@@ -2,8 +2,9 @@ import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { hostClock } from '../../../src/apps/storage/replication/clock.ts';
+import type { Part } from '../../../src/apps/storage/replication/contract.ts';
 import { Outbox } from '../../../src/apps/storage/replication/outbox/shell.ts';
-import { type Channel, type Part, paths } from '../../../src/apps/storage/replication/wire.ts';
+import { type Channel, paths } from '../../../src/apps/storage/replication/wire.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 import { virtualTime } from '../../../src/sim/virtual-time.ts';
 

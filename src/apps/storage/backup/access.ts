@@ -1,28 +1,15 @@
 // The address and the credentials of a repository.
-import { isObject } from '../../../base/json.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { type Parsed, tryParse } from '../../../base/schema.ts';
 import { openCredentials, sealCredentials } from '../../model/credentials.ts';
+import { accessSchema } from './stored.ts';
 
-export interface Access {
-  /** In the notation of restic, without a password. */
-  readonly repository: string;
-  readonly password: string;
-  /** The access key of S3, or the user of a REST server. */
-  readonly user?: string;
-  /** The secret key of S3, or the password of a REST server. */
-  readonly secret?: string;
-  readonly region?: string;
-  /** Root certificates in PEM format. */
-  readonly roots?: string;
-  readonly sshKey?: string;
-  /** Absent: the first key of the server is accepted. */
-  readonly knownHosts?: string;
-}
+export type Access = Parsed<typeof accessSchema>;
 
 export type Location =
   | { readonly kind: 'folder' | 's3' | 'rest' }
   | { readonly kind: 'sftp'; readonly user: string; readonly host: string; readonly port: string };
 
-const optionalFields = ['user', 'secret', 'region', 'roots', 'sshKey', 'knownHosts'] as const;
 const sftpForms = [
   /^sftp:\/\/(?<user>\w[\w.-]*)@(?<host>\w[\w.-]*|\[[\da-f:]+\])(?::(?<port>\d+))?\/./i,
   /^sftp:(?<user>\w[\w.-]*)@(?<host>\w[\w.-]*):./,
@@ -47,15 +34,9 @@ export function locationOf(repository: string): Location {
 
 /** Throws an Error that says what is missing. */
 export function checkedAccess(value: unknown): Access {
-  const given = isObject(value) ? value : {};
-  const { repository, password } = given;
-  if (typeof repository !== 'string' || typeof password !== 'string' || password === '')
-    throw new Error('the repository or its password is missing');
-  const optional = optionalFields.flatMap((name) =>
-    typeof given[name] === 'string' && given[name] !== '' ? [[name, given[name]]] : [],
-  );
-  const access: Access = { repository, password, ...Object.fromEntries(optional) };
-  const { kind } = locationOf(repository);
+  const access = tryParse(accessSchema, value);
+  if (access === undefined) throw new Error('the repository or its password is missing');
+  const { kind } = locationOf(access.repository);
   // Without keys, restic would ask the metadata service of a cloud for them.
   if (kind === 's3' && (access.user === undefined || access.secret === undefined))
     throw new Error('S3 needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
@@ -74,5 +55,6 @@ export function sealAccess(access: Access, publicKey: string): string {
 }
 
 export function openAccess(sealed: string, keyFile: string): Access {
-  return checkedAccess(JSON.parse(openCredentials('backups', sealed, keyFile)));
+  // The error of JSON.parse would quote the credentials.
+  return checkedAccess(tryParseJson(openCredentials('backups', sealed, keyFile)));
 }

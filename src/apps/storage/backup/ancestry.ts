@@ -6,15 +6,7 @@ import { groupBy } from '../../../base/group-by.ts';
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
 import type { LeftBackup } from './api.ts';
 import { type Backup, shortId } from './catalog.ts';
-
-/** What the cluster remembers of one subject. */
-export type Ancestry = {
-  readonly cluster: string;
-  /** The last number that it has used or seen. */
-  readonly serial: number;
-  /** The backups with changes that the present data lacks, oldest first. */
-  readonly left: readonly LeftBackup[];
-};
+import type { Ancestry } from './records.ts';
 
 /** What the holder of a volume knows. The cluster's records outlast the reset of a single host. */
 export interface Holding extends VolumeIdentity {

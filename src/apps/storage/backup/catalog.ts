@@ -3,50 +3,18 @@
 // restic takes the end of its input for the end of the data, even if the writer has crashed. So a snapshot with data is
 // no backup by itself. A second snapshot, the receipt, names the complete ones with their digests.
 
-import { isObject, type JsonObject } from '../../../base/json.ts';
+import * as v from 'valibot';
+import { type JsonObject, objectOf, parseJson, tryParseJson } from '../../../base/json.ts';
+import { type Parsed, parse, tryParse } from '../../../base/schema.ts';
 import { newerFormat } from '../../../formats/numbered.ts';
 import { formats } from '../../../formats/table.ts';
-import type { SnapshotMeta } from '../pool/api.ts';
-import type { BackupView, LeftBackup, Origin } from './api.ts';
+import type { BackupView } from './api.ts';
 import { type LogPart, logPartOf } from './log/parts.ts';
 import { withoutSuperseded } from './sets.ts';
+import { type partSchema, receiptSchema } from './stored.ts';
 
-/** A stream in the repository. */
-export interface Part {
-  /** The name of the only file in its snapshot. */
-  readonly file: string;
-  readonly snapshot: string;
-  readonly bytes: number;
-  readonly sha256: string;
-  /** A later backup uses the part again if its source is the same: the id of an image or of a volume's snapshot. */
-  readonly source?: string;
-  /** The path of an image in its share. */
-  readonly image?: string;
-}
-
-export interface Receipt {
-  readonly cluster: string;
-  /** `APP/VOLUME` or `state`. */
-  readonly subject: string;
-  readonly atMs: number;
-  readonly host: string;
-  /** The tar stream of a volume, or the state followed by images. */
-  readonly parts: readonly [Part, ...Part[]];
-  /** Of a volume. */
-  readonly meta?: SnapshotMeta;
-  /** Of the state: the addresses of the cluster's agents, by host name. */
-  readonly agents?: Readonly<Record<string, string>>;
-  /** Equal for the backups of one period, until an operator asks for a run. Absent: unknown. */
-  readonly run?: string;
-  /** Of the state of a recovered cluster. */
-  readonly origin?: Origin;
-  /** Of a volume whose stage has an expiry. */
-  readonly expires?: true;
-  /** Counts the backups of the subject; see ancestry.ts. Absent: unknown, as without a majority of the hosts. */
-  readonly serial?: number;
-  /** The earlier backups with changes that this one lacks, until an operator has decided. */
-  readonly left?: readonly LeftBackup[];
-}
+export type Part = Parsed<typeof partSchema>;
+export type Receipt = Parsed<typeof receiptSchema>;
 
 export interface Backup extends Receipt {
   /** Of the receipt's snapshot. */
@@ -90,10 +58,14 @@ export function receiptTags({ parts, ...head }: Receipt): readonly string[] {
   ];
 }
 
+const resticSnapshots = v.nullable(
+  v.array(v.object({ id: v.string(), time: v.string(), tags: v.nullish(v.array(v.string()), []) })),
+  [],
+);
+
 /** Reads the output of `restic snapshots --json`. */
 export function readCatalog(text: string): Catalog {
-  const listed = (JSON.parse(text) ?? []) as readonly { id: string; time: string; tags?: readonly string[] }[];
-  const snapshots = listed.map(({ id, time, tags = [] }) => ({
+  const snapshots = parse(resticSnapshots, parseJson(text)).map(({ id, time, tags }) => ({
     id,
     atMs: Date.parse(time),
     values: (name: string) => tags.flatMap((tag) => (tag.startsWith(`${name}=`) ? tag.slice(name.length + 1) : [])),
@@ -116,51 +88,14 @@ export function readCatalog(text: string): Catalog {
 }
 
 function readReceipt(id: string, head: string, tags: readonly string[]): Backup | null {
-  const { format, count, ...receipt } = decoded(head);
-  const parts = tags
-    .map(decoded)
-    .sort((a, b) => Number(a.index) - Number(b.index))
-    .map(({ index: _, ...part }) => part);
-  const isPart = ({ file, snapshot, bytes, sha256, image = '' }: JsonObject): boolean =>
-    typeof image === 'string' &&
-    /^\w[\w.-]* [\da-f]{8,64} \d+ [\da-f]{64}$/.test([file, snapshot, bytes, sha256].join(' '));
-  const hasHead =
-    [receipt.cluster, receipt.subject, receipt.host].every((each) => typeof each === 'string') &&
-    isTime(receipt.atMs) &&
-    Number.isSafeInteger(receipt.serial ?? 0) &&
-    (receipt.left === undefined || (Array.isArray(receipt.left) && receipt.left.every(isLeftBackup))) &&
-    (receipt.origin === undefined || isOrigin(receipt.origin));
-  const isValid =
-    format === formats['backup-receipt'].number &&
-    hasHead &&
-    parts.length > 0 &&
-    parts.length === count &&
-    parts.every(isPart);
-  return isValid ? ({ ...receipt, parts, id } as unknown as Backup) : null;
-}
-
-/** A compromised cluster can write any receipt. */
-function isTime(value: unknown): boolean {
-  return typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
-}
-
-function isLeftBackup(value: unknown): boolean {
-  if (!isObject(value) || typeof value.id !== 'string') return false;
-  return /^[\da-f]{8}$/.test(value.id) && isTime(value.atMs) && Number.isSafeInteger(value.serial);
-}
-
-export function isOrigin(value: unknown): value is Origin {
-  if (!isObject(value) || typeof value.cluster !== 'string' || typeof value.backup !== 'string') return false;
-  return isTime(value.atMs) && isTime(value.untilMs ?? 0) && isTime(value.instantMs ?? 0);
+  const { format, count, ...fields } = decoded(head);
+  const parts = tags.map(decoded).sort((a, b) => Number(a.index) - Number(b.index));
+  const receipt = tryParse(receiptSchema, { ...fields, parts });
+  return receipt && format === formats['backup-receipt'].number && parts.length === count ? { ...receipt, id } : null;
 }
 
 function decoded(text: string): JsonObject {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(text, 'base64url').toString());
-    return isObject(value) ? value : {};
-  } catch {
-    return {};
-  }
+  return objectOf(tryParseJson(Buffer.from(text, 'base64url').toString()));
 }
 
 export function shortId(id: string): string {

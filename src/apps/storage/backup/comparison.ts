@@ -4,12 +4,12 @@ import { dirname, join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { hasLeft } from '../pool/lineage.ts';
-import { type Ancestry, type Holding, isOfHolder, isRestored, lastNumbered, leftOf, nextAncestry } from './ancestry.ts';
+import { type Holding, isOfHolder, isRestored, lastNumbered, leftOf, nextAncestry } from './ancestry.ts';
 import type { Backup, Receipt } from './catalog.ts';
 import { type BackupContext, inRepository, patienceMs, resticOptions } from './context.ts';
 import { lastFetched } from './fetches.ts';
 import { planTasks, type Task } from './plan.ts';
-import { acceptance, ancestryKey, ancestryKind, readShared } from './records.ts';
+import { type Ancestry, acceptance, ancestryRecords, changeOf, readShared } from './records.ts';
 import { listBackups } from './repository.ts';
 
 const retryMs = 60_000;
@@ -89,7 +89,8 @@ function isNumbered({ kind, expires }: Task): boolean {
 /** Afterwards this host knows the number of each backup that it has listed before, unless the cluster was reset. */
 export async function catchUp({ records }: BackupContext): Promise<void> {
   await records.set({});
-  if (!records.isComplete(ancestryKind)) throw new Error('the shared records are incomplete; see stellwerk status');
+  if (!records.isComplete(ancestryRecords.kind))
+    throw new Error('the shared records are incomplete; see stellwerk status');
 }
 
 async function compare(context: BackupContext, task: Task, backups: readonly Backup[]) {
@@ -134,7 +135,7 @@ function serialFile(context: BackupContext, { name, stamp }: Task): string {
 }
 
 async function store(context: BackupContext, task: Task, ancestry: Ancestry): Promise<void> {
-  await context.records.set({ [ancestryKey(task.name)]: ancestry });
+  await context.records.set(changeOf(ancestryRecords, task.name, ancestry));
   if (task.volume === undefined) return;
   const file = serialFile(context, task);
   mkdirSync(dirname(file), { recursive: true });

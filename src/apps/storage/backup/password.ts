@@ -1,16 +1,22 @@
 // Replaces the password of the repository in two steps, so that each host always knows one that opens it.
+
+import * as v from 'valibot';
+import { parseJson } from '../../../base/json.ts';
+import { type Parsed, parse } from '../../../base/schema.ts';
 import { openCredentials } from '../../model/credentials.ts';
 import { type Access, openAccess, passwordProblem, sealAccess } from './access.ts';
 import type { Retirement } from './api.ts';
 import type { Backup } from './catalog.ts';
 import { type BackupContext, inRepository, patienceMs, resticOptions } from './context.ts';
-import { readShared, type Target, targetKey } from './records.ts';
+import { readShared, type Target, targetRecord } from './records.ts';
 import { listBackups, repositoryId } from './repository.ts';
 import { type Restic, ResticError, reading, withRestic } from './restic.ts';
 
+const keyList = v.array(v.object({ id: v.string(), current: v.boolean() }));
+
 /** restic has one key file for each password. */
-async function keysOf(restic: Restic): Promise<readonly { readonly id: string; readonly current: boolean }[]> {
-  return JSON.parse(await restic.run(['key', 'list', reading, '--json', '--quiet']));
+async function keysOf(restic: Restic): Promise<Parsed<typeof keyList>> {
+  return parse(keyList, parseJson(await restic.run(['key', 'list', reading, '--json', '--quiet'])));
 }
 
 /** Adds the password to the repository, and makes it that of the cluster. Returns false if it was that already. */
@@ -102,5 +108,5 @@ async function remove(restic: Restic, id: string): Promise<void> {
 async function update({ records }: BackupContext, before: Target, after: Target): Promise<void> {
   if (readShared(records).target?.sealed !== before.sealed)
     throw new Error('the settings of the backups were changed meanwhile');
-  await records.set({ [targetKey]: after });
+  await records.set(targetRecord.change(after));
 }

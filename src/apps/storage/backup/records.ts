@@ -1,8 +1,16 @@
 // What all hosts know about backups. It is in the shared records, so it outlasts a leader and stays out of the schedule.
-import type { Json } from '../../../base/json.ts';
+import * as v from 'valibot';
+import { type Parsed, schemaOf, table } from '../../../base/schema.ts';
+import {
+  type Changes,
+  type RecordKind,
+  recordKind,
+  sealedMaxBytes,
+  singleRecord,
+} from '../../../formats/record-kind.ts';
 import type { Records } from '../../certificates/catalog.ts';
 import { drillOf } from '../../model/drill.ts';
-import type { Ancestry } from './ancestry.ts';
+import { figure, orAbsent, trueOrAbsent } from '../lenient.ts';
 import {
   type Failure,
   type LeftBackup,
@@ -12,35 +20,123 @@ import {
   type Success,
   usualPolicy,
 } from './api.ts';
-import type { LogRecord } from './log/state.ts';
+import { leftEntries, originSchema } from './stored.ts';
 
-export type Target = {
-  readonly repository: string;
+const textOrEmpty = v.fallback(v.string(), '');
+
+/** Without this record, backups would end silently. With a damaged field, their tasks fail and are reported. */
+const target = v.object({
+  repository: textOrEmpty,
   /** restic's id, which is the same on all hosts only if they see the same storage. */
-  readonly repositoryId: string;
-  readonly cluster: string;
+  repositoryId: textOrEmpty,
+  cluster: textOrEmpty,
   /** An `Access`. Null: backups are off. */
-  readonly sealed: string | null;
-  readonly sinceMs: number;
+  sealed: v.nullish(textOrEmpty, null),
+  sinceMs: figure,
   /** The cluster deletes nothing there. */
-  readonly isAppendOnly?: true;
-  readonly origin?: Origin;
+  isAppendOnly: trueOrAbsent,
+  origin: orAbsent(originSchema),
   /** `cluster` is still the id of the lost cluster from which this one was recovered. */
-  readonly isInherited?: true;
+  isInherited: trueOrAbsent,
   /** restic's ids of the passwords that were replaced, and are not removed yet. */
-  readonly formerKeys?: readonly string[];
-};
+  formerKeys: orAbsent(v.array(v.string())),
+});
 
-export type Result = {
+/** One damaged field must not shorten the retention that the others set. */
+const policy = schemaOf<Policy>()(
+  v.object({
+    everyMs: v.fallback(v.number(), usualPolicy.everyMs),
+    keepLast: v.fallback(v.number(), usualPolicy.keepLast),
+    keepDaily: v.fallback(v.number(), usualPolicy.keepDaily),
+    keepWeekly: v.fallback(v.number(), usualPolicy.keepWeekly),
+    keepMonthly: v.fallback(v.number(), usualPolicy.keepMonthly),
+  }),
+);
+
+const gap = v.object({ fromMs: v.number(), toMs: v.exactOptional(v.number()) });
+
+const databaseTest = v.object({
+  last: orAbsent(v.object({ atMs: v.number(), text: v.string() })),
+  skipped: orAbsent(v.string()),
+  repeats: trueOrAbsent,
+});
+
+const success = schemaOf<Success>()(
+  v.object({
+    atMs: v.number(),
+    id: orAbsent(v.string()),
+    bytes: figure,
+    hasStopped: trueOrAbsent,
+    log: orAbsent(v.object({ history: v.string(), end: v.number() })),
+    databases: orAbsent(table(v.string(), databaseTest)),
+    gaps: orAbsent(table(v.string(), v.array(gap))),
+  }),
+);
+
+const failure = schemaOf<Failure>()(
+  v.object({
+    atMs: figure,
+    text: textOrEmpty,
+    isWaiting: trueOrAbsent,
+    hasStopped: trueOrAbsent,
+    lackedRoom: trueOrAbsent,
+  }),
+);
+
+const result = v.object({
   /** The result does not count for another cluster, or for another volume of the same name. */
-  readonly series: string;
-  readonly last?: Success;
-  readonly failure?: Failure;
+  series: v.string(),
+  last: orAbsent(success),
+  failure: orAbsent(failure),
   /** The last request that it has answered. */
-  readonly request?: string;
+  request: orAbsent(v.string()),
   /** What `last` has covered. */
-  readonly version?: string;
-};
+  version: orAbsent(v.string()),
+});
+
+/** The holder of the volume writes it. */
+const log = v.object({
+  /** As in a `Result`. */
+  series: v.string(),
+  generation: v.number(),
+  history: v.string(),
+  /** The repository has all commits up to this time. */
+  savedMs: v.exactOptional(v.number()),
+  /** The position that belongs to it. */
+  savedEnd: v.exactOptional(v.number()),
+  /** Since when there are unsaved writes, once that is too long ago. */
+  lateSinceMs: v.exactOptional(v.number()),
+  /** Why the last attempt has failed. */
+  failure: v.exactOptional(v.string()),
+  /** The log can continue only from a full backup after `afterMs`. */
+  wanted: v.exactOptional(v.object({ afterMs: v.number(), sinceMs: v.number() })),
+  /** The last one. */
+  gap: v.exactOptional(gap),
+});
+
+/** What the cluster remembers of one subject. Without it, pruning could delete the backups in `left`. */
+const ancestry = v.object({
+  cluster: v.string(),
+  /** The last number that it has used or seen. */
+  serial: figure,
+  /** The backups with changes that the present data lacks, oldest first. */
+  left: v.array(schemaOf<LeftBackup>()(v.object({ ...leftEntries, id: v.string(), atMs: figure }))),
+});
+
+export type Target = Parsed<typeof target>;
+export type Result = Parsed<typeof result>;
+export type LogRecord = Parsed<typeof log>;
+export type Ancestry = Parsed<typeof ancestry>;
+
+export const targetRecord = singleRecord('backups/target', target, sealedMaxBytes);
+export const policyRecord = singleRecord('backups/policy', policy, sealedMaxBytes);
+/** By `RequestKind`. */
+export const requestRecords = recordKind('backup-request', v.string());
+export const resultRecords = recordKind('backup-result', result);
+export const logRecords = recordKind('backup-log', log);
+export const ancestryRecords = recordKind('backup-ancestry', ancestry);
+/** It is a record of its own, because another host may write the ancestry at the same time. */
+const acceptedRecords = recordKind('backup-accepted', v.object({ cluster: v.string(), serial: v.number() }));
 
 export interface Shared {
   readonly target: Target | null;
@@ -58,52 +154,28 @@ export interface Shared {
   readonly logs?: ReadonlyMap<string, LogRecord>;
 }
 
-export const targetKey = 'backups/target';
-export const policyKey = 'backups/policy';
-const resultKind = 'backup-result';
-const logKind = 'backup-log';
-export const ancestryKind = 'backup-ancestry';
-/** Another host may write the ancestry at the same time. */
-const acceptedKind = 'backup-accepted';
-
-export function requestKey(kind: RequestKind): string {
-  return `backup-request/${kind}`;
-}
-
-export function resultKey(task: string): string {
-  return `${resultKind}/${task.replace('/', ':')}`;
-}
-
-export function logKey(volume: string): string {
-  return `${logKind}/${volume.replace('/', ':')}`;
-}
-
-export function ancestryKey(subject: string): string {
-  return `${ancestryKind}/${subject.replace('/', ':')}`;
+/** The name of a record cannot have the slash of `APP/VOLUME`. */
+export function changeOf<T>(kind: RecordKind<T>, subject: string, value: NoInfer<T> | null): Changes {
+  return kind.change(subject.replace('/', ':'), value);
 }
 
 /** The records that give these backups up. They are by subject. */
-export function acceptance(
-  cluster: string,
-  left: readonly (readonly [string, readonly LeftBackup[]])[],
-): Readonly<Record<string, Json>> {
-  return Object.fromEntries(
-    left.map(([subject, all]) => [
-      `${acceptedKind}/${subject.replace('/', ':')}`,
-      { cluster, serial: Math.max(...all.map(({ serial }) => serial)) },
-    ]),
+export function acceptance(cluster: string, left: readonly (readonly [string, readonly LeftBackup[]])[]): Changes {
+  const changes = left.map(([subject, all]) =>
+    changeOf(acceptedRecords, subject, { cluster, serial: Math.max(...all.map(({ serial }) => serial)) }),
   );
+  return Object.assign({}, ...changes);
 }
 
 export function readShared(records: Pick<Records, 'all'>): Shared {
-  const settings: ReadonlyMap<string, Json> = records.all('backups');
-  const target = (settings.get('target') as Target | undefined) ?? null;
-  const ofCluster = (kind: string) =>
-    [...records.all(kind)]
-      .map(([name, value]) => [name.replace(':', '/'), value as Ancestry] as const)
-      .filter(([, { cluster }]) => cluster === target?.cluster);
-  const accepted = new Map(ofCluster(acceptedKind).map(([name, { serial }]) => [name, serial]));
-  const ancestries = ofCluster(ancestryKind).map(([name, each]) => {
+  const settings = records.all('backups');
+  const target = targetRecord.read(settings.get('target'));
+  const bySubject = <T>(kind: RecordKind<T>): readonly (readonly [string, T])[] =>
+    [...kind.all(records)].map(([name, value]) => [name.replace(':', '/'), value]);
+  const ofCluster = <T extends { readonly cluster: string }>(kind: RecordKind<T>) =>
+    bySubject(kind).filter(([, { cluster }]) => cluster === target?.cluster);
+  const accepted = new Map(ofCluster(acceptedRecords).map(([name, { serial }]) => [name, serial]));
+  const ancestries = ofCluster(ancestryRecords).map(([name, each]) => {
     const left = each.left.filter(({ serial }) => serial > (accepted.get(name) ?? 0));
     return [name, { ...each, left }] as const;
   });
@@ -112,21 +184,9 @@ export function readShared(records: Pick<Records, 'all'>): Shared {
     accepted,
     ancestries: new Map(ancestries),
     drill: drillOf(records),
-    policy: { ...usualPolicy, ...(settings.get('policy') as Partial<Policy> | undefined) },
-    requests: Object.fromEntries(records.all('backup-request')),
-    results: new Map([...records.all(resultKind)].map(([name, value]) => [name.replace(':', '/'), value as Result])),
-    logs: new Map([...records.all(logKind)].map(([name, value]) => [name.replace(':', '/'), value as LogRecord])),
+    policy: policyRecord.read(settings.get('policy')) ?? usualPolicy,
+    requests: Object.fromEntries(requestRecords.all(records)),
+    results: new Map(bySubject(resultRecords)),
+    logs: new Map(bySubject(logRecords)),
   };
-}
-
-/** Throws an Error that names the wrong field. */
-export function changedPolicy(policy: Policy, changes: Readonly<Record<string, unknown>>): Policy {
-  const min: Policy = { everyMs: 60_000, keepLast: 1, keepDaily: 0, keepWeekly: 0, keepMonthly: 0 };
-  for (const [name, value] of Object.entries(changes)) {
-    if (!Object.hasOwn(min, name)) throw new Error(`${name}: expected one of ${Object.keys(min).join(', ')}`);
-    const limit = min[name as keyof Policy];
-    if (!Number.isSafeInteger(value) || Number(value) < limit)
-      throw new Error(`${name}: expected a whole number of at least ${limit}`);
-  }
-  return { ...policy, ...changes };
 }

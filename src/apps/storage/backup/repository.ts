@@ -2,7 +2,10 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
+import { parseJson } from '../../../base/json.ts';
+import { retry } from '../../../base/retry.ts';
+import { parse } from '../../../base/schema.ts';
 import {
   type Backup,
   type Catalog,
@@ -26,7 +29,7 @@ export const listingMs = 30 * 60_000;
 const readConfig = ['cat', 'config', reading, '--quiet'];
 
 export async function repositoryId(restic: Restic): Promise<string> {
-  return JSON.parse(await restic.run(readConfig)).id;
+  return parse(v.object({ id: v.string() }), parseJson(await restic.run(readConfig))).id;
 }
 
 export async function listBackups(restic: Restic): Promise<Catalog> {
@@ -111,14 +114,9 @@ export async function mayDelete(restic: Restic, probe: string): Promise<boolean 
 }
 
 /** Repeats work that needs the repository for itself. The logs of databases lock it for a moment of each minute. */
-export async function betweenLocks<T>(work: () => Promise<T>): Promise<T> {
-  for (const endMs = performance.now() + lockPatienceMs; ; await sleep(lockPauseMs)) {
-    try {
-      return await work();
-    } catch (error) {
-      if (!(error instanceof ResticError && error.kind === 'locked') || performance.now() >= endMs) throw error;
-    }
-  }
+export function betweenLocks<T>(work: () => Promise<T>): Promise<T> {
+  const when = (error: unknown): boolean => error instanceof ResticError && error.kind === 'locked';
+  return retry(work, { when, withinMs: lockPatienceMs, pause: lockPauseMs });
 }
 
 /** Receipts go first, so that an interruption leaves no backup without its data. */

@@ -7,7 +7,7 @@ import { type Comparisons, catchUp, numberBackup } from './comparison.ts';
 import { type BackupContext, inRepository, isRecovering, lacksRoom, patienceMs, resticOptions } from './context.ts';
 import { baseOf } from './log/parts.ts';
 import { isTaskOf, planTasks, runOf, type Task } from './plan.ts';
-import { type Result, readShared, resultKey } from './records.ts';
+import { changeOf, type Result, readShared, resultRecords } from './records.ts';
 import { repositoryId } from './repository.ts';
 import { ResticError } from './restic.ts';
 import { saveState, type Writer } from './save-state.ts';
@@ -124,8 +124,8 @@ function sharer(context: BackupContext, tasks: readonly Task[]): Share {
     // The disk decides instead of the error, because restic and the keeper report a lack of space without a code.
     const marked = result.failure &&
       !wasEarly &&
-      lacksRoom(context) && { failure: { ...result.failure, lackedRoom: true } };
-    await context.records.report({ [resultKey(task.name)]: { ...result, ...marked } });
+      lacksRoom(context) && { failure: { ...result.failure, lackedRoom: true as const } };
+    await context.records.report(changeOf(resultRecords, task.name, { ...result, ...marked }));
   };
 }
 

@@ -4,27 +4,26 @@ import { randomBytes } from 'node:crypto';
 import { accessSync, constants, existsSync, mkdtempSync, rmdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
+import type { BodyOf } from '../../../http/endpoint.ts';
+import { askPeer } from '../../../http/peers/ask-peer.ts';
 import { RequestFailure } from '../../../http/route.ts';
 import { askMembers, valueOrReason } from '../../../verwalter/ask-hosts.ts';
 import { type Access, locationOf, openAccess, sealAccess } from './access.ts';
 import type { Origin, SetupAnswer, SetupRequest } from './api.ts';
-import { isOrigin } from './catalog.ts';
 import { type BackupContext, isRecovering, patienceMs, resticOptions } from './context.ts';
-import { changedPolicy, policyKey, readShared, type Target, targetKey } from './records.ts';
+import { backupsContract as contract } from './contract.ts';
+import { policyRecord, readShared, type Target, targetRecord } from './records.ts';
 import { mayDelete, proveAccess, repositoryId } from './repository.ts';
 import { ResticError, withRestic } from './restic.ts';
-
-export const probePath = '/v1/peer/backups/probe';
 
 export async function setUp(context: BackupContext, request: SetupRequest): Promise<SetupAnswer> {
   const { records, secretsKeyFile } = context;
   const { target: before, policy } = readShared(records);
-  const changed = changedPolicy(policy, request.policy ?? {});
   const given = openAccess(request.sealed, secretsKeyFile);
   const stored = before?.sealed && before.repository === given.repository && openAccess(before.sealed, secretsKeyFile);
   const access: Access = {
-    ...(stored && stored.knownHosts !== undefined && { knownHosts: stored.knownHosts }),
     ...given,
+    ...(stored && stored.knownHosts !== undefined && { knownHosts: given.knownHosts ?? stored.knownHosts }),
     ...(stored && request.isGenerated && { password: stored.password }),
   };
   const hasNewPassword = request.isGenerated === true && access.password === given.password;
@@ -64,11 +63,11 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
         sealed,
         sinceMs,
         ...mode,
-        ...(isOrigin(origin) && { origin }),
+        ...(origin && { origin }),
         ...(before?.repositoryId === id && before.formerKeys && { formerKeys: before.formerKeys }),
       };
-      const unable = await askOthers(context, target);
-      await records.set({ [targetKey]: target, [policyKey]: changed });
+      const unable = await askOthers(context, { sealed, repositoryId: id });
+      await records.set({ ...targetRecord.change(target), ...policyRecord.change({ ...policy, ...request.policy }) });
       return {
         isCreated,
         unable,
@@ -79,7 +78,7 @@ export async function setUp(context: BackupContext, request: SetupRequest): Prom
     });
   } catch (error) {
     // The caller must learn that its password is in use.
-    const more = error instanceof RequestFailure ? (error.reply.json as object) : {};
+    const more = error instanceof RequestFailure ? error.reply.json : {};
     const status = error instanceof RequestFailure && error.reply.status === 500 ? 500 : 422;
     throw new RequestFailure(status, `on ${context.peers.self.hostname}: ${errorText(error)}`, { ...more, isCreated });
   }
@@ -108,7 +107,7 @@ export async function readFrom(
   // The restored origin is that of the lost cluster.
   const { origin: _, ...rest } = target;
   const next: Target = { ...rest, repository, repositoryId, sealed, isInherited: true, ...(origin && { origin }) };
-  await context.records.set({ [targetKey]: next });
+  await context.records.set(targetRecord.change(next));
 }
 
 function checkFolder({ repository }: Access): void {
@@ -136,11 +135,13 @@ function isReadOnly(folder: string): boolean {
   }
 }
 
-async function askOthers(context: BackupContext, target: Target): Promise<SetupAnswer['unable']> {
+type Probe = BodyOf<'POST /v1/peer/backups/probe'>;
+
+async function askOthers(context: BackupContext, body: Probe): Promise<SetupAnswer['unable']> {
   const replies = await askMembers(context.peers.members(), {
     async other({ addr }) {
-      const answer = await context.http.postOnce(addr, probePath, target, 2 * patienceMs.request, 65_536);
-      return (answer as { readonly reason: string | null }).reason;
+      const request = { addr, body, timeoutMs: 2 * patienceMs.request, maxBytes: 65_536, isOnce: true } as const;
+      return (await askPeer(context.http, contract, 'POST /v1/peer/backups/probe', request)).reason;
     },
   });
   const answers = replies
@@ -150,10 +151,10 @@ async function askOthers(context: BackupContext, target: Target): Promise<SetupA
 }
 
 /** Why this host cannot use the repository; null if it can, or has no apps. */
-export async function probe(context: BackupContext, target: Target): Promise<string | null> {
+export async function probe(context: BackupContext, target: Probe): Promise<string | null> {
   if (context.settings() === null) return null;
   try {
-    const access = openAccess(target.sealed ?? '', context.secretsKeyFile);
+    const access = openAccess(target.sealed, context.secretsKeyFile);
     const isFolder = locationOf(access.repository).kind === 'folder';
     const notShared = `${access.repository} is not the same storage there. Mount one network file system at that path on all hosts`;
     if (isFolder && !existsSync(`${access.repository}/config`)) return notShared;

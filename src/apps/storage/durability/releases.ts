@@ -2,26 +2,23 @@
 // first lease after a failover needs a majority that has not released it.
 // The two share a host, so only one of them can happen. The holder collects these votes itself,
 // because the lost receiver may have been the leader.
-import { isObject } from '../../../base/json.ts';
+
+import { parseJson } from '../../../base/json.ts';
+import { type Parsed, parse } from '../../../base/schema.ts';
+import { route } from '../../../http/implement.ts';
+import { askPeer } from '../../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../../http/peers/peer-http.ts';
-import { json, problem, type Route } from '../../../http/route.ts';
+import { json, type Route } from '../../../http/route.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { AppsState } from '../../model/state.ts';
 import type { ReplicationClock } from '../replication/clock.ts';
 import { anyVolume, votersOf } from '../replication/lease.ts';
 import type { LeaseManager } from '../replication/lease-manager/shell.ts';
 import { identityAt } from '../replication/plan.ts';
+import { durabilityContract as contract, type ReleaseRequest } from './contract.ts';
+import { releasedSchema } from './stored.ts';
 
-export interface ReleaseRequest {
-  readonly hostId: string;
-  readonly volume: string;
-  readonly id: string;
-  readonly lease?: string | undefined;
-  readonly epoch: number;
-}
-
-/** By the id of a volume: the last released epoch. All earlier ones count as released too. */
-export type Released = Readonly<Record<string, number>>;
+export type Released = Parsed<typeof releasedSchema>;
 
 export function releasedOf(released: Released, id: string): number {
   return Math.max(released[id] ?? 0, released[anyVolume] ?? 0);
@@ -46,12 +43,10 @@ const clockMarginMs = 3_600_000;
 /** A host that cannot read its votes may have released any epoch so far. */
 export function storedReleases(read: () => string, wallMs: number): Released {
   try {
-    const stored: unknown = JSON.parse(read());
-    if (isObject(stored) && Object.values(stored).every(Number.isSafeInteger)) return stored as Released;
+    return parse(releasedSchema, parseJson(read()));
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {};
+    return (error as NodeJS.ErrnoException).code === 'ENOENT' ? {} : { [anyVolume]: wallMs + clockMarginMs };
   }
-  return { [anyVolume]: wallMs + clockMarginMs };
 }
 
 export interface ReleaseOptions {
@@ -66,25 +61,15 @@ export interface ReleaseOptions {
   readonly onChange: () => void;
 }
 
-const path = '/v1/peer/log-release';
 const voteMs = 2_000;
 
 export class Releases {
   readonly #options: ReleaseOptions;
   #released: Released;
 
-  readonly route: Route = {
-    method: 'POST',
-    path,
-    access: 'cluster',
-    summary: 'the vote of this host that a database need not wait for the receiver of its log',
-    handle: async ({ body }) => {
-      const { hostId, volume, id, epoch } = isObject(body) ? body : {};
-      if ([hostId, volume, id].some((each) => typeof each !== 'string') || !Number.isSafeInteger(epoch))
-        return problem(400, 'the body is {hostId, volume, id, lease, epoch}');
-      return json(await this.#vote(body as unknown as ReleaseRequest));
-    },
-  };
+  readonly route: Route = route(contract, 'POST /v1/peer/log-release', async ({ body }) =>
+    json(await this.#vote(body)),
+  );
 
   constructor(options: ReleaseOptions) {
     this.#options = options;
@@ -100,15 +85,16 @@ export class Releases {
   async collect(request: ReleaseRequest): Promise<boolean> {
     const { peers, http, state } = this.#options;
     const voters = votersOf(state());
-    const ask = async (id: string): Promise<unknown> => {
+    const ask = async (id: string): Promise<boolean> => {
       if (id === peers.self.id) return this.#vote(request);
       const addr = peers.members().find((member) => member.id === id)?.addr;
-      return addr !== undefined && http.postJson(addr, path, request, voteMs, 1_024);
+      const question = { body: request, timeoutMs: voteMs, maxBytes: 1_024 };
+      return addr !== undefined && askPeer(http, contract, 'POST /v1/peer/log-release', { addr, ...question });
     };
     let count = 0;
     await new Promise<unknown>((resolve) => {
       const counted = voters.map(async (id) => {
-        if ((await ask(id)) === true && 2 * ++count > voters.length) resolve(null);
+        if ((await ask(id)) && 2 * ++count > voters.length) resolve(null);
       });
       void Promise.allSettled(counted).then(resolve);
     });

@@ -151,7 +151,7 @@ function reasonOf(
 ): string {
   switch (loss) {
     case 'missing':
-      if (awaited !== undefined) return `is on ${host}, and waits up to 2 minutes for its storage service`;
+      if (awaited !== undefined) return `is on ${host}, and waits up to 2 minutes for its keeper`;
       return unmounted ? `is in the pool of ${host}, which is not mounted` : `is missing on ${host}`;
     case 'copy':
       return `has been replaced by a copy on ${host}`;

@@ -3,12 +3,19 @@
 import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import type { VolumeIdentity, VolumeRecord } from '../../../lithos/volumes/record.ts';
+import { appNamePattern } from '../../model/names.ts';
 import type { Lineage } from './lineage.ts';
 import type { KeptLog, LiveLog, LogKeeper, SnapshotLog } from './log/api.ts';
 
 /** It lies beside `tree.sock`, and the same users may use it. */
 export function keeperSocketOf(treeSocket: string): string {
   return join(dirname(treeSocket), 'keeper.sock');
+}
+
+/** Excludes old copies, and what `stellwerk hosts restore` has kept. */
+export function isVolumeName(volume: string): boolean {
+  const [, app = ''] = /^([^/]+)\/\w[\w-]{0,199}$/.exec(volume) ?? [];
+  return appNamePattern.test(app);
 }
 
 export const snapshotReasons = [

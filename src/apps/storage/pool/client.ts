@@ -1,29 +1,48 @@
 // Each call is `POST /v1/METHOD?arguments=JSON` on the keeper's socket. The body of the request or reply is its stream.
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import { unescape as unescapeUrl } from 'node:querystring';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
+import * as v from 'valibot';
+import { errorText } from '../../../base/error-text.ts';
+import { parseJson, tryParseJson } from '../../../base/json.ts';
+import { type Frozen, parse, type Schema, tryParse } from '../../../base/schema.ts';
 import { unixRequest } from '../../../http/unix-request.ts';
-import { type Keeper, KeeperError, type KeeperErrorCode } from './api.ts';
+import { type Keeper, KeeperError } from './api.ts';
+import { failureSchema, listSchema, promotedSchema, replayedSchema, salvagedSchema, usageSchema } from './messages.ts';
+import { damagedFilesSchema, metaSchema, snapshotSchema } from './stored.ts';
 
 /** Has the JSON of `Exported.meta`, encoded as in a URL. */
 export const metaHeader = 'stellwerk-meta';
 /** The trailer of a stream that has failed: the JSON of a failure, encoded as in a URL. */
 export const failureTrailer = 'stellwerk-failure';
 
+/** Never throws, because a listener calls it. */
 function failureOf(answer: string): KeeperError {
-  const { code, error } = JSON.parse(answer) as { readonly code: KeeperErrorCode; readonly error: string };
-  return new KeeperError(code, error);
+  const failure = tryParse(failureSchema, tryParseJson(answer));
+  return new KeeperError(
+    failure?.code ?? 'failed',
+    failure?.error ?? 'the keeper has failed without a readable reason',
+  );
+}
+
+function answerOf<T>(schema: Schema<T>, answer: string): Frozen<T> {
+  try {
+    return parse(schema, parseJson(answer));
+  } catch (error) {
+    throw new KeeperError('failed', `the answer of the keeper is invalid: ${errorText(error)}`);
+  }
 }
 
 /** Fails with the keeper's reason instead of ending, unless the stream is complete. */
 function streamOf(reply: IncomingMessage): Readable {
   // It may fail before anything reads it. Reading then throws the error.
   const stream = new PassThrough().on('error', () => {}).on('close', () => reply.destroy());
-  reply.on('error', () => stream.destroy(new KeeperError('failed', 'the storage service has interrupted the stream')));
+  reply.on('error', () => stream.destroy(new KeeperError('failed', 'the keeper has interrupted the stream')));
   reply.on('end', () => {
     const failure = reply.trailers[failureTrailer];
     if (failure === undefined) stream.end();
-    else stream.destroy(failureOf(decodeURIComponent(failure)));
+    else stream.destroy(failureOf(unescapeUrl(failure)));
   });
   return reply.pipe(stream, { end: false });
 }
@@ -50,11 +69,8 @@ async function post(
   const explained = ({ code, message }: NodeJS.ErrnoException): KeeperError =>
     // A keeper that refuses a stream may reset the connection too.
     code === 'ENOENT' || code === 'ECONNREFUSED' || (code === 'ECONNRESET' && body === undefined)
-      ? new KeeperError(
-          'absent',
-          `the storage service does not run at ${socketPath}; see "systemctl status stellwerk-keeper"`,
-        )
-      : new KeeperError('failed', `the storage service at ${socketPath}: ${message}`);
+      ? new KeeperError('absent', `the keeper does not run at ${socketPath}; see "systemctl status stellwerk-keeper"`)
+      : new KeeperError('failed', `the keeper at ${socketPath}: ${message}`);
   const path = `/v1/${method}?${new URLSearchParams({ arguments: JSON.stringify(values) })}`;
   const isRoutine = method === 'list';
   const reply = await unixRequest(
@@ -71,48 +87,62 @@ async function post(
 
 /** A client for `keeper.sock`. Calls have no time limit, because their time depends on the amount of data. */
 export function keeperClient(socketPath: string): Keeper {
-  const call =
-    (method: keyof Keeper) =>
-    async <T>(...values: readonly unknown[]): Promise<T> => {
-      const body = values.find((each) => each instanceof Readable);
-      const plain = values.filter((each) => each !== body && each !== undefined);
-      const answer = await text(await post(socketPath, method, plain, body)).catch((error: Error) => {
-        throw error instanceof KeeperError ? error : new KeeperError('failed', `the storage service: ${error.message}`);
-      });
-      return (JSON.parse(answer) as { readonly value: T }).value;
-    };
+  async function ask(method: keyof Keeper, values: readonly unknown[]): Promise<string> {
+    const body = values.find((each) => each instanceof Readable);
+    const plain = values.filter((each) => each !== body && each !== undefined);
+    return text(await post(socketPath, method, plain, body)).catch((error: Error) => {
+      throw error instanceof KeeperError ? error : new KeeperError('failed', `the keeper: ${error.message}`);
+    });
+  }
+  function call<T>(method: keyof Keeper, value: Schema<T>): (...values: readonly unknown[]) => Promise<Frozen<T>> {
+    const schema: Schema<T> = v.pipe(
+      v.looseObject({}),
+      v.transform((answer) => answer.value),
+      value,
+    );
+    return async (...values) => answerOf(schema, await ask(method, values));
+  }
+  function order(method: keyof Keeper): (...values: readonly unknown[]) => Promise<void> {
+    return async (...values) => void (await ask(method, values));
+  }
   return {
-    list: call('list'),
-    usage: call('usage'),
-    snapshot: call('snapshot'),
+    list: call('list', listSchema),
+    usage: call('usage', usageSchema),
+    snapshot: call('snapshot', v.array(snapshotSchema)),
     send: async (...values) => streamOf(await post(socketPath, 'send', values)),
-    received: call('received'),
-    receive: call('receive'),
+    received: call('received', v.number()),
+    receive: call('receive', snapshotSchema),
     async export(volume, asked = {}) {
       const reply = await post(socketPath, 'export', [volume, asked]);
-      return { meta: JSON.parse(decodeURIComponent(String(reply.headers[metaHeader]))), stream: streamOf(reply) };
+      try {
+        return { meta: answerOf(metaSchema, unescapeUrl(String(reply.headers[metaHeader]))), stream: streamOf(reply) };
+      } catch (error) {
+        // No container starts with an exported folder while the connection is open.
+        reply.destroy();
+        throw error;
+      }
     },
     suspend: (...values) => post(socketPath, 'suspend', values),
-    import: call('import'),
-    promote: call('promote'),
-    hold: call('hold'),
-    release: call('release'),
-    limit: call('limit'),
-    rename: call('rename'),
-    retire: call('retire'),
-    markDiverged: call('markDiverged'),
-    remove: call('remove'),
-    unremove: call('unremove'),
-    verify: call('verify'),
-    scrub: call('scrub'),
-    salvage: call('salvage'),
-    clone: call('clone'),
-    discard: call('discard'),
-    keepLog: call('keepLog'),
-    moveLog: call('moveLog'),
-    returnLogs: call('returnLogs'),
+    import: call('import', snapshotSchema),
+    promote: call('promote', promotedSchema),
+    hold: order('hold'),
+    release: order('release'),
+    limit: order('limit'),
+    rename: order('rename'),
+    retire: call('retire', promotedSchema),
+    markDiverged: order('markDiverged'),
+    remove: order('remove'),
+    unremove: order('unremove'),
+    verify: call('verify', damagedFilesSchema),
+    scrub: call('scrub', listSchema),
+    salvage: call('salvage', salvagedSchema),
+    clone: call('clone', v.string()),
+    discard: order('discard'),
+    keepLog: order('keepLog'),
+    moveLog: call('moveLog', v.boolean()),
+    returnLogs: call('returnLogs', v.array(v.string())),
     sendLog: async (...values) => streamOf(await post(socketPath, 'sendLog', values)),
-    replay: call('replay'),
-    rewind: call('rewind'),
+    replay: call('replay', replayedSchema),
+    rewind: call('rewind', replayedSchema),
   };
 }

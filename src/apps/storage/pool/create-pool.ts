@@ -14,8 +14,10 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { spareBytes } from '../../../base/disk-budget.ts';
+import { parseJson } from '../../../base/json.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
+import { parse } from '../../../base/schema.ts';
 import { mountsBelowFolder } from '../../../lithos/volumes/folders.ts';
 import { plainFolderOf, poolFolderOf, snapshotsName, unmountedName } from '../../../lithos/volumes/pool.ts';
 import { inspectFolder, inspectVolume, readVolumeRecord, writeVolumeRecord } from '../../../lithos/volumes/record.ts';
@@ -36,6 +38,7 @@ import {
 import { copyFiles, run, syncDisk } from './programs.ts';
 import { firstPoolBytes } from './space.ts';
 import { volumesBelow } from './store.ts';
+import { switchJournalSchema } from './stored.ts';
 
 export interface PoolWish {
   readonly device?: string | undefined;
@@ -205,10 +208,7 @@ export async function completeSwitch(root: string): Promise<void> {
     if (isAbandoned) rmSync(join(root, unmountedName), { force: true });
     return;
   }
-  const { settings, plain } = JSON.parse(readFileSync(journal, 'utf8')) as {
-    readonly settings: PoolSettings;
-    readonly plain: readonly string[];
-  };
+  const { settings, plain } = parse(switchJournalSchema, parseJson(readFileSync(journal, 'utf8')));
   const former = formerFolderOf(root);
   const hasVolumes = volumesBelow(root).length > 0 || existsSync(former);
   mkdirSync(plainFolderOf(root), { recursive: true, mode: 0o700 });

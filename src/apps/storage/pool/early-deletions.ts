@@ -1,9 +1,12 @@
 // The snapshots that have given way. The agent copies them into the timeline.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseJson } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
+import { parse } from '../../../base/schema.ts';
 import type { EarlyDeletion } from './api.ts';
 import type { KeeperHost } from './context.ts';
+import { earlyDeletionsSchema } from './stored.ts';
 
 const keptMs = 24 * 3600_000;
 const maxKept = 200;
@@ -15,7 +18,7 @@ function fileOf({ runtimeDir }: KeeperHost): string {
 
 export function earlyDeletions(host: KeeperHost): readonly EarlyDeletion[] {
   try {
-    const all = JSON.parse(readFileSync(fileOf(host), 'utf8')) as readonly EarlyDeletion[];
+    const all = parse(earlyDeletionsSchema, parseJson(readFileSync(fileOf(host), 'utf8')));
     return all.filter(({ atMs }) => host.nowMs() - atMs < keptMs);
   } catch {
     return [];

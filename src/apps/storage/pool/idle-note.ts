@@ -2,7 +2,9 @@
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskOf, spareBytes } from '../../../base/disk-budget.ts';
+import { parseJson } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
+import { type Parsed, parse } from '../../../base/schema.ts';
 import { idleNoteOf } from '../../../lithos/daemons/idle-keeper.ts';
 import { readIfThere } from '../../../lithos/instance/state-dirs.ts';
 import { plainFolderOf, snapshotsName } from '../../../lithos/volumes/pool.ts';
@@ -10,11 +12,9 @@ import type { KeeperList, PoolState } from './api.ts';
 import { isSettled, listAfter } from './idle-plan.ts';
 import { quotasMark } from './limits.ts';
 import { hasHoles, poolFileOf, poolState } from './pool.ts';
+import { idleNoteSchema } from './stored.ts';
 
-export interface IdleNote {
-  readonly root: string;
-  readonly pool: PoolState;
-}
+export type IdleNote = Parsed<typeof idleNoteSchema>;
 
 /** lithos has the id ranges of all apps in the first one. */
 const foreignNames = ['.lithos', 'lost+found'] as const;
@@ -49,7 +49,7 @@ export function writeIdleNote(runtimeDir: string, note: IdleNote | null): void {
 /** Null: the keeper must be asked. */
 export function idleList(runtimeDir: string): KeeperList | null {
   try {
-    const { root, pool } = JSON.parse(readFileSync(idleNoteOf(runtimeDir), 'utf8')) as IdleNote;
+    const { root, pool } = parse(idleNoteSchema, parseJson(readFileSync(idleNoteOf(runtimeDir), 'utf8')));
     const now = vacantPool(root);
     return now && listAfter(pool, now);
   } catch {

@@ -9,21 +9,19 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { entriesOf } from '../../../base/folder-entries.ts';
+import { parseJson } from '../../../base/json.ts';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
+import { type Parsed, parse } from '../../../base/schema.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import type { SendRequest } from './api.ts';
 import { deleteTree, snapshotSubvolume } from './btrfs.ts';
 import { type Store, volumesBelow } from './store.ts';
+import { progressSchema } from './stored.ts';
 
 export const incomingName = '.incoming';
 const checkpointPrefix = 'checkpoint-';
 
-export interface Progress {
-  /** What the stream filter needs before the next frame, in base64. */
-  readonly carry: string;
-  /** The uncompressed size of the applied frames. */
-  readonly bytes: number;
-}
+export type Progress = Parsed<typeof progressSchema>;
 
 interface FrameFile {
   readonly path: string;
@@ -99,7 +97,7 @@ export class Incoming {
   applied(): (Progress & { readonly subvolume: string }) | null {
     const { checkpoint } = this.#next;
     if (checkpoint === null) return null;
-    const progress = JSON.parse(readFileSync(join(checkpoint, 'progress.json'), 'utf8')) as Progress;
+    const progress = parse(progressSchema, parseJson(readFileSync(join(checkpoint, 'progress.json'), 'utf8')));
     return { ...progress, subvolume: join(checkpoint, 'data') };
   }
 

@@ -17,7 +17,6 @@ import { replay, rewind } from './log/replay.ts';
 import { sendLog } from './log/send.ts';
 import { promote, remove, rename, renameWithin, retire, unremove } from './promote.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
-import { metaFields } from './requests.ts';
 import { withoutHold } from './retention.ts';
 import { Scrubber } from './scrub.ts';
 import { shrinker } from './shrink.ts';
@@ -30,7 +29,7 @@ import { Receiver, send } from './transfer.ts';
 import { Upkeep } from './upkeep.ts';
 import { measureAll } from './usage.ts';
 
-/** A stream is asked for only when it is needed. */
+/** They trust their arguments, which serve.ts has parsed. A stream is asked for only when it is needed. */
 export interface Operations extends Omit<Keeper, 'receive' | 'import' | 'replay'> {
   replay(volume: string, request: ReplayRequest, input: () => Readable): Promise<Replayed>;
   receive(volume: string, request: ReceiveRequest, input: () => Readable): Promise<Snapshot>;
@@ -96,14 +95,10 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
     usage: () => after(() => measureAll(context)),
     send: (volume, request) => inTurn(volume, () => send(context, volume, request)),
     received: (volume, request) => after(() => receiver.received(volume, request)),
-    receive: (volume, request, input) =>
-      after(() => receiver.receive(volume, { ...request, meta: metaFields(request.meta) }, input)),
+    receive: (volume, request, input) => after(() => receiver.receive(volume, request, input)),
     export: (volume, request = {}) => inTurn(volume, () => exportTar(context, volume, request)),
     suspend: (volumes, request) => after(() => suspend(context, volumes, request)),
-    import: (volume, request, input) =>
-      after(() =>
-        importTar(context, volume, { ...request, ...(request.meta && { meta: metaFields(request.meta) }) }, input),
-      ),
+    import: (volume, request, input) => after(() => importTar(context, volume, request, input)),
     promote: (volume, request) => inTurn(volume, () => promote(context, volume, request)),
     hold,
     release: (volume, owner) => hold(volume, owner, []),

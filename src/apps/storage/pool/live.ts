@@ -15,7 +15,7 @@ import {
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
-import { numberedText, withoutNumber } from '../../../formats/numbered.ts';
+import type { Parsed } from '../../../base/schema.ts';
 import { mountsBelowFolder } from '../../../lithos/volumes/folders.ts';
 import {
   backingOf,
@@ -25,27 +25,14 @@ import {
   renameFolder,
   unbindPlain,
 } from '../../../lithos/volumes/pool.ts';
-import {
-  recordPathOf,
-  refuseNewerRecord,
-  type VolumeRecord,
-  writeVolumeRecord,
-} from '../../../lithos/volumes/record.ts';
+import { recordPathOf, refuseNewerRecord, writeVolumeRecord } from '../../../lithos/volumes/record.ts';
 import { KeeperError } from './api.ts';
 import type { Context } from './context.ts';
 import { removeWithLog } from './log/outside.ts';
 import { syncDisk } from './programs.ts';
+import { planFile, type planSchema } from './stored.ts';
 
-export type Plan =
-  | {
-      readonly kind: 'replace';
-      /** Where the present folder goes. Null: there is none. */
-      readonly away: string | null;
-      /** Null: the volume has no live folder afterwards. */
-      readonly next: { readonly path: string; readonly isBound: boolean; readonly record: VolumeRecord | null } | null;
-    }
-  /** `only` has the ids of the snapshots that follow the folder. Default: all. */
-  | { readonly kind: 'rename'; readonly to: string; readonly only?: readonly string[] };
+export type Plan = Parsed<typeof planSchema>;
 
 /** From now on, lithos starts no container with the volume. Call it in the turn of the volume. */
 export async function forbidStarts(context: Context, volume: string): Promise<void> {
@@ -78,9 +65,10 @@ export function unlock(path: string): void {
   rmSync(lockPathOf(path), { force: true });
 }
 
+/** Throws for a damaged plan. Without one, the keeper would delete the folders that the plan is about to move. */
 export function planOf(path: string): Plan | null {
   const text = existsSync(lockPathOf(path)) ? readFileSync(lockPathOf(path), 'utf8') : '';
-  return text === '' ? null : (withoutNumber('volume-plan', JSON.parse(text)) as Plan);
+  return text === '' ? null : planFile.parse(text);
 }
 
 /** Locks the volume, and carries out the plan that `prepare` returns. */
@@ -99,7 +87,7 @@ export async function change(context: Context, volume: string, prepare: () => Pr
         'unsupported',
         `${mount ?? ownDisk} is a mount point, so the folder of ${volume} cannot be replaced`,
       );
-    replaceFile(lockPathOf(path), numberedText('volume-plan', await prepare()), { durable: true });
+    replaceFile(lockPathOf(path), planFile.text(await prepare()), { durable: true });
   } catch (error) {
     if (planOf(path) === null) unlock(path);
     throw error;

@@ -22,8 +22,7 @@ export function keeperOf(masterFile: string): Keeper {
   function connected(): Calls {
     if (client === null) {
       const loaded = loadMaster(masterFile);
-      if (loaded.kind === 'refused')
-        throw new KeeperError('absent', `no storage service runs: ${masterFile} cannot be used`);
+      if (loaded.kind === 'refused') throw new KeeperError('absent', `no keeper runs: ${masterFile} cannot be used`);
       client = sparingClient(loaded.master.runtimeDir);
     }
     return client as unknown as Calls;

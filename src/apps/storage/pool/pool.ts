@@ -6,7 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { diskOf, type Space, spareBytes } from '../../../base/disk-budget.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
-import { numberedText, refuseNewerFile, withoutNumber } from '../../../formats/numbered.ts';
+import type { Parsed } from '../../../base/schema.ts';
+import { refuseNewerFile } from '../../../formats/numbered.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import {
   bindPlain,
@@ -23,13 +24,9 @@ import { mountOf, sysfsOf } from './btrfs.ts';
 import { bindLogs } from './log/outside.ts';
 import { run } from './programs.ts';
 import { growthOf } from './space.ts';
+import { poolSettingsFile, type poolSettingsSchema } from './stored.ts';
 
-/** `ROOT.pool/settings.json`. It lies beside the data, so that it outlasts the removal of the package. */
-export type PoolSettings =
-  | { readonly kind: 'file'; readonly mostBytes?: number }
-  | { readonly kind: 'device'; readonly uuid: string; readonly device: string }
-  /** `isChosen`: the operator wants no pool. */
-  | { readonly kind: 'none'; readonly reason: string; readonly isChosen?: true };
+export type PoolSettings = Parsed<typeof poolSettingsSchema>;
 
 export function poolFileOf(root: string): string {
   return join(poolFolderOf(root), 'btrfs.img');
@@ -42,14 +39,14 @@ function isThere(path: string): boolean {
 
 export function readPoolSettings(root: string): PoolSettings | null {
   const file = join(poolFolderOf(root), 'settings.json');
-  return isThere(file) ? (withoutNumber('pool', JSON.parse(readFileSync(file, 'utf8'))) as PoolSettings) : null;
+  return isThere(file) ? poolSettingsFile.parse(readFileSync(file)) : null;
 }
 
 export function writePoolSettings(root: string, settings: PoolSettings): void {
   mkdirSync(poolFolderOf(root), { recursive: true, mode: 0o700 });
   const file = join(poolFolderOf(root), 'settings.json');
   refuseNewerFile('pool', file);
-  replaceFile(file, numberedText('pool', settings), { durable: true });
+  replaceFile(file, poolSettingsFile.text(settings), { durable: true });
 }
 
 export function missingPrograms(): string | null {

@@ -4,13 +4,14 @@ import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { isSubvolume, plainFolderOf, removedName } from '../../../lithos/volumes/pool.ts';
+import { isVolumeName } from './api.ts';
 import { deleteTree } from './btrfs.ts';
 import type { Context } from './context.ts';
 import { removeWithLog } from './log/outside.ts';
 import { poolObstacle } from './pool.ts';
 import { syncDisk } from './programs.ts';
 import { markRemoved, shelve } from './promote.ts';
-import { isVolumeName, volumesBelow } from './store.ts';
+import { volumesBelow } from './store.ts';
 import { marked, metaOf, snapshotOf } from './take.ts';
 
 const request = { reason: 'removal' } as const;

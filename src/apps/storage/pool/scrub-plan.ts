@@ -1,16 +1,10 @@
 // Decides when the keeper scrubs its pool, and when it searches for the files behind new errors.
-import type { ErrorCounts } from './api.ts';
 
-/** `ROOT.pool/scrub.json`. It lies outside the pool, which errors can make read-only. */
-export interface ScrubRecord {
-  /** The end of the last scrub, or else when the keeper first saw the pool. */
-  readonly sinceMs: number;
-  readonly scrubbedAtMs?: number;
-  /** The counters of btrfs after the last search. They last as long as the file system. */
-  readonly searched: ErrorCounts;
-  /** The errors since the last clean scrub for which no damaged file was found. */
-  readonly unexplained?: ErrorCounts | undefined;
-}
+import type { Parsed } from '../../../base/schema.ts';
+import type { ErrorCounts } from './api.ts';
+import type { scrubRecordSchema } from './stored.ts';
+
+export type ScrubRecord = Parsed<typeof scrubRecordSchema>;
 
 export const scrubEveryMs = 7 * 24 * 3600_000;
 

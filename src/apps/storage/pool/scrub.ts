@@ -4,8 +4,9 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../../base/error-text.ts';
-import { isObject, parseJson } from '../../../base/json.ts';
+import { parseJson } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
+import { parse } from '../../../base/schema.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { poolFolderOf } from '../../../lithos/volumes/pool.ts';
 import { type ErrorCounts, KeeperError, type PoolHealth } from './api.ts';
@@ -23,6 +24,7 @@ import {
   sumOf,
   unexplainedOf,
 } from './scrub-plan.ts';
+import { scrubRecordSchema } from './stored.ts';
 
 /** Loop devices and most SSDs ignore the priority of requests. This rate reads a terabyte in five hours. */
 const scheduledBytesPerSecond = 64 * 2 ** 20;
@@ -166,9 +168,7 @@ export class Scrubber {
   #read(): ScrubRecord {
     if (this.#record !== null) return this.#record;
     try {
-      const stored: unknown = parseJson(readFileSync(this.#file(), 'utf8'));
-      if (isObject(stored) && typeof stored.sinceMs === 'number' && isObject(stored.searched))
-        this.#record = stored as unknown as ScrubRecord;
+      this.#record = parse(scrubRecordSchema, parseJson(readFileSync(this.#file(), 'utf8')));
     } catch {
       // A new record costs one search, and delays one scrub.
     }

@@ -8,12 +8,13 @@ import { finished } from 'node:stream/promises';
 import { errorText } from '../../../base/error-text.ts';
 import { parseJson } from '../../../base/json.ts';
 import { isNoSpace } from '../../../base/no-space.ts';
+import { parse } from '../../../base/schema.ts';
 import { noteStreamed } from '../../../base/stream-buffers.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
 import { type Exported, KeeperError, type KeeperErrorCode } from './api.ts';
 import { failureTrailer, metaHeader } from './client.ts';
 import type { Operations } from './keeper.ts';
-import { checkCall } from './requests.ts';
+import { callSchemas } from './messages.ts';
 
 function userOf({ socket }: IncomingMessage): number | null {
   const { _handle: handle } = socket as unknown as { readonly _handle?: { readonly fd: number } };
@@ -39,14 +40,26 @@ function bodyOf(asked: IncomingMessage, reply: ServerResponse): Readable {
   return body;
 }
 
+function isMethod(name: string): name is keyof Operations {
+  return Object.hasOwn(callSchemas, name);
+}
+
+function callOf(url: URL): { readonly method: keyof Operations; readonly values: readonly unknown[] } {
+  const method = url.pathname.replace('/v1/', '');
+  if (!isMethod(method)) throw new KeeperError('invalid', `the keeper has no operation ${method}`);
+  try {
+    return { method, values: parse(callSchemas[method], parseJson(url.searchParams.get('arguments') ?? '[]')) };
+  } catch (error) {
+    throw new KeeperError('invalid', `${method} cannot take these arguments: ${errorText(error)}`);
+  }
+}
+
 async function answer(operations: Operations, asked: IncomingMessage, reply: ServerResponse): Promise<void> {
-  const url = new URL(asked.url ?? '', 'http://keeper');
-  const [method, values] = [url.pathname.replace('/v1/', ''), parseJson(url.searchParams.get('arguments') ?? '[]')];
-  checkCall(method, values);
+  const { method, values } = callOf(new URL(asked.url ?? '', 'http://keeper'));
   const operation = operations[method] as (...values: readonly unknown[]) => Promise<unknown>;
   // Other operations would take it for an optional argument.
   const input = ['receive', 'import', 'replay'].includes(method) ? [() => bodyOf(asked, reply)] : [];
-  const value = await operation(...(values as readonly unknown[]), ...input);
+  const value = await operation(...values, ...input);
   if (!['send', 'sendLog', 'export', 'suspend'].includes(method)) return void reply.end(JSON.stringify({ value }));
   if (method === 'export') reply.setHeader(metaHeader, encodeURIComponent(JSON.stringify((value as Exported).meta)));
   const stream = method === 'export' ? (value as Exported).stream : (value as Readable);
@@ -77,7 +90,7 @@ export async function serveKeeper(
     };
     const user = userOf(asked);
     if (user === 0 || (user !== null && users.includes(user))) answer(operations, asked, reply).catch(fail);
-    else fail(new KeeperError('invalid', `uid ${user ?? 'unknown'} may not use the storage service`));
+    else fail(new KeeperError('invalid', `uid ${user ?? 'unknown'} may not use the keeper`));
   };
   const server = createServer({ requestTimeout: 0, maxHeaderSize: 2 ** 18 }, handle).on('checkContinue', handle);
   if (typeof place === 'string') rmSync(place, { force: true });

@@ -13,46 +13,18 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
-import { numberedText, refuseNewerFile, withoutNumber } from '../../../formats/numbered.ts';
-import { type FormatName, NewerFormat } from '../../../formats/table.ts';
+import type { Parsed } from '../../../base/schema.ts';
+import type { JsonFile } from '../../../formats/json-file.ts';
+import { refuseNewerFile } from '../../../formats/numbered.ts';
+import { NewerFormat } from '../../../formats/table.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { isSubvolume, snapshotsName } from '../../../lithos/volumes/pool.ts';
-import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
 import { appNamePattern } from '../../model/names.ts';
-import { KeeperError, type Snapshot, snapshotIdPattern } from './api.ts';
+import { isVolumeName, KeeperError, type Snapshot, snapshotIdPattern } from './api.ts';
 import { deleteTree } from './btrfs.ts';
-import type { Descendant } from './lineage.ts';
+import { notesFile, type notesSchema, snapshotFile } from './stored.ts';
 
-/** What the keeper remembers of a volume. */
-export interface Notes {
-  readonly limitBytes?: number | undefined;
-  /** The live subvolume `uuid` had the files of the snapshot `id` after the btrfs transaction `transaction`. */
-  readonly last?:
-    | {
-        readonly id: string;
-        readonly uuid: string;
-        readonly transaction: number;
-        /** The key of the state that its log outside the pool had. */
-        readonly log?: string;
-        /** The snapshot has that log in another folder, because that of the database was not found. */
-        readonly isLogAside?: true;
-      }
-    | undefined;
-  /** The live folder with this identity has a database that is set up, and whose log is kept. */
-  readonly logOf?: VolumeIdentity;
-  /** The time of the last `returnLogs`. The log stays in the pool for an hour after it. */
-  readonly logReturnedAtMs?: number;
-  /** The first snapshot after the last reset of the log for which the archive was emptied. */
-  readonly logResetAt?: string;
-  /** The last snapshot that this host has taken. The next one continues its lineage, also after it was deleted. */
-  readonly taken?: Descendant;
-}
-
-/** Excludes old copies, and what `stellwerk hosts restore` has kept. */
-export function isVolumeName(volume: string): boolean {
-  const [, app = ''] = /^([^/]+)\/\w[\w-]{0,199}$/.exec(volume) ?? [];
-  return appNamePattern.test(app);
-}
+export type Notes = Parsed<typeof notesSchema>;
 
 /** `APP/VOLUME` of the folders two levels below this one. */
 export function volumesBelow(folder: string): readonly string[] {
@@ -68,9 +40,9 @@ export function newSnapshotId(atMs: number): string {
 }
 
 /** Null: it is missing or damaged. Throws for a newer format, so that no work on the volume ignores it. */
-function readJson<T>(format: FormatName, file: string): T | null {
+function readJson<T>(format: JsonFile<T>, file: string): T | null {
   try {
-    return withoutNumber(format, JSON.parse(readFileSync(file, 'utf8'))) as T;
+    return format.parse(readFileSync(file));
   } catch (error) {
     if (error instanceof NewerFormat) throw error.at(file);
     return null;
@@ -105,7 +77,7 @@ export class Store {
   find(volume: string, id: string): Snapshot | null {
     const folder = this.path(volume, id);
     if (!snapshotIdPattern.test(id) || !existsSync(join(folder, 'data'))) return null;
-    const snapshot = this.#read.get(folder) ?? readJson<Snapshot>('snapshot', join(folder, 'snapshot.json'));
+    const snapshot = this.#read.get(folder) ?? readJson(snapshotFile, join(folder, 'snapshot.json'));
     if (snapshot !== null) this.#read.set(folder, snapshot);
     return snapshot;
   }
@@ -119,7 +91,7 @@ export class Store {
   write(volume: string, snapshot: Snapshot): Snapshot {
     const folder = this.path(volume, snapshot.id);
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    replaceFile(join(folder, 'snapshot.json'), numberedText('snapshot', snapshot), { durable: true });
+    replaceFile(join(folder, 'snapshot.json'), snapshotFile.text(snapshot), { durable: true });
     this.#read.set(folder, snapshot);
     return snapshot;
   }
@@ -142,7 +114,7 @@ export class Store {
   /** Makes a snapshot of a work folder whose `data` is on the disk. A read-only subvolume cannot be moved by itself. */
   add(volume: string, work: string, snapshot: Snapshot): Snapshot {
     const folder = this.path(volume, snapshot.id);
-    replaceFile(join(work, 'snapshot.json'), numberedText('snapshot', snapshot), { durable: true });
+    replaceFile(join(work, 'snapshot.json'), snapshotFile.text(snapshot), { durable: true });
     mkdirSync(dirname(folder), { recursive: true, mode: 0o700 });
     refuseNewerFile('snapshot', join(folder, 'snapshot.json'));
     if (existsSync(folder) && !existsSync(join(folder, 'data'))) rmSync(folder, { recursive: true });
@@ -176,12 +148,12 @@ export class Store {
   }
 
   notes(volume: string): Notes {
-    return readJson<Notes>('volume-notes', this.path(volume, 'notes.json')) ?? {};
+    return readJson(notesFile, this.path(volume, 'notes.json')) ?? {};
   }
 
   note(volume: string, changes: Notes): void {
     mkdirSync(this.path(volume), { recursive: true, mode: 0o700 });
-    const text = numberedText('volume-notes', { ...this.notes(volume), ...changes });
+    const text = notesFile.text({ ...this.notes(volume), ...changes });
     replaceFile(this.path(volume, 'notes.json'), text, { durable: true });
   }
 

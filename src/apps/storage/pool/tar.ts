@@ -2,6 +2,7 @@
 import { existsSync, lstatSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addAbortSignal, type Readable } from 'node:stream';
+import { parse } from '../../../base/schema.ts';
 import { inspectVolume } from '../../../lithos/volumes/record.ts';
 import { appIdCount } from '../../model/app-sandbox.ts';
 import {
@@ -17,9 +18,9 @@ import { appOf, type Context } from './context.ts';
 import { lock, unlock, untilUnused } from './live.ts';
 import { poolObstacle } from './pool.ts';
 import { confined, feed, outputOf, start, syncDisk } from './programs.ts';
-import { metaFields } from './requests.ts';
 import { shiftOwners } from './shift-owners.ts';
 import { newSnapshotId } from './store.ts';
+import { metaSchema } from './stored.ts';
 import { labelled, metaOf } from './take.ts';
 import { arrived, revived } from './transfer.ts';
 
@@ -67,7 +68,8 @@ export async function exportTar(
 ): Promise<Exported> {
   const { store } = context;
   if (snapshot !== undefined) {
-    const meta = metaFields(store.get(volume, snapshot));
+    // This leaves out the fields that concern only this host.
+    const meta = parse(metaSchema, store.get(volume, snapshot));
     const stream = pack(context, store.dataOf(volume, snapshot), path, meta);
     return { meta, stream: stream.on('close', context.pin(volume, snapshot)) };
   }

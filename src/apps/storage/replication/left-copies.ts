@@ -4,8 +4,8 @@ import type { AppsState } from '../../model/state.ts';
 import type { ForkPoint, KeeperList, Snapshot } from '../pool/api.ts';
 import { appOf } from '../pool/context.ts';
 import { hasLeft, isOffBranches } from '../pool/lineage.ts';
+import type { Part } from './contract.ts';
 import { identityAt, isSpareFor, replicasOf } from './plan.ts';
-import type { Part } from './wire.ts';
 
 type Kept = KeeperList['volumes'];
 

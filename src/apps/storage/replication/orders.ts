@@ -2,7 +2,7 @@
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
 import type { VolumeState } from '../model/state.ts';
 import type { ForkPoint, RetireRequest } from '../pool/api.ts';
-import type { Check } from './wire.ts';
+import type { Check } from './contract.ts';
 
 export interface OrderedVolume extends VolumeIdentity {
   readonly volume: string;

@@ -9,9 +9,9 @@ import { isHeld, ownIdentities } from '../claims.ts';
 import { forkOf } from '../model/diverged.ts';
 import type { VolumeState } from '../model/state.ts';
 import type { KeptVolume, Snapshot } from '../pool/api.ts';
+import type { Check } from './contract.ts';
 import { type Cleanup, isOfferedTo, type Order } from './orders.ts';
 import { awaitedFromSite, isPlainCopy, standbyCleanup, standbyOrders } from './standby-plan.ts';
-import type { Check } from './wire.ts';
 
 function isSteady({ lost, away, claim, basis }: VolumeState): boolean {
   return !lost && !away && !claim && !basis;

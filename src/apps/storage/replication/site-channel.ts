@@ -5,7 +5,7 @@ import type { Peers } from '../../../verwalter/ports.ts';
 import { siteOfTarget } from '../../model/standby.ts';
 import { type Channel, paths } from './wire.ts';
 
-export const sitePath = '/v1/peer/standby-copy';
+const sitePath = '/v1/peer/standby-copy';
 
 /** A request may wait behind other data, or for the limit of the rate. */
 const siteRequestMs = 45_000;

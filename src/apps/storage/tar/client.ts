@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { errorOf } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { blockBytes, TarFlow, type TarMessage, type TarQuery, type TarResult, tarPath } from './messages.ts';
+import { blockBytes, parseTarMessage, TarFlow, type TarQuery, type TarResult, tarPath } from './messages.ts';
 
 type Link = Pick<Cluster, 'link'>;
 
@@ -22,7 +22,7 @@ async function transfer(
   const result = new Promise<TarResult>((resolve, reject) => {
     socket.on('message', (bytes) => {
       try {
-        const message = JSON.parse(String(bytes)) as TarMessage;
+        const message = parseTarMessage(String(bytes));
         if ('failed' in message) reject(new Error(message.failed));
         else if ('done' in message) resolve(message.done);
         else if ('copied' in message) onCopied?.(message.copied);

@@ -1,7 +1,7 @@
 // Joins an export and an import within the cluster, so that the files of a volume do not pass through the client.
 import { errorText } from '../../../base/error-text.ts';
 import type { StreamClient } from '../../../http/route.ts';
-import { blockBytes, TarFlow, type TarMessage, type TarResult } from './messages.ts';
+import { blockBytes, parseTarMessage, TarFlow, type TarMessage, type TarResult } from './messages.ts';
 
 /** Begins an export or an import, which sends its messages to `post`. */
 export type Transfer = (post: (text: string) => void) => StreamClient;
@@ -18,7 +18,7 @@ function attach(begin: Transfer) {
   const result = new Promise<TarResult>((resolve, reject) => {
     client = begin((text) => {
       try {
-        const message = JSON.parse(text) as TarMessage;
+        const message = parseTarMessage(text);
         if ('failed' in message) reject(new Error(message.failed));
         else if ('done' in message) resolve(message.done);
         else if ('ready' in message) onReady();

@@ -4,40 +4,66 @@
 // and the host answers `done`. The receiver confirms with `taken`. After `done` or `failed`, the client closes the socket.
 // Import with `from`: the hosts exchange the data, and the client gets only `copied` and then `done`.
 import { PassThrough, type Readable } from 'node:stream';
+import * as v from 'valibot';
+import { tryParseJson } from '../../../base/json.ts';
+import { type Parsed, tryParse } from '../../../base/schema.ts';
 
 /** The socket is at /v1/volume-tar/APP/VOLUME, with a `TarQuery`. */
 export const tarPath = '/v1/volume-tar/';
 
-export interface TarQuery {
-  readonly direction: 'export' | 'import';
-  readonly host: string;
+export const tarQuerySchema = v.object({
+  direction: v.picklist(['export', 'import']),
+  host: v.string(),
   /** Default: a new one, or the folder of a stopped volume that can have none. */
-  readonly snapshot?: string;
+  snapshot: v.exactOptional(v.string()),
   /** A file or folder in the volume. */
-  readonly path?: string;
+  path: v.exactOptional(v.string()),
   /** For an export: the id of files that an instance of the app has left, in place of the volume. */
-  readonly discarded?: string;
+  discarded: v.exactOptional(v.string()),
   /** For an import: the app whose volume of the same name supplies the files from a new snapshot, and its host. */
-  readonly from?: string;
-  readonly fromHost?: string;
-}
+  from: v.exactOptional(v.string()),
+  fromHost: v.exactOptional(v.string()),
+});
+
+/** The first message to another agent. */
+export const tarRequestSchema = v.object({
+  ...tarQuerySchema.entries,
+  /** APP/VOLUME */
+  volume: v.string(),
+  /** Reading the folder itself would keep its process from starting. */
+  needsSnapshot: v.exactOptional(v.literal(true)),
+  /** Makes an import repeatable. */
+  label: v.exactOptional(v.string()),
+});
 
 /** What was exported, or the snapshot that the import has made. */
-export interface TarResult {
-  readonly snapshot: string | null;
-  readonly atMs: number;
-}
+const result = v.object({ snapshot: v.nullable(v.string()), atMs: v.number() });
 
-export type TarMessage =
-  | { readonly ready: true }
+/** The frequent ones come first. */
+export const tarMessageSchema = v.union([
   /** base64 */
-  | { readonly data: string }
-  | { readonly taken: number }
-  | { readonly end: true }
+  v.object({ data: v.string() }),
+  v.object({ taken: v.number() }),
+  v.object({ ready: v.literal(true) }),
+  v.object({ end: v.literal(true) }),
   /** Bytes so far. */
-  | { readonly copied: number }
-  | { readonly done: TarResult }
-  | { readonly failed: string };
+  v.object({ copied: v.number() }),
+  v.object({ done: result }),
+  v.object({ failed: v.string() }),
+]);
+
+export type TarQuery = Parsed<typeof tarQuerySchema>;
+export type TarRequest = Parsed<typeof tarRequestSchema>;
+export type TarResult = Parsed<typeof result>;
+export type TarMessage = Parsed<typeof tarMessageSchema>;
+
+const notUnderstood = 'a message is not understood';
+
+export function parseTarMessage(text: string): TarMessage {
+  const message = tryParse(tarMessageSchema, tryParseJson(text));
+  if (message === undefined) throw new Error(notUnderstood);
+  return message;
+}
 
 /** In base64, it stays below the backlog at which an agent drops a socket. */
 const windowBytes = 512 * 1024;
@@ -89,7 +115,7 @@ export class TarFlow {
       if (this.#input.writableLength > 2 * windowBytes) throw new Error('too much data was sent without waiting');
       const block = Buffer.from(message.data, 'base64');
       this.#input.write(block, () => this.#confirm(block.length));
-    } else throw new Error('a message is not understood');
+    } else throw new Error(notUnderstood);
   }
 
   #confirm(bytes: number): void {

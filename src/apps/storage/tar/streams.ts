@@ -2,7 +2,9 @@
 
 import { TLSSocket } from 'node:tls';
 import { errorText } from '../../../base/error-text.ts';
+import { tryParseJson } from '../../../base/json.ts';
 import { isOwnAddress } from '../../../base/own-address.ts';
+import { tryParse } from '../../../base/schema.ts';
 import type { Audit } from '../../../http/access/audit.ts';
 import { refusalFor } from '../../../http/access/rights.ts';
 import { subjectOf } from '../../../http/answers/streams.ts';
@@ -15,10 +17,20 @@ import type { Peers } from '../../../verwalter/ports.ts';
 import { appNamePattern } from '../../model/names.ts';
 import type { AnnounceCopy } from '../context.ts';
 import type { SnapshotPlace } from '../model/operations.ts';
-import { type Keeper, KeeperError } from '../pool/api.ts';
-import { isVolumeName } from '../pool/store.ts';
+import { isVolumeName, type Keeper, KeeperError } from '../pool/api.ts';
 import { copyTransfer } from './copy.ts';
-import { blockBytes, TarFlow, type TarMessage, type TarQuery, type TarResult, tarPath } from './messages.ts';
+import {
+  blockBytes,
+  parseTarMessage,
+  TarFlow,
+  type TarMessage,
+  type TarRequest,
+  type TarResult,
+  tarMessageSchema,
+  tarPath,
+  tarQuerySchema,
+  tarRequestSchema,
+} from './messages.ts';
 
 export interface TarStreamOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
@@ -28,16 +40,6 @@ export interface TarStreamOptions {
   readonly discardedTar: (app: string, id: string) => Promise<AsyncIterable<Buffer>>;
   readonly audit: Audit;
   readonly announceCopy: AnnounceCopy;
-}
-
-/** The first message to another agent. */
-interface TarRequest extends TarQuery {
-  /** APP/VOLUME */
-  readonly volume: string;
-  /** Reading the folder itself would keep its process from starting. */
-  readonly needsSnapshot?: true;
-  /** Makes an import repeatable. */
-  readonly label?: string;
 }
 
 type Post = (text: string) => void;
@@ -97,7 +99,7 @@ function localTransfer({ keeper, discardedTar }: TarStreamOptions, request: TarR
   return {
     receive(text) {
       try {
-        flow.receive(JSON.parse(text));
+        flow.receive(parseTarMessage(text));
       } catch (error) {
         fail(error);
       }
@@ -143,23 +145,16 @@ function remoteTransfer({ keys, connector }: TarStreamOptions, addr: string, req
 
 /** Returns the reason if the query is refused. */
 function requestOf(query: URLSearchParams, { path: asked, remoteAddress, grant }: StreamSocket): TarRequest | string {
-  const names = ['direction', 'host', 'snapshot', 'path', 'from', 'fromHost', 'discarded'];
-  const [direction, host, snapshot, path, from, fromHost, discarded] = names.map((name) => query.get(name));
+  const given = Object.keys(tarQuerySchema.entries).map((name) => [name, query.get(name)]);
+  const parsed = tryParse(tarQuerySchema, Object.fromEntries(given.filter(([, value]) => value)));
+  if (parsed === undefined) return 'the query needs direction=export or direction=import, and host=NAME';
+  const { from, fromHost, ...plain } = parsed;
+  const { direction, host } = plain;
   // With ssh, `stellwerk receive` connects from the host itself. A copy sends no files to the client.
   if (!isOwnAddress(remoteAddress) && !(from && direction === 'import'))
     return 'the files of a volume are not sent over an unencrypted connection; use --to ssh://USER@HOST, or run this on a host';
-  if ((direction !== 'export' && direction !== 'import') || !host)
-    return 'the query needs direction=export or direction=import, and host=NAME';
   const volume = subjectOf(`${tarPath}*`, asked, query);
-  if (!from)
-    return {
-      volume,
-      direction,
-      host,
-      ...(snapshot && { snapshot }),
-      ...(path && { path }),
-      ...(discarded && { discarded }),
-    };
+  if (!from) return { volume, ...plain };
   if (direction !== 'import' || !fromHost || !appNamePattern.test(from) || !isVolumeName(volume))
     return 'from=APP needs direction=import and fromHost=NAME';
   if (grant === undefined) return `a copy needs a token that may act on ${from}`;
@@ -228,7 +223,8 @@ function clientTransfer(options: TarStreamOptions, query: URLSearchParams, socke
     audit({ principal, address, method: 'GET', path, status, error, action: null, tookMs, command });
   };
   const post: Post = (text) => {
-    if (text.startsWith('{"failed"')) note(409, (JSON.parse(text) as { readonly failed: string }).failed);
+    const message = text.startsWith('{"failed"') ? tryParse(tarMessageSchema, tryParseJson(text)) : undefined;
+    if (message && 'failed' in message) note(409, message.failed);
     socket.post(text);
   };
   const request = requestOf(query, socket);
@@ -268,11 +264,14 @@ export function tarStreams(options: TarStreamOptions): { readonly stream: Stream
           receive(bytes) {
             const text = Buffer.from(bytes).toString();
             if (transfer !== null) return transfer.receive(text);
+            const request = tryParse(tarRequestSchema, tryParseJson(text));
             // On a machine without a key anybody could claim to be an agent.
-            transfer =
-              options.keys.length === 0
-                ? failed(post, 'a transfer for another agent requires a cluster key')
-                : localTransfer(options, JSON.parse(text), post);
+            if (options.keys.length === 0)
+              transfer = failed(post, 'a transfer for another agent requires a cluster key');
+            else
+              transfer = request
+                ? localTransfer(options, request, post)
+                : failed(post, 'the request is not understood');
           },
           drained() {},
           leave: () => transfer?.leave(),

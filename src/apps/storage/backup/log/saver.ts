@@ -2,14 +2,17 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fields, optional, text, whole } from '../../../../base/checks.ts';
 import { errorText } from '../../../../base/error-text.ts';
+import { parseJson } from '../../../../base/json.ts';
 import { replaceFile } from '../../../../base/replace-file.ts';
+import { parse } from '../../../../base/schema.ts';
 import { KeeperError } from '../../pool/api.ts';
 import type { LogGap, Success } from '../api.ts';
 import { type BackupContext, inRepository, patienceMs, resticOptions } from '../context.ts';
+import type { LogRecord } from '../records.ts';
 import { repositoryId } from '../repository.ts';
 import { ResticError } from '../restic.ts';
+import { cursorSchema } from '../stored.ts';
 import { historyOf, type LogPartHead } from './parts.ts';
 import {
   type Cursor,
@@ -17,7 +20,6 @@ import {
   type Group,
   groupStep,
   inheritedGap,
-  type LogRecord,
   lateAfterMs,
   maxPartBytes,
   nextSaveMs,
@@ -31,8 +33,6 @@ export type Logged = Pick<LogPartHead, 'cluster' | 'subject' | 'volume' | 'log'>
 /** A write may become durable later, without a further change of its file. */
 const durableAfterMs = 5_000;
 const maxFailureLetters = 1_000;
-const place = { end: whole(0), atMs: whole(0) };
-const isCursor = fields({ history: text(/./), ...place, begun: optional(fields(place)) });
 const newId = (): string => randomBytes(8).toString('hex');
 
 export function failureText({ peers }: BackupContext, error: unknown): string {
@@ -212,8 +212,8 @@ export class LogSaver {
   /** Without one, the log is saved again from the last full backup. */
   #storedCursor(): Cursor | undefined {
     try {
-      const cursor = JSON.parse(readFileSync(this.#file, 'utf8')) as Cursor;
-      return isCursor(cursor) && cursor.history === this.history ? cursor : undefined;
+      const cursor = parse(cursorSchema, parseJson(readFileSync(this.#file, 'utf8')));
+      return cursor.history === this.history ? cursor : undefined;
     } catch {
       return undefined;
     }

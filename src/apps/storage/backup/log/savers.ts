@@ -4,10 +4,10 @@ import { canonicalJson } from '../../../../base/canonical-json.ts';
 import { scaled } from '../../../../base/time-scale.ts';
 import { type BackupContext, isRecovering } from '../context.ts';
 import { isTaskOf, planTasks, type Task } from '../plan.ts';
-import { logKey, readShared } from '../records.ts';
+import { changeOf, type LogRecord, logRecords, readShared } from '../records.ts';
 import { historyOf } from './parts.ts';
 import { failureText, LogSaver } from './saver.ts';
-import { type LogRecord, unseenRecord } from './state.ts';
+import { unseenRecord } from './state.ts';
 
 /** Looking causes no traffic. */
 const lookMs = scaled(5_000);
@@ -51,12 +51,12 @@ export class LogSavers {
       // The schedule of this host may be outdated.
       const mayShare = (before?.generation ?? 0) <= identity.generation;
       if (!log) {
-        await this.#reportUnseen(task, new Error('the storage service does not find the log'));
+        await this.#reportUnseen(task, new Error('the keeper does not find the log'));
         continue;
       }
       this.#unseenSinceMs.delete(name);
       if (!log.identity) {
-        if (before && mayShare) await records.report({ [logKey(name)]: null });
+        if (before && mayShare) await records.report(changeOf(logRecords, name, null));
         continue;
       }
       const { system, timeline, segmentBytes } = log.identity;
@@ -72,7 +72,7 @@ export class LogSavers {
       if (saver.look(log.writtenAtMs, last, Date.now())) void this.#catchUp(name, saver, log.writtenAtMs);
       const record: LogRecord = { series: stamp.series, ...saver.record(Date.now()) };
       if (mayShare && canonicalJson(record) !== canonicalJson(before ?? null))
-        await records.report({ [logKey(name)]: record });
+        await records.report(changeOf(logRecords, name, record));
     }
     return lookMs;
   }
@@ -90,6 +90,6 @@ export class LogSavers {
     const sinceMs = this.#unseenSinceMs.get(name) ?? Date.now();
     this.#unseenSinceMs.set(name, sinceMs);
     const record = unseenRecord(before, failureText(this.#context, error), sinceMs, Date.now());
-    if (canonicalJson(record) !== canonicalJson(before)) await records.report({ [logKey(name)]: record });
+    if (canonicalJson(record) !== canonicalJson(before)) await records.report(changeOf(logRecords, name, record));
   }
 }

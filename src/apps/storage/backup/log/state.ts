@@ -1,40 +1,13 @@
 // What the hosts know about the saving of a volume's log, and the decisions that follow from it.
+
+import type { Parsed } from '../../../../base/schema.ts';
 import { scaled } from '../../../../base/time-scale.ts';
 import type { LogGap, LogView, Success } from '../api.ts';
+import type { LogRecord } from '../records.ts';
+import type { cursorSchema } from '../stored.ts';
 
-/** A shared record, which the holder writes. */
-export type LogRecord = {
-  /** As in a `Result`. */
-  readonly series: string;
-  readonly generation: number;
-  readonly history: string;
-  /** The repository has all commits up to this time. */
-  readonly savedMs?: number;
-  /** The position that belongs to it. */
-  readonly savedEnd?: number;
-  /** Since when there are unsaved writes, once that is too long ago. */
-  readonly lateSinceMs?: number;
-  /** Why the last attempt has failed. */
-  readonly failure?: string;
-  /** The log can continue only from a full backup after `afterMs`. */
-  readonly wanted?: Wanted;
-  /** The last one. */
-  readonly gap?: LogGap;
-};
-
-export type Wanted = { readonly afterMs: number; readonly sinceMs: number };
-
-/** How far the repository has a history. */
-export interface Cursor {
-  readonly history: string;
-  readonly end: number;
-  readonly atMs: number;
-  /**
-   * The part whose upload has begun. The repository may have it even after a failure, so the next attempt has the same
-   * end. Another end would look like the branch after a reset.
-   */
-  readonly begun?: { readonly end: number; readonly atMs: number };
-}
+export type Wanted = NonNullable<LogRecord['wanted']>;
+export type Cursor = Parsed<typeof cursorSchema>;
 
 /** The parts since the last merge. */
 export interface Group {

@@ -8,13 +8,13 @@ import { type Keeper, KeeperError } from '../../pool/api.ts';
 import type { LogGap } from '../api.ts';
 import { type Backup, type Catalog, shortId } from '../catalog.ts';
 import type { TrialResult } from '../database-trial.ts';
+import type { LogRecord } from '../records.ts';
 import { readPart, repositoryId } from '../repository.ts';
 import type { Restic } from '../restic.ts';
 import { feeding } from '../volumes.ts';
 import { baseOf, historyOf, type LogPart, logKeptMs } from './parts.ts';
 import { type LogPath, pathOf, shortText } from './path.ts';
 import { replayParts } from './replay.ts';
-import type { LogRecord } from './state.ts';
 import { endOf, readLog, UnreadablePart } from './transfer.ts';
 
 export interface LogTest {

@@ -1,18 +1,11 @@
 import { existsSync, lstatSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { parseJson } from '../../../../base/json.ts';
 import { replaceFile, syncFolder } from '../../../../base/replace-file.ts';
+import { type Parsed, parse } from '../../../../base/schema.ts';
+import { journalSchema, type swapSchema } from './stored.ts';
 
-/** Puts a restored file or folder in the place of the current one, which is kept. */
-export interface Swap {
-  readonly path: string;
-  /** Null: the backup does not have it, so the current one is only moved away. */
-  readonly restored: string | null;
-  readonly kept: string;
-  /** Whether there was anything at `path`. */
-  readonly had: boolean;
-  /** Names in the former folder that move into the restored one. */
-  readonly carried: readonly string[];
-}
+export type Swap = Parsed<typeof swapSchema>;
 
 /** Whether this is a leftover of a restore: the old files, or new files from an interrupted restore. */
 export function isLeftByRestore(name: string): boolean {
@@ -47,7 +40,7 @@ export function swapAll(swaps: readonly Swap[], journal: string, whenVacant: () 
 /** Undoes the swaps of a restore that a crash has interrupted. Returns whether there was one. */
 export function undoInterrupted(journal: string): boolean {
   if (!existsSync(journal)) return false;
-  undo(JSON.parse(readFileSync(journal, 'utf8')) as readonly Swap[]);
+  undo(parse(journalSchema, parseJson(readFileSync(journal, 'utf8'))));
   rmSync(journal, { force: true });
   return true;
 }

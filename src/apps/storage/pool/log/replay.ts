@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { formatBytes } from '../../../../base/quantities.ts';
+import { retry } from '../../../../base/retry.ts';
 import { timeText } from '../../../../base/time-text.ts';
 import { decodePieces, encodePiece } from '../../../databases/wal/pieces.ts';
 import { positionText, segmentAt } from '../../../databases/wal/segments.ts';
@@ -142,13 +143,12 @@ async function fromBestBase(
 ): Promise<Snapshot> {
   const cover = chain.findIndex(({ atMs }) => atMs > untilMs);
   const upToCover = cover < 0 ? chain : chain.slice(0, cover + 1);
-  for (let index = upToCover.findLastIndex((each) => earliestMs(each) <= untilMs); ; index--) {
-    const along = upToCover.slice(index);
-    try {
-      const request = { snapshot: (along[0] as Logged).id, label, untilMs };
-      return await extended(context, volume, request, () => logAlong(context, volume, along));
-    } catch (error) {
-      if (!(error instanceof KeeperError && error.code === 'conflict') || index <= 0) throw error;
-    }
-  }
+  const best = upToCover.findLastIndex((each) => earliestMs(each) <= untilMs);
+  const fromBase = (failures: number): Promise<Snapshot> => {
+    const along = upToCover.slice(best - failures);
+    const request = { snapshot: (along[0] as Logged).id, label, untilMs };
+    return extended(context, volume, request, () => logAlong(context, volume, along));
+  };
+  const when = (error: unknown): boolean => error instanceof KeeperError && error.code === 'conflict';
+  return retry(fromBase, { when, attempts: best + 1, pause: 0 });
 }

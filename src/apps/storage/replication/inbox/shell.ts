@@ -2,30 +2,26 @@
 import { Readable } from 'node:stream';
 import { within } from '../../../../base/clock.ts';
 import { errorText } from '../../../../base/error-text.ts';
-import { isObject } from '../../../../base/json.ts';
 import { noteStreamed } from '../../../../base/stream-buffers.ts';
+import { type ReplyOf, route } from '../../../../http/implement.ts';
+import { askPeer } from '../../../../http/peers/ask-peer.ts';
 import { PeerError } from '../../../../http/peers/peer-http.ts';
-import { type HttpReply, json, problem, type Route } from '../../../../http/route.ts';
+import { type JsonReply, json, problem, type Refusal, type Route } from '../../../../http/route.ts';
 import type { AppsState } from '../../../model/state.ts';
 import { filesText } from '../../model/damage-view.ts';
 import { type DamagedFile, type Keeper, KeeperError } from '../../pool/api.ts';
 import type { ReplicationClock } from '../clock.ts';
+import { type Check, type ChunkRequest, replicationContract as contract, type Offer, type Part } from '../contract.ts';
 import { isAheadOf, leftCopies } from '../left-copies.ts';
 import { awaitedIdentity, checkOf, holds } from '../plan.ts';
 import {
   aheadStatus,
   answerMs,
   type Channel,
-  type Check,
-  type ChunkRequest,
-  type Contents,
   chunkBytes,
   damagedStatus,
-  encryptedRoute,
   fullStatus,
-  type Offer,
-  type OfferAnswer,
-  type Part,
+  overTls,
   paths,
   requestMs,
 } from '../wire.ts';
@@ -51,10 +47,12 @@ export interface InboxOptions {
   readonly onReceived: () => void;
 }
 
+type Failure = JsonReply<Refusal>;
+
 interface Job {
   readonly abort: AbortController;
   /** Resolves with the refusal, or null. */
-  readonly outcome: Promise<HttpReply | null>;
+  readonly outcome: Promise<Failure | null>;
 }
 
 class RepeatedDamage extends Error {}
@@ -72,17 +70,12 @@ export class Inbox {
   /** By id: those that the state names. */
   readonly #jobs = new Map<number, Job>();
   /** Each ends the wait of one offer with a failure. */
-  readonly #waits = new Set<(failure: HttpReply) => void>();
+  readonly #waits = new Set<(failure: Failure) => void>();
   /** By volume: the token of the move for which its copy has been read. */
   readonly #checked = new Map<string, string>();
   #isStopped = false;
 
-  readonly route: Route = encryptedRoute(paths.offer, 'a copy of volumes that their holder offers', ({ body }) => {
-    const { ticket, volumes } = isObject(body) ? body : {};
-    const isList = Array.isArray(volumes) && volumes.length > 0 && volumes.every((each) => typeof each === 'string');
-    if (typeof ticket !== 'string' || !isList) return problem(400, 'the body is {ticket, volumes}');
-    return this.#answer({ ticket, volumes });
-  });
+  readonly route: Route = overTls(route(contract, 'POST /v1/peer/copy-offer', ({ body }) => this.#answer(body)));
 
   constructor(options: InboxOptions) {
     this.#options = options;
@@ -101,7 +94,7 @@ export class Inbox {
     return effects;
   }
 
-  async #answer(offer: Offer): Promise<HttpReply> {
+  async #answer(offer: Offer): Promise<ReplyOf<typeof contract, 'POST /v1/peer/copy-offer'>> {
     if (this.#isStopped) return problem(409, stopping);
     const { state, hostId, addrOf } = this.#options;
     const holder = holderOf(state(), hostId, offer.volumes);
@@ -114,13 +107,13 @@ export class Inbox {
     }
     const failure = job && (await this.#outcomeOf(job));
     if (failure) return failure;
-    return json({ state: failure === null ? 'done' : 'running' } satisfies OfferAnswer);
+    return json({ state: failure === null ? 'done' : 'running' });
   }
 
   /** Undefined: the job still runs. */
-  async #outcomeOf({ outcome }: Job): Promise<HttpReply | null | undefined> {
-    let end = (_failure: HttpReply | null): void => {};
-    const ended = new Promise<HttpReply | null>((resolve) => {
+  async #outcomeOf({ outcome }: Job): Promise<Failure | null | undefined> {
+    let end = (_failure: Failure | null): void => {};
+    const ended = new Promise<Failure | null>((resolve) => {
       end = resolve;
     });
     void outcome.then(end);
@@ -144,9 +137,10 @@ export class Inbox {
 
   async #fetch(addr: string, { ticket, volumes }: Offer, signal: AbortSignal): Promise<void> {
     const { keeper, channel, state, hostId, onReceived } = this.#options;
-    const contents = (await channel.postJson(addr, paths.contents, { ticket }, requestMs, 2 ** 22)) as Contents;
+    const request = { addr, body: { ticket }, timeoutMs: requestMs, maxBytes: 2 ** 22 };
+    const contents = await askPeer(channel, contract, 'POST /v1/peer/copy-contents', request);
     const { atMs, parts } = contents;
-    if (parts.map(({ volume }) => volume).join() !== volumes.join() || !Number.isSafeInteger(atMs))
+    if (parts.map(({ volume }) => volume).join() !== volumes.join())
       throw new Error('the holder has offered other volumes');
     const kept = (await keeper.list()).volumes;
     const check = (): void => {
@@ -276,7 +270,7 @@ function isFull(error: unknown): boolean {
   return error instanceof KeeperError && error.code === 'full';
 }
 
-function refusalOf(error: unknown): HttpReply {
+function refusalOf(error: unknown): Failure {
   if (error instanceof CopyAhead) return problem(aheadStatus, error.message);
   if (error instanceof RepeatedDamage) return problem(damagedStatus, error.message);
   return problem(isFull(error) ? fullStatus : 409, errorText(error));

@@ -1,12 +1,14 @@
 // Asks for this host's leases, votes on those of others, and collects the votes while it leads.
 import { errorText } from '../../../../base/error-text.ts';
-import { isObject } from '../../../../base/json.ts';
+import { route } from '../../../../http/implement.ts';
+import { askPeer } from '../../../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../../../http/peers/peer-http.ts';
-import { json, problem, type Route } from '../../../../http/route.ts';
+import { json, type Route } from '../../../../http/route.ts';
 import type { TreeClient } from '../../../../lithos/tree/client.ts';
 import type { Peers } from '../../../../verwalter/ports.ts';
 import type { AppsState } from '../../../model/state.ts';
 import type { ReplicationClock } from '../clock.ts';
+import { replicationContract as contract } from '../contract.ts';
 import {
   baseless,
   contested,
@@ -45,7 +47,6 @@ export interface LeaseOptions {
   readonly onChange: () => void;
 }
 
-const paths = { lease: '/v1/peer/lease', vote: '/v1/peer/lease-vote', time: '/v1/peer/lease-time' } as const;
 const voteMs = 2_000;
 /** A voter asks within `voteMs`, and the leader before that time begins. */
 const questionMs = 1_000;
@@ -57,9 +58,9 @@ export class LeaseManager {
   #holder = noLeases;
 
   readonly routes: readonly Route[] = [
-    route(paths.lease, 'extends the leases of volumes with failover: auto', (request) => this.#grant(request)),
-    route(paths.vote, 'the vote of this host on leases of volumes', (request) => this.#answer(request)),
-    route(paths.time, 'for how long the leases of this host last', async ({ leases }) => this.#remainingMs(leases)),
+    route(contract, 'POST /v1/peer/lease', async ({ body }) => json(await this.#grant(body))),
+    route(contract, 'POST /v1/peer/lease-vote', async ({ body }) => json(await this.#answer(body))),
+    route(contract, 'POST /v1/peer/lease-time', ({ body }) => json(this.#remainingMs(body.leases))),
   ];
 
   constructor(options: LeaseOptions) {
@@ -87,13 +88,8 @@ export class LeaseManager {
     try {
       // A request may have been under way for any time, so this host asks the holder itself.
       const askedAtMs = clock.nowMs();
-      const answer =
-        hostId === peers.self.id
-          ? this.#remainingMs(request.leases)
-          : await this.#send(hostId, paths.time, request, questionMs);
-      const ends = Object.entries(isObject(answer) ? answer : {}).map(
-        ([volume, ms]) => [volume, askedAtMs + Number(ms)] as const,
-      );
+      const answer = hostId === peers.self.id ? this.#remainingMs(request.leases) : await this.#askRemainingMs(request);
+      const ends = Object.entries(answer).map(([volume, ms]) => [volume, askedAtMs + ms] as const);
       const settled = outlasted(this.#votes, new Map(ends));
       if (settled.length > 0) this.#vote(request, settled);
     } catch {
@@ -145,18 +141,28 @@ export class LeaseManager {
     const leadership = this.#options.peers.leadership();
     if (leadership.role === 'none') throw new Error('the cluster has no leader');
     if (leadership.role === 'leader') return this.#grant(request);
-    return this.#post(leadership.leaderId, paths.lease, request, questionMs + voteMs + 1_000);
+    return this.#post(leadership.leaderId, 'POST /v1/peer/lease', request, questionMs + voteMs + 1_000);
   }
 
-  async #post(hostId: string, path: string, request: LeaseRequest, timeoutMs: number): Promise<readonly string[]> {
-    const answer = await this.#send(hostId, path, request, timeoutMs);
-    return Array.isArray(answer) ? answer : [];
+  async #post(
+    hostId: string,
+    name: 'POST /v1/peer/lease' | 'POST /v1/peer/lease-vote',
+    body: LeaseRequest,
+    timeoutMs: number,
+  ): Promise<readonly string[]> {
+    const addr = this.#addrOf(hostId);
+    return addr === undefined ? [] : askPeer(this.#options.http, contract, name, { addr, body, timeoutMs, maxBytes });
   }
 
-  async #send(hostId: string, path: string, request: LeaseRequest, timeoutMs: number): Promise<unknown> {
-    const { peers, http } = this.#options;
-    const addr = peers.members().find(({ id }) => id === hostId)?.addr;
-    return addr === undefined ? null : http.postJson(addr, path, request, timeoutMs, maxBytes);
+  async #askRemainingMs(body: LeaseRequest): Promise<Readonly<Record<string, number>>> {
+    const addr = this.#addrOf(body.hostId);
+    if (addr === undefined) return {};
+    const request = { addr, body, timeoutMs: questionMs, maxBytes };
+    return askPeer(this.#options.http, contract, 'POST /v1/peer/lease-time', request);
+  }
+
+  #addrOf(hostId: string): string | undefined {
+    return this.#options.peers.members().find(({ id }) => id === hostId)?.addr;
   }
 
   /** It answers as soon as a majority has voted, so a lost host does not delay it. */
@@ -171,7 +177,7 @@ export class LeaseManager {
     const result = (): readonly string[] => granted(volumes, ballots, voters.length);
     await new Promise<unknown>((resolve) => {
       const counted = voters.map(async (id) => {
-        ballots.push(id === peers.self.id ? own : await this.#post(id, paths.vote, request, voteMs));
+        ballots.push(id === peers.self.id ? own : await this.#post(id, 'POST /v1/peer/lease-vote', request, voteMs));
         if (result().length === volumes.length) resolve(null);
       });
       void Promise.allSettled(counted).then(resolve);
@@ -209,20 +215,4 @@ export class LeaseManager {
 
 function limitedTo({ hostId, leases }: LeaseRequest, volumes: readonly string[]): LeaseRequest {
   return { hostId, leases: Object.fromEntries(Object.entries(leases).filter(([volume]) => volumes.includes(volume))) };
-}
-
-function route(path: string, summary: string, answer: (request: LeaseRequest) => Promise<unknown>): Route {
-  return {
-    method: 'POST',
-    path,
-    access: 'cluster',
-    summary,
-    async handle({ body }) {
-      const { hostId, leases, renewals } = isObject(body) ? body : {};
-      if (typeof hostId !== 'string' || !isObject(leases)) return problem(400, 'the body is {hostId, leases}');
-      return json(
-        await answer({ hostId, leases: leases as Leases, renewals: Array.isArray(renewals) ? renewals : [] }),
-      );
-    },
-  };
 }

@@ -1,6 +1,10 @@
 // Decides when a holder renews its leases, and what a voter answers and stores. ../lease.ts has the rules.
+
+import { parseJson } from '../../../../base/json.ts';
+import { parse } from '../../../../base/schema.ts';
 import type { AppsState } from '../../../model/state.ts';
 import { anyVolume, approved, type LeaseRequest, type Leases, leaseMs, renewMs, type Vote } from '../lease.ts';
+import { votesSchema } from '../stored.ts';
 
 /** Its times are of the boot clock. */
 export interface HolderState {
@@ -129,7 +133,7 @@ export function stepVoter(before: Votes, event: VoterEvent, nowMs: number): Vote
 export function storedVotes(read: () => string, nowMs: number): Votes {
   try {
     return new Map(
-      Object.entries(JSON.parse(read()) as Leases).map(([volume, lease]) => [
+      Object.entries(parse(votesSchema, parseJson(read()))).map(([volume, lease]) => [
         volume,
         { lease, atMs: nowMs, isStored: true },
       ]),

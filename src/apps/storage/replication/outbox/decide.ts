@@ -1,6 +1,7 @@
 // Decides where the bytes of a chunk come from, and when it may leave.
 import type { SendRequest } from '../../pool/api.ts';
-import { answerMs, type ChunkRequest, chunkBytes, type Part } from '../wire.ts';
+import type { ChunkRequest, Part } from '../contract.ts';
+import { answerMs, chunkBytes } from '../wire.ts';
 
 /** The stream that an offer has open, and the offset of its next chunk. */
 export type Position = Omit<ChunkRequest, 'ticket' | 'max'>;

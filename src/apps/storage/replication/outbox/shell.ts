@@ -1,22 +1,14 @@
 // The holder's end of transfers.
 import type { Readable } from 'node:stream';
 import { errorText } from '../../../../base/error-text.ts';
-import { isObject } from '../../../../base/json.ts';
-import { type HttpReply, json, problem, type Route } from '../../../../http/route.ts';
+import { route } from '../../../../http/implement.ts';
+import { askPeer } from '../../../../http/peers/ask-peer.ts';
+import { json, type OtherReply, problem, type Reply, type Route } from '../../../../http/route.ts';
 import { type Keeper, KeeperError } from '../../pool/api.ts';
 import { ChunkReader } from '../chunks.ts';
 import type { ReplicationClock } from '../clock.ts';
-import {
-  type Channel,
-  type ChunkRequest,
-  type Contents,
-  chunkBytes,
-  encryptedRoute,
-  type Offer,
-  type OfferAnswer,
-  paths,
-  requestMs,
-} from '../wire.ts';
+import { type ChunkRequest, type Contents, replicationContract as contract, type Offer } from '../contract.ts';
+import { type Channel, chunkBytes, overTls, requestMs } from '../wire.ts';
 import { sourceOf, turnOf } from './decide.ts';
 
 export interface OutboxOptions {
@@ -51,14 +43,15 @@ export class Outbox {
   readonly #open = new Map<string, Open>();
 
   readonly routes: readonly Route[] = [
-    this.#route(
-      paths.contents,
-      'the snapshots of a copy that this host has offered',
-      async ({ delivery: { atMs, parts, check, isUnused } }) =>
-        json({ atMs, parts, check, isUnused } satisfies Contents),
+    route(contract, 'POST /v1/peer/copy-contents', ({ body }) =>
+      this.#withOffer(body.ticket, async ({ delivery: { atMs, parts, check, isUnused } }) =>
+        json({ atMs, parts, check, isUnused }),
+      ),
     ),
-    this.#route(paths.chunk, 'a part of a copy that this host has offered', (open, body) => this.#chunk(open, body)),
-  ];
+    route(contract, 'POST /v1/peer/copy-chunk', ({ body }) =>
+      this.#withOffer<never>(body.ticket, (open) => this.#chunk(open, body)),
+    ),
+  ].map(overTls);
 
   constructor(options: OutboxOptions) {
     this.#options = options;
@@ -69,11 +62,12 @@ export class Outbox {
     const { channel, newTicket } = this.#options;
     const offer: Offer = { ticket: newTicket(), volumes: delivery.parts.map(({ volume }) => volume) };
     const open: Open = { delivery, answered: Promise.resolve() };
+    const request = { addr, body: offer, timeoutMs: requestMs, maxBytes: 4096, isOnce: true } as const;
     this.#open.set(offer.ticket, open);
     try {
       for (;;) {
         delivery.signal.throwIfAborted();
-        const { state } = (await channel.postOnce(addr, paths.offer, offer, requestMs, 4096)) as OfferAnswer;
+        const { state } = await askPeer(channel, contract, 'POST /v1/peer/copy-offer', request);
         if (state === 'done') return;
       }
     } finally {
@@ -82,24 +76,22 @@ export class Outbox {
     }
   }
 
-  #route(path: string, summary: string, handle: (open: Open, body: ChunkRequest) => Promise<HttpReply>): Route {
-    return encryptedRoute(path, summary, ({ body }) => {
-      const open = isObject(body) ? this.#open.get(String(body.ticket)) : undefined;
-      if (open === undefined || open.delivery.signal.aborted) return problem(410, 'the offer has ended');
-      return handle(open, body as ChunkRequest).catch((error) =>
-        problem(error instanceof KeeperError && error.code === 'missing' ? 404 : 409, errorText(error)),
-      );
-    });
+  async #withOffer<T>(ticket: string, handle: (open: Open) => Promise<Reply<T>>): Promise<Reply<T>> {
+    const open = this.#open.get(ticket);
+    if (open === undefined || open.delivery.signal.aborted) return problem(410, 'the offer has ended');
+    return handle(open).catch((error) =>
+      problem(error instanceof KeeperError && error.code === 'missing' ? 404 : 409, errorText(error)),
+    );
   }
 
   /** A client may repeat a request that still waits here. Side by side, the two would get consecutive chunks. */
-  #chunk(open: Open, request: ChunkRequest): Promise<HttpReply> {
+  #chunk(open: Open, request: ChunkRequest): Promise<OtherReply> {
     const reply = open.answered.then(() => this.#read(open, request));
     open.answered = reply.catch(() => {});
     return reply;
   }
 
-  async #read(open: Open, request: ChunkRequest): Promise<HttpReply> {
+  async #read(open: Open, request: ChunkRequest): Promise<OtherReply> {
     const reader = await this.#reader(open, request);
     const allowed = open.delivery.isUrgent ? chunkBytes : await this.#admit();
     const text = await reader.next(Math.min(allowed, Math.max(1, Math.floor(request.max ?? 0) || allowed)));

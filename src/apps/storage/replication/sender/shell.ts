@@ -6,10 +6,11 @@ import type { SentFacts } from '../../../host/facts.ts';
 import type { Keeper, KeeperList, Snapshot } from '../../pool/api.ts';
 import type { Verdict } from '../boot-check.ts';
 import type { ReplicationClock } from '../clock.ts';
+import type { Part } from '../contract.ts';
 import type { Order } from '../orders.ts';
 import type { Outbox } from '../outbox/shell.ts';
 import { holds } from '../plan.ts';
-import { aheadStatus, damagedStatus, fullStatus, type Part } from '../wire.ts';
+import { aheadStatus, damagedStatus, fullStatus } from '../wire.ts';
 import { isOrdered, parentsOf, planBatch, withDamage } from './batch.ts';
 import {
   type Attempt,

@@ -2,8 +2,8 @@
 import type { SentFacts } from '../../../host/facts.ts';
 import type { KeeperList, Snapshot } from '../../pool/api.ts';
 import type { Verdict } from '../boot-check.ts';
+import type { Part } from '../contract.ts';
 import type { Order } from '../orders.ts';
-import type { Part } from '../wire.ts';
 
 /** What the holder knows about one copy. */
 export interface CopyProgress {
