@@ -436,7 +436,7 @@ describe('a holder that is behind its copy', () => {
     next.disk = home.disk;
     cluster.machines[cluster.machines.indexOf(home)] = next;
     await cluster.pass(2);
-    expect(lostVolumes(cluster.app!, { hosts: cluster.state.hosts })[0]?.text).toContain('for its storage service');
+    expect(lostVolumes(cluster.app!, { hosts: cluster.state.hosts })[0]?.text).toContain('for its keeper');
     cluster.nowMs += preparationMs;
     await until(cluster, () => next.holds('data'));
   });

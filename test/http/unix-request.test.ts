@@ -13,7 +13,7 @@ async function daemon(...unanswered: readonly number[]) {
   const seen = { requests: 0, connections: 0 };
   const server = createServer((asked, reply) => {
     if (unanswered.includes(++seen.requests)) asked.socket.destroy();
-    else reply.end('{"value": {}, "containers": []}');
+    else reply.end('{"value": {"pool": {"kind": "none", "obstacle": null}, "volumes": {}}, "containers": []}');
   }).on('connection', () => seen.connections++);
   onTestFinished(() => {
     server.close();

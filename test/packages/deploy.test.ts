@@ -139,7 +139,7 @@ describe.skipIf(skipped(reason === null, 'apps on installed hosts', reason ?? ''
     });
 
     step('an idle keeper that is stopped, or cannot start, is reported', async () => {
-      const [disk, absent] = ['stellwerk hosts disk web2', 'the storage service does not run'];
+      const [disk, absent] = ['stellwerk hosts disk web2', 'the keeper does not run'];
       // Another keeper seems to run while this command has the lock.
       const noteGone = 'while [ -e /run/lithos/keeper-idle.json ]; do sleep 0.2; done';
       await web2.until('[ $(systemctl is-active stellwerk-keeper) = inactive ]');

@@ -278,7 +278,7 @@ SELECT extract(epoch FROM date_trunc('second', now())); DROP TABLE orders`);
       do await sql(`${nextSegment} CHECKPOINT`);
       while (await hasSegment(head));
       await expect.poll(problems, patiently).toContain('backup-log-late');
-      expect((await backups('status')).output).toContain('the storage service does not run');
+      expect((await backups('status')).output).toContain('the keeper does not run');
       await cluster.entry.startKeeper();
       await expect.poll(task, patiently).toMatchObject({ log: { gap: { toMs: expect.any(Number) } } });
       await expect.poll(problems, patiently).toEqual(['backup-log-gap']);
