@@ -3,8 +3,6 @@ import type { Changes } from '../../formats/record-kind.ts';
 import type { SecretsView } from './api.ts';
 import { secretRecords } from './records.ts';
 
-export const secretsKind = secretRecords.kind;
-
 export function storedSecrets(
   records: { all(kind: string): ReadonlyMap<string, Json> },
   app: string,

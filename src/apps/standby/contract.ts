@@ -98,7 +98,7 @@ export const standbyContract = {
   'POST /v1/peer/standby-copy': {
     access: 'cluster',
     summary: 'Passes a request about the copy of a volume on to another site',
-    body: v.object({ site: v.string(), call: v.picklist(volumeCalls), body: v.optional(anyJson, null) }),
+    body: v.object({ site: v.string(), call: v.picklist(volumeCalls), body: v.optional(anyJson) }),
     /** The bytes of the other site, which the sender parses like those of a host. */
     answer: noJson,
   },

@@ -29,7 +29,7 @@ export function standbyRoutes(options: StandbyRouteOptions): readonly Route[] {
     route(contract, 'GET /v1/standby', async () => answer(await options.view())),
     route(contract, 'POST /v1/standby', ({ body }) => change(options, body)),
     route(contract, 'GET /v1/peer/standby', () => answer(options.ownView())),
-    route(contract, 'POST /v1/peer/standby-copy', ({ encrypted, body: { site, call, body } }) =>
+    route(contract, 'POST /v1/peer/standby-copy', ({ encrypted, body: { site, call, body = null } }) =>
       encrypted ? options.send(site, call, body) : problem(403, 'volumes travel only over TLS'),
     ),
   ];
