@@ -1,10 +1,11 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import pLimit from 'p-limit';
-import { splitAddr } from '../base/address.ts';
+import { parseJson } from '../base/json.ts';
 import { writeDurably } from '../base/replace-file.ts';
+import { parse } from '../base/schema.ts';
 import { readStoredFile } from '../formats/stored-file.ts';
-import { isNodeId } from './wire/bounds.ts';
+import { maxPeers, peersSchema } from './stored.ts';
 
 /**
  * Data that must survive a restart of a node. Votes are not included: a restarted node waits until every candidacy of
@@ -30,8 +31,6 @@ export interface Memory {
   remember(peers: readonly string[], others: number, ids?: readonly string[]): Promise<void>;
 }
 
-/** Enough to find the other nodes. */
-const maxPeers = 1_000;
 /** The year 2200. A clock beyond it is wrong, and its value must not be stored. */
 const latestLife = Date.UTC(2200, 0);
 
@@ -85,23 +84,7 @@ function parseLife(text: string): number {
 }
 
 function parsePeers(text: string): Pick<Memory, 'peers' | 'others' | 'ids'> {
-  const value: unknown = JSON.parse(text);
-  const {
-    ip_addresses: list = null,
-    nodes = 0,
-    ids = null,
-  } = (typeof value === 'object' && value !== null ? value : {}) as {
-    readonly ip_addresses?: unknown;
-    readonly nodes?: unknown;
-    readonly ids?: unknown;
-  };
-  if (!Array.isArray(list) || list.length > maxPeers) throw new Error('no list "ip_addresses"');
-  const peers = list.map((addr: unknown, index) => {
-    if (typeof addr === 'string' && splitAddr(addr) !== null) return addr;
-    throw new Error(`ip_addresses[${index}] is not IP:PORT`);
-  });
+  const { ip_addresses: peers, nodes, ids } = parse(peersSchema, parseJson(text));
   // At most the number of addresses, because a too high number would prevent any leader.
-  const others = typeof nodes === 'number' && Number.isInteger(nodes) && nodes >= 0 ? nodes : 0;
-  const areIds = Array.isArray(ids) && ids.every((id) => typeof id === 'string' && isNodeId(id));
-  return { peers, others: Math.min(others, peers.length), ids: areIds ? ids : null };
+  return { peers, others: Math.min(nodes, peers.length), ids };
 }

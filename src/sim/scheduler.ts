@@ -12,7 +12,7 @@ export interface Choice {
 
 export interface Decision {
   readonly data: JsonObject;
-  readonly answers: Readonly<Record<string, unknown>>;
+  readonly answers: Readonly<Record<string, string>>;
 }
 
 export type Decide = (parents: readonly Schedule[], actions: readonly QueuedAction[], nowMs: number) => Decision;
@@ -38,7 +38,7 @@ export const mergeByStamp: Decide = (parents, actions, nowMs) => {
     }
     for (const key of doneIn(data)) done.add(key);
   }
-  const answers: Record<string, unknown> = {};
+  const answers: Record<string, string> = {};
   for (const { id, value } of actions) {
     const choice = value as unknown as Choice;
     const stamp = Math.max(Math.floor(nowMs), (chosen.get(choice.role)?.stamp ?? 0) + 1);

@@ -64,8 +64,8 @@ test.each([
   ['life', '12', 'not the number of a start'],
   ['life', '999999999999999\n', 'not the number of a start'],
   ['peers.json', '{"ip_addresses":["127.0.0.1', /JSON/],
-  ['peers.json', '[]', 'no list "ip_addresses"'],
-  ['peers.json', '{"ip_addresses":["127.0.0.1:1","node2:1"]}', 'ip_addresses[1] is not IP:PORT'],
+  ['peers.json', '[]', 'ip_addresses: is missing'],
+  ['peers.json', '{"ip_addresses":["127.0.0.1:1","node2:1"]}', 'ip_addresses.1: is not IP:PORT'],
 ])('a damaged %s %j is said, and the start goes on without it', async (name, text, reason) => {
   writeFileSync(join(folder, name), text);
   const memory = await open(7_000);

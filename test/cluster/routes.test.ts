@@ -57,9 +57,9 @@ test('only add_host changes anything, and it needs the token of an admin', () =>
 });
 
 test.each([
-  [undefined, 'addr: a text "IP:PORT" is missing'],
-  [null, 'addr: a text "IP:PORT" is missing'],
-  [{ addr: 7 }, 'addr: a text "IP:PORT" is missing'],
+  [undefined, 'addr: is missing'],
+  [null, 'addr: is missing'],
+  [{ addr: 7 }, 'addr: expected a text "IP:PORT"'],
   [{ addr: 'node2:1' }, 'addr: no IP:PORT'],
   [{ addr: '127.0.0.1:65536' }, 'addr: no IP:PORT'],
 ])('POST /add_host refuses %j', async (body, error) => {
@@ -159,7 +159,7 @@ test('an agent without a cluster has no peers and reports the reason', async () 
   const reply = async (path: string) =>
     noClusterRoutes()
       .find((route) => route.path === path)
-      ?.handle({} as never);
+      ?.handle({ body: { addr: '127.0.0.1:1' } } as never);
   expect(await reply('/all_peers')).toEqual({ status: 200, json: { peers: [] } });
   expect(await reply('/peers_with_remote')).toEqual({ status: 200, json: { peers: [] } });
   expect(await reply('/add_host')).toMatchObject({

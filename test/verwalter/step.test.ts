@@ -80,7 +80,7 @@ const startOf = (test: Node, effects: readonly Effect[]) => {
   if (round === undefined || more.length > 0) throw new Error(`${more.length + (round ? 1 : 0)} rounds`);
   return round;
 };
-const finish = (test: Node, round: number, data: JsonObject, answers: Record<string, unknown> = {}): Effect[] =>
+const finish = (test: Node, round: number, data: JsonObject, answers: JsonObject = {}): Effect[] =>
   test.send({ kind: 'round-done', round, data, hash: hashJson(data), answers });
 /** A single node that leads and has finished its first round. */
 const leading = (): Node => {

@@ -1,11 +1,17 @@
-import { isDeeper, isObject, type JsonObject } from '../../base/json.ts';
+import { isDeeper, isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
 import { covers } from '../../http/access/covered-roles.ts';
 import { actionHeader } from '../../http/answers/answer.ts';
-import { failable, type HttpReply, type HttpRequest, problem, type Route } from '../../http/route.ts';
-import { defaultDeadlineMs, longestDeadlineMs } from '../actions/action-tracker.ts';
+import { type Answer, pathOf } from '../../http/endpoint.ts';
+import { route } from '../../http/implement.ts';
+import { type HttpRequest, type JsonReply, problem, type Route } from '../../http/route.ts';
+import { defaultDeadlineMs, type TrackedReply } from '../actions/action-tracker.ts';
 import type { Policy } from '../policy.ts';
 import type { Verwalter } from '../verwalter.ts';
-import type { OtherNodes } from './other-nodes.ts';
+import { verwalterContract as contract, deadlineRule, deadlineSeconds } from './contract.ts';
+import { type OtherNodes, relayed } from './other-nodes.ts';
+
+type ActionName = 'POST /v1/action' | 'POST /v1/wait_action';
 
 const keyPattern = /^[\x21-\x7e]{1,255}$/;
 
@@ -17,13 +23,8 @@ export function actionRoutes(
   verwalter: Pick<Verwalter, 'act' | 'schedule' | 'policy'> & { status(): { readonly phase: string } },
   others: OtherNodes | null,
 ): readonly Route[] {
-  const action = (path: string, summary: string, wait: boolean): Route => ({
-    method: 'POST',
-    path,
-    access: 'act',
-    byRole: true,
-    summary,
-    handle: failable(async (request) => {
+  const action = (name: ActionName, wait: boolean): Route =>
+    route(contract, name, async ({ query, raw: request }) => {
       const { body, principal, remoteAddress: address, idempotencyKey = null } = request;
       if (body === undefined) return problem(415, 'an action is JSON, sent as application/json');
       if (isDeeper(body, maxActionNesting)) {
@@ -33,8 +34,8 @@ export function actionRoutes(
       const schedule = verwalter.schedule()?.data;
       const refused = roleProblem(request, policy, schedule) ?? policy.refusal(request, schedule);
       if (refused !== null) return problem(403, refused);
-      const deadlineMs = deadlineOf(request);
-      if (typeof deadlineMs === 'string') return problem(400, deadlineMs);
+      const deadlineMs = deadlineMsOf(query.deadline, request.deadline);
+      if (deadlineMs === null) return problem(400, `deadline: ${deadlineRule}`);
       if (idempotencyKey !== null && !keyPattern.test(idempotencyKey)) {
         return problem(400, 'Idempotency-Key: 1 to 255 visible ASCII characters');
       }
@@ -49,35 +50,26 @@ export function actionRoutes(
         sender,
         idempotencyKey,
       });
-      if (!('leader' in reply)) return replyOf(reply.status, reply.value, reply.id);
+      if (!('leader' in reply)) return replyOf(reply);
+      const path = pathOf(name);
       if (others === null) return { status: 307, location: `http://${reply.leader}${path}` };
-      return others.askLeader(path, { ...request, body: value }, deadlineMs) ?? noLeader;
-    }),
-  });
-  const more = '?deadline=SECONDS, header Idempotency-Key';
-  return [
-    action('/v1/action', `queue an action for the scheduler; answers with its id; ${more}`, false),
-    action('/v1/wait_action', `queue an action and wait for the scheduler’s answer; ${more}`, true),
-  ];
+      const asked = others.askLeader(path, { ...request, body: value }, deadlineMs);
+      return asked === null ? noLeader : relayed(asked);
+    });
+  return [action('POST /v1/action', false), action('POST /v1/wait_action', true)];
 }
 
 const noLeader = problem(503, 'no leader is known at the moment; nothing was queued');
 
-function replyOf(status: number, value: unknown, id: number | undefined): HttpReply {
-  return {
-    status,
-    json: value,
-    ...(id === undefined ? {} : { headers: { [actionHeader]: String(id) } }),
-  };
+function replyOf({ status, value, id }: TrackedReply): JsonReply<Answer<ActionName>> {
+  return { status, json: value as Json, ...(id === undefined ? {} : { headers: { [actionHeader]: String(id) } }) };
 }
 
-/** Returns the deadline in ms, or an error text. */
-export function deadlineOf({ query, deadline }: Pick<HttpRequest, 'query' | 'deadline'>): number | string {
-  const text = query.get('deadline') ?? deadline;
-  if (text === undefined) return defaultDeadlineMs;
-  const ms = /^\d+(\.\d+)?$/.test(text) ? Number(text) * 1000 : Number.NaN;
-  if (ms > 0 && ms <= longestDeadlineMs) return Math.ceil(ms);
-  return `deadline: seconds, more than 0 and at most ${longestDeadlineMs / 1000}, not "${text}"`;
+/** The parameter takes precedence over the header. Null: the header is invalid. */
+function deadlineMsOf(parameter: number | undefined, header: string | undefined): number | null {
+  if (parameter === undefined && header === undefined) return defaultDeadlineMs;
+  const seconds = parameter ?? tryParse(deadlineSeconds, header);
+  return seconds === undefined ? null : Math.ceil(seconds * 1000);
 }
 
 /** A token limited to certain roles may only send buttons of those roles. */

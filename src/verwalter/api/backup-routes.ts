@@ -1,35 +1,24 @@
+import { route } from '../../http/implement.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import type { SnapshotStore } from '../schedule/snapshot-store.ts';
+import { verwalterContract as contract } from './contract.ts';
 
 /** Routes for the snapshots of the schedule on this node. */
 export function backupRoutes(store: Pick<SnapshotStore, 'names' | 'open' | 'read'>): Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/backups',
-      access: 'read',
-      summary: 'names of the snapshots of the schedule on this host, newest of each kind first',
-      handle: async () => json(await store.names()),
-    },
-    {
-      method: 'GET',
-      path: '/v1/backup/:name',
-      access: 'read',
-      summary: 'a snapshot of the schedule: as gzip by its name, as JSON by its name without .json.gz',
-      async handle({ params }) {
-        const { name = '' } = params;
-        if (name.endsWith('.gz')) {
-          const file = await store.open(name);
-          return file === null ? noSuch(name) : { status: 200, file, contentType: 'application/gzip' };
-        }
-        try {
-          const schedule = await store.read(`${name.replace(/\.json$/, '')}.json.gz`);
-          return schedule === null ? noSuch(name) : json(schedule);
-        } catch (error) {
-          return problem(500, `${name}: the snapshot cannot be read: ${(error as Error).message}`);
-        }
-      },
-    },
+    route(contract, 'GET /v1/backups', async () => json(await store.names())),
+    route(contract, 'GET /v1/backup/:name', async ({ params: { name } }) => {
+      if (name.endsWith('.gz')) {
+        const file = await store.open(name);
+        return file === null ? noSuch(name) : { status: 200, file, contentType: 'application/gzip' };
+      }
+      try {
+        const schedule = await store.read(`${name.replace(/\.json$/, '')}.json.gz`);
+        return schedule === null ? noSuch(name) : json(schedule);
+      } catch (error) {
+        return problem(500, `${name}: the snapshot cannot be read: ${(error as Error).message}`);
+      }
+    }),
   ];
 }
 

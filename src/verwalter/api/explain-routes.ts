@@ -1,7 +1,9 @@
 import type { JsonObject } from '../../base/json.ts';
+import { route } from '../../http/implement.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import { explainRole, rolesOf } from '../schedule/explain.ts';
 import type { Schedule } from '../schedule/schedule.ts';
+import { verwalterContract as contract } from './contract.ts';
 
 export interface ExplainRoutesOptions {
   readonly schedule: () => Schedule | null;
@@ -11,22 +13,15 @@ export interface ExplainRoutesOptions {
 
 export function explainRoutes({ schedule, lastInput, hosts }: ExplainRoutesOptions): Route[] {
   return [
-    {
-      method: 'GET',
-      path: '/v1/explain/:role',
-      access: 'read',
-      summary: 'explains the placement of a role, with the data that the scheduler used (metrics: leader only)',
-      handle({ params }) {
-        const { role = '' } = params;
-        const known = schedule();
-        if (known === null) return problem(404, 'this host knows no schedule yet');
-        const explained = explainRole(role, { schedule: known, input: lastInput(), hosts: hosts() });
-        if (explained !== null) return json(explained);
-        const roles = rolesOf(known.data);
-        const others = roles.length === 0 ? 'it has none' : `it has ${listed(roles)}`;
-        return problem(404, `the schedule has no role "${role}"; ${others}`);
-      },
-    },
+    route(contract, 'GET /v1/explain/:role', ({ params: { role } }) => {
+      const known = schedule();
+      if (known === null) return problem(404, 'this host knows no schedule yet');
+      const explained = explainRole(role, { schedule: known, input: lastInput(), hosts: hosts() });
+      if (explained !== null) return json(explained);
+      const roles = rolesOf(known.data);
+      const others = roles.length === 0 ? 'it has none' : `it has ${listed(roles)}`;
+      return problem(404, `the schedule has no role "${role}"; ${others}`);
+    }),
   ];
 }
 

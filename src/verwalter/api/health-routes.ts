@@ -1,5 +1,7 @@
+import { route } from '../../http/implement.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import type { Verwalter } from '../verwalter.ts';
+import { verwalterContract as contract } from './contract.ts';
 import type { StatusContext, StatusViewer } from './status-view.ts';
 
 /** Covers the worst-case gathering time of a new leader. */
@@ -7,33 +9,20 @@ const longestWaitMs = 65_000;
 
 /** Routes for health checks, and for clients that look for the leader. */
 export function healthRoutes(verwalter: Verwalter, viewer: StatusViewer, context: StatusContext): readonly Route[] {
-  const read = (path: string, summary: string, handle: Route['handle']): Route => ({
-    method: 'GET',
-    path,
-    access: 'read',
-    summary,
-    handle,
-  });
-  const ready = (path: string): Route =>
-    read(path, '200 if a leader is known and this host has its schedule, 503 otherwise', () => {
-      const { schedule_status: status } = viewer.view();
-      const problem = status === 'ok' && viewer.leader() !== null ? (context.notReady?.() ?? null) : notReady[status];
-      return json(problem === null ? { ready: true } : { ready: false, error: problem }, problem === null ? 200 : 503);
-    });
   return [
-    ...['/ready', '/v1/ready'].map(ready),
-    {
-      method: 'GET',
-      path: '/v1/leader-redirect-by-node-name',
-      access: 'read',
-      summary: 'redirects to the leader’s page by name; waits up to 65 s for one',
-      async handle() {
-        const found = await leaderWithin(longestWaitMs, verwalter, viewer);
-        if (found === null) return problem(404, `no leader was found within ${longestWaitMs / 1000} s`);
-        const port = /:(\d+)$/.exec(found.addr)?.[1] ?? /:(\d+)$/.exec(context.peers.self.addr)?.[1] ?? '8379';
-        return { status: 308, location: `http://${encodeURIComponent(found.name)}:${port}/` };
-      },
-    },
+    ...(['GET /ready', 'GET /v1/ready'] as const).map((name) =>
+      route(contract, name, () => {
+        const { schedule_status: status } = viewer.view();
+        const error = status === 'ok' && viewer.leader() !== null ? (context.notReady?.() ?? null) : notReady[status];
+        return error === null ? json({ ready: true } as const) : json({ ready: false, error }, 503);
+      }),
+    ),
+    route(contract, 'GET /v1/leader-redirect-by-node-name', async () => {
+      const found = await leaderWithin(longestWaitMs, verwalter, viewer);
+      if (found === null) return problem(404, `no leader was found within ${longestWaitMs / 1000} s`);
+      const port = /:(\d+)$/.exec(found.addr)?.[1] ?? /:(\d+)$/.exec(context.peers.self.addr)?.[1] ?? '8379';
+      return { status: 308, location: `http://${encodeURIComponent(found.name)}:${port}/` };
+    }),
   ];
 }
 

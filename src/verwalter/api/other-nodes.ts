@@ -1,4 +1,4 @@
-import type { HttpReply, HttpRequest } from '../../http/route.ts';
+import type { HttpReply, HttpRequest, Reply } from '../../http/route.ts';
 
 /** Operations that the agent provides to verwalter's routes, so that a client can use any node. */
 export interface OtherNodes {
@@ -9,4 +9,9 @@ export interface OtherNodes {
   askLeader(path: string, request: HttpRequest, waitMs: number): Promise<HttpReply> | null;
   /** Asks all other nodes to render everything again. */
   renderAll(): Promise<HttpReply>;
+}
+
+/** Another node has made the reply for the same endpoint, so it is passed on as it is. */
+export function relayed(reply: Promise<HttpReply>): Promise<Reply<never>> {
+  return reply as Promise<Reply<never>>;
 }

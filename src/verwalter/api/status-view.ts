@@ -1,6 +1,5 @@
-import type { JsonObject } from '../../base/json.ts';
 import { builtInName } from '../../http/files/frontend-files.ts';
-import type { Peers } from '../ports.ts';
+import type { Peers, ScheduleStamp } from '../ports.ts';
 import type { Verwalter } from '../verwalter.ts';
 
 /** Status data that comes from outside verwalter. */
@@ -33,12 +32,14 @@ export interface LeaderView {
   readonly name: string;
   readonly hostname: string;
   readonly addr: string;
-  readonly schedule: JsonObject | null;
+  readonly schedule: ScheduleStamp | null;
 }
 
+/** The data of GET /v1/status: the fields of the original and newer ones. Times are in ms since the epoch. */
+export type StatusView = ReturnType<typeof statusOf> & { readonly last_stable_timestamp: number | null };
+
 export interface StatusViewer {
-  /** The data of GET /v1/status: the fields of the original and newer ones. Times are in ms since the epoch. */
-  view(): ReturnType<typeof statusOf> & { readonly last_stable_timestamp: number | null };
+  view(): StatusView;
   leader(): LeaderView | null;
 }
 
@@ -54,15 +55,14 @@ export function statusViewer(verwalter: Verwalter, context: StatusContext): Stat
   const leader = (): LeaderView | null => {
     const leadership = peers.leadership();
     if (leadership.role === 'none') return null;
-    const stampOf = (stamp: object | null): JsonObject | null => (stamp === null ? null : { ...stamp });
     if (leadership.role === 'leader') {
       const { id, name, hostname, addr } = peers.self;
-      return { id, name, hostname, addr, schedule: stampOf(verwalter.status().stamp) };
+      return { id, name, hostname, addr, schedule: verwalter.status().stamp };
     }
     const found = peers.members().find(({ id }) => id === leadership.leaderId);
     if (found === undefined) return null;
     const { id, name, hostname, addr, schedule } = found;
-    return { id, name, hostname, addr, schedule: stampOf(schedule) };
+    return { id, name, hostname, addr, schedule };
   };
 
   return {

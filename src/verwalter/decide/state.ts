@@ -204,7 +204,7 @@ export type Event =
       readonly round: number;
       readonly data: JsonObject;
       readonly hash: string;
-      readonly answers: Readonly<Record<string, unknown>>;
+      readonly answers: JsonObject;
       /** Apps that the schedule lacks although nobody removed them; default: none. */
       readonly dropped?: readonly string[];
     }
@@ -236,7 +236,7 @@ export type Effect =
       readonly kind: 'action-answered';
       readonly id: number;
       readonly status: 200 | 204 | 422 | 503 | 504;
-      readonly value: unknown;
+      readonly value: Json;
     };
 
 export interface Step {

@@ -20,10 +20,7 @@ const example = `subscription {
 export function graphqlOf(world: GraphqlWorld): { readonly routes: readonly Route[]; readonly stream: Stream } {
   const load = async (): Promise<GraphqlService> => (await import('./service.ts')).serviceOf(world);
   return {
-    routes: [
-      graphqlRoute(path, 'GraphQL: the status of this host; subscriptions over WebSocket', load),
-      ...explorerRoutes({ path: '/v1/graphiql', endpoint: path, query: example }),
-    ],
+    routes: [graphqlRoute(path, load), ...explorerRoutes({ path: '/v1/graphiql', endpoint: path, query: example })],
     stream: graphqlStream(path, load),
   };
 }

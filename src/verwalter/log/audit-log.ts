@@ -10,16 +10,11 @@ import {
   statSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { tryParseJson } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
 import type { AuditEntry } from '../../http/access/audit.ts';
 import { type LogKeep, outdatedSegments } from './retention.ts';
-
-/** Stored and served as one JSON line. */
-export interface AuditRecord extends AuditEntry {
-  /** RFC 3339, UTC. */
-  readonly time: string;
-  /** Number of earlier rejected, unauthenticated requests that were counted but not written. */
-  readonly left_out?: number;
-}
+import { type AuditRecord, auditRecordSchema } from './stored.ts';
 
 /**
  * Records changes and attempted changes on this node in LOG/.audit/audit.YYYYMMDD.json, with one append per line. Write
@@ -109,7 +104,10 @@ export function openAuditLog({ dir, keep, nowMs }: AuditLogOptions): AuditLog {
       const found: AuditRecord[] = [];
       for (const name of filesOf(folder).reverse()) {
         const lines = endOf(join(folder, name)).split('\n');
-        for (const record of lines.reverse().flatMap(recordOf)) {
+        for (const line of lines.reverse()) {
+          const record = tryParse(auditRecordSchema, tryParseJson(line));
+          // Partial lines occur at the start of the read range, or after the disk was full.
+          if (record === undefined) continue;
           if (Date.parse(record.time) < sinceMs || found.length >= limit) return found.reverse();
           found.push(record);
         }
@@ -146,15 +144,5 @@ function endOf(file: string): string {
     }
   } catch {
     return '';
-  }
-}
-
-/** Skips partial lines, which occur at the start of the read range or after the disk was full. */
-function recordOf(line: string): readonly AuditRecord[] {
-  try {
-    const record = JSON.parse(line) as AuditRecord;
-    return typeof record?.time === 'string' ? [record] : [];
-  } catch {
-    return [];
   }
 }

@@ -29,7 +29,7 @@ export interface RecordedRound extends RoundHead {
   readonly input: JsonObject;
   /** `data` of the schedule; null: the round failed. */
   readonly output: JsonObject | null;
-  readonly answers: Readonly<Record<string, unknown>>;
+  readonly answers: JsonObject;
   readonly warnings: readonly string[];
   readonly log: string;
   /** Path below scheduler/v1 → text; null if the source is unknown. */

@@ -1,9 +1,11 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isObject, parseJson } from '../../base/json.ts';
+import { parseJson } from '../../base/json.ts';
+import { anyObject, parse, tryParse } from '../../base/schema.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { segmentSuffix } from './recorder.ts';
 import { readRounds, type SegmentIndex, scanSegment } from './segment-file.ts';
+import { savedInputSchema, savedRoundSchema } from './stored.ts';
 
 /** Read-only access to recordings. Safe to use on the folder of a running agent. */
 export interface Recordings {
@@ -53,23 +55,22 @@ export function openRecordings(paths: readonly string[]): Recordings {
 
 /** Accepts an input from /v1/scheduler_input or a round from /v1/recordings/ID. */
 function inputOf(file: string, minId: number): RecordedRound {
-  const value = parseJson(readFileSync(file, 'utf8'));
-  if (!isObject(value)) throw new Error('not an object');
-  const input = isObject(value.input) ? value.input : value;
-  if (typeof input.now !== 'number' || typeof input.current_host !== 'string')
-    throw new Error('not the input of a round: it has no `now` and no `current_host`');
-  const output = isObject(value.output) ? value.output : null;
+  const value = parse(anyObject, parseJson(readFileSync(file, 'utf8')));
+  const { id, input: wrapped, output, hash, scheduler_hash } = parse(savedRoundSchema, value);
+  const input = wrapped ?? value;
+  const head = tryParse(savedInputSchema, input);
+  if (head === undefined) throw new Error('not the input of a round: it has no `now` and no `current_host`');
   return {
-    id: Math.max(typeof value.id === 'number' ? value.id : 0, minId),
-    timestamp: input.now,
-    epoch: typeof input.epoch === 'number' ? input.epoch : 0,
-    reason: typeof input.reason === 'string' ? input.reason : '',
+    id: Math.max(id, minId),
+    timestamp: head.now,
+    epoch: head.epoch,
+    reason: head.reason,
     ok: true,
     changed: false,
-    hash: output !== null && typeof value.hash === 'string' ? value.hash : null,
+    hash: output === null ? null : hash,
     error: null,
     durationMs: 0,
-    schedulerHash: typeof value.scheduler_hash === 'string' ? value.scheduler_hash : '',
+    schedulerHash: scheduler_hash,
     strictScheduler: false,
     strictSchedule: false,
     input,

@@ -2,11 +2,13 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { emptyRecord, isObject, type Json } from '../../base/json.ts';
+import { parse } from '../../base/schema.ts';
 import { refuseNewerMagic } from '../../formats/magic.ts';
 import { NewerFormat } from '../../formats/table.ts';
 import { type Body, decodeBody, decodeFrameHead, type FrameHead, magic } from './frame.ts';
 import type { RecordedRound, RoundHead } from './recorded-round.ts';
 import { segmentDecompressor } from './segment.ts';
+import { schedulerFilesSchema } from './stored.ts';
 
 /** The position of a round in its file. */
 export interface FrameAt extends FrameHead {
@@ -162,12 +164,6 @@ function roundOf(head: RoundHead, body: Body, blobValue: (blob: number) => Json)
     answers: isObject(answers) ? answers : {},
     warnings: body.warnings,
     log: body.log,
-    scheduler: scheduler === null ? null : filesOf(scheduler),
+    scheduler: scheduler === null ? null : parse(schedulerFilesSchema, scheduler),
   };
-}
-
-function filesOf(value: Json): Readonly<Record<string, string>> {
-  if (!isObject(value) || Object.values(value).some((text) => typeof text !== 'string'))
-    throw new Error('the scheduler is not a tree of texts');
-  return value as Readonly<Record<string, string>>;
 }

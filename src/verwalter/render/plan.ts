@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { hashJson } from '../../base/canonical-json.ts';
-import { emptyRecord, isObject, type Json, type JsonObject } from '../../base/json.ts';
+import { emptyRecord, type Json, type JsonObject } from '../../base/json.ts';
 import type { Schedule } from '../schedule/schedule.ts';
 import { isTemplatePath, roleNamePattern } from '../scheduler/output.ts';
 import { removedVariables, rolesOfNode } from './variables.ts';
@@ -138,16 +138,4 @@ export function templateVariables(
   variables.previous = context.previous;
   variables.removed = plan.removed;
   return variables;
-}
-
-/** Parses stored records. Ignores data in an unknown format. */
-export function readRecords(value: unknown): RoleRecord[] {
-  if (!Array.isArray(value)) return [];
-  return value.flatMap((item: unknown) => {
-    if (!isObject(item)) return [];
-    const { role, template, variables } = item;
-    if (typeof role !== 'string' || typeof template !== 'string' || !isObject(variables)) return [];
-    if (!roleNamePattern.test(role) || !isTemplatePath(template)) return [];
-    return [{ role, template, variables, fingerprint: null, orphaned: false, touched: true, failure: null }];
-  });
 }

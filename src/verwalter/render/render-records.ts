@@ -1,9 +1,11 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseJson } from '../../base/json.ts';
+import { parse } from '../../base/schema.ts';
 import { readStoredFile } from '../../formats/stored-file.ts';
 import { replaceDurably } from './file-journal.ts';
-import { type RoleRecord, readRecords } from './plan.ts';
+import type { RoleRecord } from './plan.ts';
+import { renderedRolesSchema } from './stored.ts';
 
 // Persists the roles that this node has rendered, so that a role deleted while the agent is down is cleaned up.
 
@@ -16,10 +18,8 @@ export function loadRecords(storageDir: string, log: (line: string) => void): re
 }
 
 function parseRecords(bytes: Buffer): readonly RoleRecord[] {
-  const stored = parseJson(`${bytes}`);
-  const records = readRecords(stored);
-  if (!Array.isArray(stored) || stored.length !== records.length) throw new Error('it is no list of rendered roles');
-  return records;
+  const stored = parse(renderedRolesSchema, parseJson(`${bytes}`));
+  return stored.map((role) => ({ ...role, fingerprint: null, orphaned: false, touched: true, failure: null }));
 }
 
 /** Returns an error text, or null on success. */

@@ -4,8 +4,8 @@ import { countMoves } from '../schedule/diff.ts';
 import { countsText, movesSummary, moveTable } from '../schedule/move-table.ts';
 import type { Library } from '../scheduler/library.ts';
 import { readSources, readTree, type SchedulerSources } from '../scheduler/sources.ts';
+import type { ReplayedRound } from './messages.ts';
 import { replay } from './replay.ts';
-import type { ReplayedRound } from './replay-rounds.ts';
 import { type ReplaySummary, type Stretch, stretches } from './stretches.ts';
 
 export interface ReplayCommandOptions {

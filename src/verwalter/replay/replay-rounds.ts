@@ -3,31 +3,8 @@ import type { RecordedRound } from '../recording/recorded-round.ts';
 import { type InputResult, runInput } from '../round/run-input.ts';
 import { diffSchedules, type Move } from '../schedule/diff.ts';
 import type { SchedulerRequest, SchedulerRun } from '../scheduler/engine.ts';
-import type { SchedulerSources } from '../scheduler/sources.ts';
 import { hasAnswers, hasSchedule, inputToReplay } from './compare.ts';
-
-export interface ReplaySettings {
-  /** If null, each round uses its recorded scheduler. */
-  readonly sources: SchedulerSources['files'] | null;
-  /** Give each round the previous replayed schedule instead of the recorded parent. */
-  readonly chain: boolean;
-  /** Compute moves, not only whether the schedule differs. */
-  readonly diff: boolean;
-}
-
-export interface ReplayedRound {
-  readonly id: number;
-  readonly timestamp: number;
-  readonly hash: string | null;
-  readonly recordedHash: string | null;
-  /** Why the replay produced no schedule. */
-  readonly error: string | null;
-  readonly recordedError: string | null;
-  /** The part that differs from the recording. Null if all bytes match or no output was recorded. */
-  readonly differs: 'schedule' | 'answers' | 'warnings' | 'log' | 'error' | null;
-  /** Moves from the recorded schedule to this one. Null if they equal those of the previous round. */
-  readonly moves: readonly Move[] | null;
-}
+import type { ReplayedRound, ReplaySettings } from './messages.ts';
 
 type Run = (request: SchedulerRequest) => Promise<SchedulerRun>;
 

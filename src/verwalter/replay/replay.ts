@@ -1,12 +1,12 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { tryParse } from '../../base/schema.ts';
 import type { RoundHead } from '../recording/recorded-round.ts';
 import type { Recordings } from '../recording/recordings.ts';
 import { defaultLimits, type SchedulerLimits } from '../scheduler/engine.ts';
 import type { Library } from '../scheduler/library.ts';
-import type { ReplayNews, ReplayTask } from './replay-process.ts';
-import type { ReplayedRound, ReplaySettings } from './replay-rounds.ts';
+import { newsSchema, type ReplayedRound, type ReplaySettings, type ReplayTask } from './messages.ts';
 
 export interface ReplayOptions {
   readonly recordings: Recordings;
@@ -166,7 +166,9 @@ function replayProcess(options: ReplayOptions): ReplayProcess {
           timer = setTimeout(() => end({ kind: 'lost', error }), ms);
         };
         watch(startMs);
-        current.on('message', (news: ReplayNews) => {
+        current.on('message', (message) => {
+          const news = tryParse(newsSchema, message);
+          if (news === undefined) return end({ kind: 'died', error: 'its process has sent an invalid message' });
           if (news.kind === 'done') return end(news);
           watch(limits.timeLimitMs + graceMs);
           round(news.round);

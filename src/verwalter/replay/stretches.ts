@@ -1,5 +1,6 @@
 import { countMoves, type Move, type MoveCounts } from '../schedule/diff.ts';
-import { movesKey, type ReplayedRound } from './replay-rounds.ts';
+import type { ReplayedRound } from './messages.ts';
+import { movesKey } from './replay-rounds.ts';
 
 /** Consecutive rounds whose schedules differ from the recorded ones in the same way. */
 export interface Stretch {

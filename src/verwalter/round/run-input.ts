@@ -18,7 +18,7 @@ export interface InputResult {
         readonly ok: true;
         readonly data: JsonObject;
         readonly hash: string;
-        readonly answers: Readonly<Record<string, unknown>>;
+        readonly answers: JsonObject;
         readonly datacenters: Output;
         readonly warnings: readonly string[];
       }

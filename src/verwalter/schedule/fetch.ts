@@ -1,6 +1,7 @@
 import { isObject } from '../../base/json.ts';
+import { pathOf } from '../../http/endpoint.ts';
 import type { Effect, Event } from '../decide/state.ts';
-import type { PeerHttp } from '../ports.ts';
+import type { PeerHttp, ScheduleStamp } from '../ports.ts';
 import { type Patch, patched, patchOf } from './patch.ts';
 import { maxScheduleBytes, type Schedule, stampOf } from './schedule.ts';
 
@@ -16,8 +17,8 @@ export async function fetchSchedule(
   const get = (path: string): Promise<unknown> => http.getJson(addr, path, fetchTimeoutMs, maxScheduleBytes);
   try {
     // A peer that does not serve schedules by hash may have the wanted one as its current schedule.
-    const since = base === null ? '' : `?since=${base.hash}`;
-    const body = await get(`/v1/schedule/${hash}${since}`).catch(() => get('/v1/schedule'));
+    const byHash = pathOf('GET /v1/schedule/:hash', { params: { hash }, query: { since: base?.hash } });
+    const body = await get(byHash).catch(() => get(pathOf('GET /v1/schedule')));
     dispatch({ kind: 'fetched', request, body: base === null ? body : completed(body, base) });
   } catch (error) {
     dispatch({ kind: 'fetch-failed', request, error: (error as Error).message });
@@ -31,8 +32,10 @@ function completed(body: unknown, base: Schedule): unknown {
   return { ...stamp, data: patched(base.data, patch as unknown as Patch) };
 }
 
+export type ScheduleReply = Schedule | (ScheduleStamp & { readonly patch: Patch });
+
 /** Returns the function that makes the answer to `?since=`. Followers ask for the same patches, so it keeps them. */
-export function scheduleReplies(): (schedule: Schedule, base: Schedule | null) => object {
+export function scheduleReplies(): (schedule: Schedule, base: Schedule | null) => ScheduleReply {
   let known = { hash: '', patches: new Map<string, Patch>() };
   return (schedule, base) => {
     if (base === null) return schedule;

@@ -1,3 +1,4 @@
+import type { JsonObject } from '../../base/json.ts';
 import { baseLibrary, type Library } from './library.ts';
 import { findLoaded, keepLoaded, type LoadInputs } from './loaded.ts';
 import type { LuaState } from './lua-api.ts';
@@ -47,7 +48,7 @@ export type SchedulerRun =
       /** Names the values that JSON cannot represent and the sources that are not UTF-8. */
       readonly warnings: readonly string[];
       /** Answers to actions by id. */
-      readonly answers: Readonly<Record<string, unknown>>;
+      readonly answers: JsonObject;
       /** The field `datacenters` of the result, not yet checked. */
       readonly datacenters?: unknown;
       readonly durationMs: number;
@@ -224,7 +225,7 @@ function runOnce(
       text: hasText ? textAt(vm, -3) : undefined,
       log: log.text(),
       warnings: warnings.sort(),
-      answers: answers === '' ? {} : (JSON.parse(answers) as Record<string, unknown>),
+      answers: answers === '' ? {} : (JSON.parse(answers) as JsonObject),
       ...(datacenters === '' ? {} : { datacenters: JSON.parse(datacenters) as unknown }),
       durationMs,
       times: { ...times, lua: durationMs - times.vm - times.input - times.output },

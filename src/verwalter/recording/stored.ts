@@ -1,0 +1,20 @@
+import * as v from 'valibot';
+import { anyObject, table } from '../../base/schema.ts';
+
+export const schedulerFilesSchema = table(v.string(), v.string('the scheduler is not a tree of texts'));
+
+/** A saved answer of /v1/recordings/ID. A saved answer of /v1/scheduler_input is itself the input. */
+export const savedRoundSchema = v.object({
+  id: v.fallback(v.number(), 0),
+  input: v.fallback(v.nullable(anyObject), null),
+  output: v.fallback(v.nullable(anyObject), null),
+  hash: v.fallback(v.nullable(v.string()), null),
+  scheduler_hash: v.fallback(v.string(), ''),
+});
+
+export const savedInputSchema = v.object({
+  now: v.number(),
+  current_host: v.string(),
+  epoch: v.fallback(v.number(), 0),
+  reason: v.fallback(v.string(), ''),
+});
