@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { constants, gzip } from 'node:zlib';
-import { type HttpReply, type HttpRequest, problem } from '../http/route.ts';
+import { type HttpRequest, problem, type Reply } from '../http/route.ts';
 import type { ExportRequest } from '../native/export.ts';
 import { inFormat } from './other-formats.ts';
 import { type CostLimit, tooMuchAsked } from './query/cost.ts';
@@ -12,7 +12,7 @@ type WithoutPattern<Request> = Request extends unknown ? Omit<Request, 'pattern'
 
 export interface ExporterOptions {
   /** The client's pattern; default: all series. */
-  readonly pattern?: string | null;
+  readonly pattern?: string | undefined;
   /** The type of a text that is not JSON. */
   readonly contentType?: string;
 }
@@ -41,9 +41,9 @@ export function exporter(cantal: Pick<Cantal, 'onScan' | 'exported'>, cost: Cost
   return async function ask(
     { remoteAddress, wanted }: Pick<HttpRequest, 'remoteAddress' | 'wanted'>,
     request: WithoutPattern<ExportRequest>,
-    { pattern = null, contentType }: ExporterOptions = {},
-  ): Promise<HttpReply> {
-    const regex = compileRegex(pattern ?? '');
+    { pattern = '', contentType }: ExporterOptions = {},
+  ): Promise<Reply<never>> {
+    const regex = compileRegex(pattern);
     if (regex.kind === 'bad') return problem(400, `pattern: ${regex.reason}`);
     // If the client accepts no supported format, the server refuses the request.
     const format = (contentType === undefined ? wanted?.format : null) ?? 'json';
@@ -75,8 +75,9 @@ export function exporter(cantal: Pick<Cantal, 'onScan' | 'exported'>, cost: Cost
   };
 }
 
-function replyOf(bytes: Buffer, contentType: string | undefined, headers: Record<string, string> = {}): HttpReply {
+/** Native code has written the answer, so the reply has its bytes but no value. */
+function replyOf(bytes: Buffer, contentType: string | undefined, headers: Record<string, string> = {}): Reply<never> {
   return contentType === undefined
-    ? { status: 200, json: null, bytes, headers }
+    ? { status: 200, json: null as never, bytes, headers }
     : { status: 200, text: bytes, contentType, headers };
 }

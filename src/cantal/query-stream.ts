@@ -1,5 +1,7 @@
-import { parseJson } from '../base/json.ts';
+import { tryParseJson } from '../base/json.ts';
+import { tryParse } from '../base/schema.ts';
 import type { Stream } from '../http/route.ts';
+import { querySchema } from './messages.ts';
 import { type Budget, type CostLimit, costLimit } from './query/cost.ts';
 import { maxSamplesPerQuery } from './query/extract.ts';
 import type { Following } from './query/follow.ts';
@@ -14,6 +16,7 @@ import type { Cantal } from './shell.ts';
 export function queryStream(cantal: Pick<Cantal, 'follow' | 'onScan'>, cost: CostLimit = costLimit()): Stream {
   return {
     path: '/v1/stream',
+    shows: {},
     summary: 'WebSocket: send {"rules": {ID: rule}}; the answer comes at once, and after each scan what is new',
     open(_query, send, { remoteAddress }) {
       let next: ((budget: Budget) => Following) | null = null;
@@ -40,8 +43,8 @@ export function queryStream(cantal: Pick<Cantal, 'follow' | 'onScan'>, cost: Cos
       const leave = cantal.onScan(() => send(message));
       return {
         receive(text) {
-          const asked = parsed(text);
-          const followed = asked === undefined ? null : cantal.follow(asked);
+          const asked = tryParse(querySchema, tryParseJson(text));
+          const followed = asked === undefined ? null : cantal.follow(asked.rules);
           if (followed?.kind === 'followed') next = followed.next;
           else {
             next = null;
@@ -53,15 +56,4 @@ export function queryStream(cantal: Pick<Cantal, 'follow' | 'onScan'>, cost: Cos
       };
     },
   };
-}
-
-/** Returns the rules, or undefined if the text is invalid. */
-function parsed(text: string): unknown {
-  try {
-    const message: unknown = parseJson(text);
-    if (typeof message === 'object' && message !== null && 'rules' in message) return message.rules;
-  } catch {
-    // The client gets an error message.
-  }
-  return undefined;
 }

@@ -1,6 +1,9 @@
 import { hostname } from 'node:os';
-import { type HttpReply, type HttpRequest, json, problem, type Route } from '../http/route.ts';
+import { type ReplyOf, route } from '../http/implement.ts';
+import { type HttpRequest, json, problem, type Reply, type Route } from '../http/route.ts';
 import { type ProcessRow, readPss, readSockets } from '../native/scanner.ts';
+import type { MetricsAnswer, ProcessJson } from './api.ts';
+import { cantalContract as contract } from './contract.ts';
 import { exporter } from './exporter.ts';
 import { nodeExporterRoute } from './node-exporter/routes.ts';
 import { type Budget, type CostLimit, costLimit, tooMuchAsked } from './query/cost.ts';
@@ -8,7 +11,7 @@ import { datasetsToCbor, keyToCbor, valueToCbor } from './query/dataset-cbor.ts'
 import { maxSamplesPerQuery } from './query/extract.ts';
 import { compileRegex } from './query/regex.ts';
 import type { Remote } from './remote/remote.ts';
-import { remoteRoutes, rulesOf } from './remote/routes.ts';
+import { remoteRoutes } from './remote/routes.ts';
 import type { Answer, Cantal } from './shell.ts';
 import { socketTable } from './sockets.ts';
 import { topRoutes } from './top/routes.ts';
@@ -40,162 +43,94 @@ export function cantalRoutes(
   // Cached, because it never changes.
   let bootTime: number | null = null;
 
+  const health = () => (cantal.healthy() ? json({ ok: true }) : json({ ok: false, error: 'scans have stopped' }, 503));
+
   return [
-    {
-      method: 'GET',
-      path: '/status',
-      access: 'read',
-      summary: 'Version, times, duration of the scan, resource usage, health of the scanner',
-      handle: () => {
-        const all = members();
-        const stale = all.filter(({ liveness }) => liveness !== 'alive').length;
-        const named =
-          node === null ? {} : { id: node.id, hostname: node.hostname, name: node.name, cluster_name: node.cluster };
-        const labels = remote?.labels ?? {};
-        return json({ ...cantal.status(), ...named, labels, num_peers: all.length, num_stale: stale });
-      },
-    },
-    ...['/health', '/v1/health'].map(
-      (path): Route => ({
-        method: 'GET',
-        path,
-        access: 'read',
-        summary: '200 while scans run, 503 when the newest is three intervals old',
-        handle: () => (cantal.healthy() ? json({ ok: true }) : json({ ok: false, error: 'scans have stopped' }, 503)),
-      }),
+    route(contract, 'GET /status', () => {
+      const all = members();
+      const stale = all.filter(({ liveness }) => liveness !== 'alive').length;
+      const named =
+        node === null ? {} : { id: node.id, hostname: node.hostname, name: node.name, cluster_name: node.cluster };
+      const labels = remote?.labels ?? {};
+      return json({ ...cantal.status(), ...named, labels, num_peers: all.length, num_stale: stale });
+    }),
+    route(contract, 'GET /health', health),
+    route(contract, 'GET /v1/health', health),
+    route(contract, 'GET /ready', () =>
+      cantal.status().scan_time === 0 ? json({ ok: false, error: 'no scan has ended yet' }, 503) : health(),
     ),
-    {
-      method: 'GET',
-      path: '/ready',
-      access: 'read',
-      summary: '200 after the first scan while scans run',
-      handle: () => {
-        if (cantal.status().scan_time === 0) return json({ ok: false, error: 'no scan has ended yet' }, 503);
-        return cantal.healthy() ? json({ ok: true }) : json({ ok: false, error: 'scans have stopped' }, 503);
-      },
-    },
-    {
-      method: 'GET',
-      path: '/all_processes',
-      access: 'read',
-      summary: 'The process table of the newest scan',
-      handle(request) {
-        if (isForJson(request)) {
-          bootTime ??= cantal.status().boot_time;
-          return ask(request, { what: 'processes', head: `{"boot_time":${bootTime},` });
-        }
-        const { boot_time, scan_time } = cantal.status();
-        return json({ boot_time, timestamp: scan_time, all: cantal.processes().map(processJson) });
-      },
-    },
-    {
-      method: 'GET',
-      path: '/all_sockets',
-      access: 'read',
-      summary: 'Current TCP and UDP sockets: statistics, servers and clients, by user and port',
-      handle: async () => json(socketTable(await readSockets())),
-    },
-    {
-      method: 'GET',
-      path: '/v1/pss',
-      access: 'read',
-      summary: 'Proportional set size of the process ?pid=N in bytes',
-      handle: ({ query }) => pssReply(query.get('pid')),
-    },
-    {
-      method: 'GET',
-      path: '/all_metrics',
-      access: 'read',
-      summary: 'All values of the newest scan: [labels, time, [kind, value]]',
-      handle(request) {
-        if (isForJson(request)) return ask(request, { what: 'lists' });
-        const all = cantal.metrics(() => true);
-        return {
-          status: 200,
-          json: { metrics: all.map(({ labels, timestamp, value }) => [labels, timestamp, value]) },
-          cbor: () => ({
-            metrics: all.map(({ labels, timestamp, value }) => [keyToCbor(labels), timestamp, valueToCbor(value)]),
-          }),
-        };
-      },
-    },
-    {
-      method: 'GET',
-      path: '/v1/metrics',
-      access: 'read',
-      summary: 'Newest values by name; ?pattern=REGEX selects',
-      handle(request) {
-        const pattern = request.query.get('pattern') ?? '';
-        if (!isForJson(request)) return metricsReply(cantal, pattern);
-        const newest = { head: '{', timestamp: false, states: true, since: null, mostSamples: 0 };
-        return ask(request, { what: 'json', ...newest, mostSeries: maxMetrics }, { pattern });
-      },
-    },
-    {
-      method: 'GET',
-      path: '/v1/anomalies',
-      access: 'read',
-      summary: 'Series that behave differently from their recent past, largest score first; ?pattern=REGEX selects',
-      handle: ({ query }) => {
-        const regex = compileRegex(query.get('pattern') ?? '');
-        if (regex.kind === 'bad') return problem(400, `pattern: ${regex.reason}`);
-        const all = cantal.anomalies().filter(({ labels }) => regex.test(labels.metric ?? ''));
-        return json({ timestamp: cantal.status().scan_time, anomalies: all.slice(0, maxMetrics) });
-      },
-    },
-    {
-      method: 'GET',
-      path: '/v1/metric_names',
-      access: 'read',
-      summary: 'The names of all metrics in the history, sorted',
-      handle: () => json({ names: [...cantal.moment().index.values('metric')].sort() }),
-    },
+    route(contract, 'GET /all_processes', (request) => {
+      if (isForJson(request)) {
+        bootTime ??= cantal.status().boot_time;
+        return ask(request, { what: 'processes', head: `{"boot_time":${bootTime},` });
+      }
+      const { boot_time, scan_time } = cantal.status();
+      return json({ boot_time, timestamp: scan_time, all: cantal.processes().map(processJson) });
+    }),
+    route(contract, 'GET /all_sockets', async () => json(socketTable(await readSockets()))),
+    route(contract, 'GET /v1/pss', async ({ query: { pid } }) => {
+      try {
+        return json({ pid, ...(await readPss(pid)) });
+      } catch (error) {
+        // The process has ended or belongs to another user; the text says which.
+        return problem(404, (error as Error).message);
+      }
+    }),
+    route(contract, 'GET /all_metrics', (request) => {
+      if (isForJson(request)) return ask(request, { what: 'lists' });
+      const all = cantal.metrics(() => true);
+      return {
+        status: 200,
+        json: { metrics: all.map(({ labels, timestamp, value }) => [labels, timestamp, value] as const) },
+        cbor: () => ({
+          metrics: all.map(({ labels, timestamp, value }) => [keyToCbor(labels), timestamp, valueToCbor(value)]),
+        }),
+      };
+    }),
+    route(contract, 'GET /v1/metrics', (request) => {
+      const { pattern = '' } = request.query;
+      if (!isForJson(request)) return metricsReply(cantal, pattern);
+      const newest = { head: '{', timestamp: false, states: true, since: null, mostSamples: 0 };
+      return ask(request, { what: 'json', ...newest, mostSeries: maxMetrics }, { pattern });
+    }),
+    route(contract, 'GET /v1/anomalies', ({ query }) => {
+      const regex = compileRegex(query.pattern ?? '');
+      if (regex.kind === 'bad') return problem(400, `pattern: ${regex.reason}`);
+      const all = cantal.anomalies().filter(({ labels }) => regex.test(labels.metric ?? ''));
+      return json({ timestamp: cantal.status().scan_time, anomalies: all.slice(0, maxMetrics) });
+    }),
+    route(contract, 'GET /v1/metric_names', () => json({ names: [...cantal.moment().index.values('metric')].sort() })),
     nodeExporterRoute(cantal, node?.hostname ?? hostname()),
     ...topRoutes({ moments: cantal.consumers, processes: cantal.processes }),
-    {
-      method: 'POST',
-      path: '/query',
-      access: 'read',
-      anyType: true,
-      summary: '{"rules": {ID: rule}} → {"values": {ID: dataset}} of this host',
-      handle: ({ body, remoteAddress }) => {
-        const wait = cost.refusal(remoteAddress);
-        if (wait !== null) return tooMuchAsked(wait);
-        const budget = { samples: maxSamplesPerQuery };
-        const reply = queryReply(cantal, body, budget);
-        cost.charge(remoteAddress, maxSamplesPerQuery - budget.samples);
-        return reply;
-      },
-    },
+    route(contract, 'POST /query', ({ body, remoteAddress }) => {
+      const wait = cost.refusal(remoteAddress);
+      if (wait !== null) return tooMuchAsked(wait);
+      const budget = { samples: maxSamplesPerQuery };
+      const reply = queryReply(cantal, body.rules, budget);
+      cost.charge(remoteAddress, maxSamplesPerQuery - budget.samples);
+      return reply;
+    }),
     ...remoteRoutes(cantal, remote, cost),
   ];
 }
 
 /** Native code writes large tables in the most common format. */
-function isForJson({ wanted }: HttpRequest): boolean {
+function isForJson({ wanted }: Pick<HttpRequest, 'wanted'>): boolean {
   return wanted?.format === 'json';
 }
 
-function queryReply(cantal: Cantal, body: unknown, budget: Budget): HttpReply {
-  const rules = rulesOf(body);
-  if (rules === null) return problem(400, 'the body is {"rules": {ID: rule}}');
+function queryReply(
+  cantal: Cantal,
+  rules: Readonly<Record<string, unknown>>,
+  budget: Budget,
+): ReplyOf<typeof contract, 'POST /query'> {
   const answer: Answer = cantal.query(rules, budget);
   if (answer.kind === 'refused') return problem(400, `${answer.path}: ${answer.reason}`);
   const { values } = answer;
   return { status: 200, json: { values }, cbor: () => ({ values: datasetsToCbor(values, rules) }) };
 }
 
-async function pssReply(word: string | null): Promise<HttpReply> {
-  if (word === null || !/^[1-9]\d{0,9}$/.test(word)) return problem(400, 'pid: the number of a process');
-  try {
-    return json({ pid: Number(word), ...(await readPss(Number(word))) });
-  } catch (error) {
-    // The process has ended or belongs to another user; the text says which.
-    return problem(404, (error as Error).message);
-  }
-}
-
-function metricsReply(cantal: Cantal, pattern: string): HttpReply {
+function metricsReply(cantal: Cantal, pattern: string): Reply<MetricsAnswer> {
   const regex = compileRegex(pattern);
   if (regex.kind === 'bad') return problem(400, `pattern: ${regex.reason}`);
   const all = cantal.metrics(regex.test).map(({ labels, value: [kind, value], timestamp }) => ({
@@ -208,8 +143,7 @@ function metricsReply(cantal: Cantal, pattern: string): HttpReply {
   return json({ metrics: all.slice(0, maxMetrics), left_out: Math.max(0, all.length - maxMetrics) });
 }
 
-/** A row of GET /all_processes. start_time is in milliseconds since boot, processor times are in clock ticks. */
-function processJson(row: ProcessRow): Readonly<Record<string, unknown>> {
+function processJson(row: ProcessRow): ProcessJson {
   return {
     pid: row.pid,
     ppid: row.ppid,

@@ -20,8 +20,7 @@ import { restoreHistory, type Storage, type StorageStatus, startStorage } from '
 import { type ThreadsReport, threadsReporter } from './threads-report.ts';
 import type { TimedMoment } from './top/answer.ts';
 import { trafficReader } from './top/network.ts';
-import { usageRecord } from './top/record.ts';
-import { recordedEveryMs } from './top/routes.ts';
+import { recordedEveryMs, usageRecord } from './top/record.ts';
 import { type Unreadable, unreadable } from './unreadable.ts';
 import {
   type ContainerAsked,

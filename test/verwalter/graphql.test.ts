@@ -87,7 +87,7 @@ describe('GraphQL', () => {
     ['', 'Syntax Error'],
     ['{ status { nothing } }', 'Cannot query field'],
     ['subscription { status { id } }', 'needs a WebSocket'],
-    [5, 'the body is'],
+    [5, 'query: expected string'],
     [`{ status { ${'peers { number '.repeat(3000)}`, 'Syntax Error'],
   ])('answers an invalid query with 400 and a reason: %j', async (query, message) => {
     const { status, json } = await ask(query);

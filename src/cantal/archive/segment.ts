@@ -10,8 +10,10 @@
  */
 import { promisify } from 'node:util';
 import { deflate, inflateSync } from 'node:zlib';
+import { parse } from '../../base/schema.ts';
 import { magicOf, refuseNewerMagic } from '../../formats/magic.ts';
 import { nameOf } from './series.ts';
+import { type ChunkEntry, type Head, headSchema } from './stored.ts';
 
 /** Series over some steps. */
 export interface Segment {
@@ -20,16 +22,6 @@ export interface Segment {
   readonly times: readonly number[];
   /** By key: a value for each time; NaN means missing. */
   readonly columns: ReadonlyMap<string, ArrayLike<number>>;
-}
-
-export interface ChunkEntry {
-  readonly metrics: readonly string[];
-  readonly apps: readonly string[];
-  readonly bytes: number;
-}
-
-interface Head extends Omit<Segment, 'columns'> {
-  readonly chunks: readonly ChunkEntry[];
 }
 
 export interface OpenSegment extends Omit<Segment, 'columns'> {
@@ -77,7 +69,7 @@ export function openSegment(size: number, read: (at: number, length: number) => 
     throw new Error('it is no archive of this version');
   let end = headAt + start.readUInt32LE(magic.length);
   if (end > size) throw new Error('it ends early');
-  const head = JSON.parse(inflateSync(read(headAt, end - headAt)).toString()) as Head;
+  const head = parse(headSchema, JSON.parse(inflateSync(read(headAt, end - headAt)).toString()));
   const chunks = head.chunks.map((entry) => {
     const at = end;
     end += entry.bytes;

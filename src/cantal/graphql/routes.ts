@@ -19,12 +19,7 @@ function loaded(world: World) {
 
 /** GraphQL over HTTP. */
 export function graphqlRoutes(world: World): readonly Route[] {
-  const summary =
-    'GraphQL: {"query", "operationName"?, "variables"?} → {"data", "errors"?}; subscriptions over WebSocket';
-  return [
-    graphqlRoute(path, summary, loaded(world)),
-    ...explorerRoutes({ path: '/graphiql', endpoint: path, query: example }),
-  ];
+  return [graphqlRoute(path, loaded(world)), ...explorerRoutes({ path: '/graphiql', endpoint: path, query: example })];
 }
 
 /** GraphQL over WebSocket. */

@@ -1,6 +1,8 @@
 // PromQL over the whole cluster. Each host sends the samples that an expression selects, and the asked agent evaluates it.
 import { groupBy } from '../../base/group-by.ts';
-import { isObject } from '../../base/json.ts';
+import { BadInput, parse } from '../../base/schema.ts';
+import { route } from '../../http/implement.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import { type CostLimit, clusterQueryCost } from '../query/cost.ts';
 import { maxSamplesPerQuery } from '../query/extract.ts';
@@ -9,7 +11,9 @@ import { type PeerPost, pull } from '../remote/pull.ts';
 import type { Cantal } from '../shell.ts';
 import type { Matcher } from './ast.ts';
 import { catalogs } from './catalog.ts';
+import { promqlContract as contract } from './contract.ts';
 import { isOfHost, partOf, type Question, questionOf, type Select, unpack } from './host-part.ts';
+import { itemSchemas } from './messages.ts';
 import type { Notes } from './notes.ts';
 import { apiRoutes } from './routes.ts';
 import type { Series } from './storage.ts';
@@ -27,7 +31,6 @@ export interface ClusterPromqlOptions {
   readonly deadlineMs?: number;
 }
 
-export const peerPromqlPath = '/v1/peer/promql';
 /** Of all hosts together, because the control loop evaluates them. */
 const maxSamples = 4_000_000;
 const maxBytes = 32 * 1024 * 1024;
@@ -51,19 +54,20 @@ export function clusterPromqlRoutes(options: ClusterPromqlOptions): readonly Rou
     const peers = namedPeers(options).filter(({ host }) => selectors.some((each) => isOfHost(each, host)));
     const question = make(peers.length + 1);
     const own = read(ownPart(question, hostname));
+    const renamed = Object.fromEntries(
+      peers.flatMap(({ id, host, hostname }) => (host === hostname ? [] : [[id, host]])),
+    );
     const answers = await pull(
       peers.filter(({ liveness }) => liveness !== 'dead'),
       {
-        ...{ http, path: peerPromqlPath, deadlineMs, maxBytes },
-        body: {
-          question,
-          renamed: Object.fromEntries(
-            peers.flatMap(({ id, host, hostname }) => (host === hostname ? [] : [[id, host]])),
-          ),
-        },
-        read(reply): { part: T } | { refused: string } | null {
-          const { part, refused } = isObject(reply) ? reply : {};
-          return Array.isArray(part) ? { part: read(part) } : typeof refused === 'string' ? { refused } : null;
+        deadlineMs,
+        maxBytes,
+        async ask(request) {
+          const reply = await askPeer(http, contract, 'POST /v1/peer/promql', {
+            ...request,
+            body: { question, renamed },
+          });
+          return 'part' in reply ? { part: read(reply.part) } : reply;
         },
       },
     );
@@ -81,7 +85,6 @@ export function clusterPromqlRoutes(options: ClusterPromqlOptions): readonly Rou
 
   const api = apiRoutes({
     prefix: '/v1/cluster',
-    subject: 'Of all hosts: ',
     cost,
     nowMs,
     async items(listing, budget, notes) {
@@ -91,7 +94,7 @@ export function clusterPromqlRoutes(options: ClusterPromqlOptions): readonly Rou
         await gather(
           selectors,
           () => listing,
-          (part) => part,
+          (part): readonly unknown[] => parse(itemSchemas[listing.kind], part),
           notes,
         )
       ).flat();
@@ -119,23 +122,15 @@ export function clusterPromqlRoutes(options: ClusterPromqlOptions): readonly Rou
     },
   });
 
-  const forPeers: Route = {
-    method: 'POST',
-    path: peerPromqlPath,
-    access: 'cluster',
-    summary: 'This host’s part of PromQL over the cluster, for other agents',
-    handle({ body }) {
-      try {
-        const { question, renamed } = body as { question: unknown; renamed: Readonly<Record<string, string>> };
-        return json({ part: ownPart(questionOf(question), renamed[options.id] ?? hostname) });
-      } catch (error) {
-        const { message } = error as Error;
-        return error instanceof Unanswerable
-          ? json({ refused: message })
-          : problem(400, `invalid question: ${message}`);
-      }
-    },
-  };
+  const forPeers = route(contract, 'POST /v1/peer/promql', ({ body: { question, renamed } }) => {
+    try {
+      return json({ part: ownPart(questionOf(question), renamed[options.id] ?? hostname) });
+    } catch (error) {
+      if (error instanceof Unanswerable) return json({ refused: error.message });
+      if (error instanceof BadInput) return problem(400, `invalid question: ${error.message}`);
+      throw error;
+    }
+  });
   return [...api, forPeers];
 }
 

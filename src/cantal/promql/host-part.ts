@@ -1,12 +1,13 @@
 // What one host contributes to PromQL over the cluster: its series with the label `host`, and `up`.
+import { BadInput, parse } from '../../base/schema.ts';
 import { decodeValues, encodeValues } from '../archive/segment.ts';
-import type { Tier } from '../archive/table.ts';
 import { compileRegex } from '../query/regex.ts';
 import type { SeriesSource } from '../query/source.ts';
 import type { Matcher } from './ast.ts';
 import { type Catalog, fulfilsAll } from './catalog.ts';
 import { historyStorage } from './history.ts';
 import { itemsOf, type Listed, type Listing } from './listing.ts';
+import { type Packed, packedSchema, type SentMatchers, type SentQuestion } from './messages.ts';
 import { lastAtOrBefore, type Series, type Storage, stepAt } from './storage.ts';
 import { labelValue, nameLabel, type Tags, tagsOf, withLabel } from './tags.ts';
 
@@ -19,18 +20,6 @@ export interface Select {
 /** As JSON, a matcher loses its function `test`. */
 export type Question =
   Listing | { readonly kind: 'samples'; readonly selects: readonly Select[]; readonly mostSamples: number };
-
-/** The series of one Select. Most of them share their times. */
-interface Packed {
-  readonly times: readonly string[];
-  readonly series: readonly {
-    readonly pairs: Tags['pairs'];
-    readonly times: number;
-    readonly values: string;
-    readonly ends: readonly number[];
-    readonly tiers: readonly Tier[];
-  }[];
-}
 
 /** Null: the host does not answer. */
 export type Reading = { readonly source: SeriesSource; readonly catalog: Catalog } | null;
@@ -126,7 +115,7 @@ function pack(all: readonly Series[], toMs: number): Packed {
 
 /** Throws if it is not what partOf() returns. */
 export function unpack(part: unknown): readonly Series[] {
-  const packed = part as Packed;
+  const packed = parse(packedSchema, part);
   const allTimes = packed.times.map((text) => Float64Array.from(decodeValues(text)));
   return packed.series.map(({ pairs, times, values, ends, tiers }) => ({
     tags: tagsOf(pairs),
@@ -137,14 +126,13 @@ export function unpack(part: unknown): readonly Series[] {
   }));
 }
 
-/** Reads the question of another agent. Throws if it is invalid. */
-export function questionOf(json: unknown): Question {
-  const question = json as Question;
-  const revived = (matchers: readonly Matcher[]) =>
+/** Compiles the patterns in the question of another agent. Throws `BadInput`. */
+export function questionOf(question: SentQuestion): Question {
+  const revived = (matchers: SentMatchers) =>
     matchers.map(({ label, op, value }): Matcher => {
       if (op === '=' || op === '!=') return { label, op, value };
       const regex = compileRegex(`^(?s:${value})$`);
-      if (regex.kind === 'bad') throw new Error(regex.reason);
+      if (regex.kind === 'bad') throw new BadInput(regex.reason);
       return { label, op, value, test: regex.test };
     });
   if (question.kind !== 'samples') return { ...question, selectors: question.selectors.map(revived) };

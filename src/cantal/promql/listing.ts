@@ -1,7 +1,9 @@
 // The lists of Prometheus' API: series, names and values of labels, and metadata.
 import { helpOf } from '../openmetrics/exposition.ts';
+import type { Labels } from '../query/dataset.ts';
 import type { Matcher } from './ast.ts';
 import type { Entry } from './catalog.ts';
+import type { Metadata } from './messages.ts';
 import { labelValue, toObject } from './tags.ts';
 
 export type Listed = Omit<Entry, 'id'>;
@@ -28,7 +30,7 @@ export function itemsOf(
     case 'values':
       return [...new Set(entries.map(({ tags }) => labelValue(tags, listing.label)))].filter((value) => value !== '');
     case 'metadata': {
-      const first = new Map<string, readonly object[]>();
+      const first = new Map<string, Metadata>();
       for (const { tags, type, original } of entries) {
         const name = labelValue(tags, '__name__');
         if (!first.has(name)) first.set(name, [{ type, help: helpOf(original, type), unit: '' }]);
@@ -40,8 +42,17 @@ export function itemsOf(
   }
 }
 
-/** The field `data` of the reply. `limit` applies to metadata. */
-export function listOf({ kind }: Listing, items: readonly unknown[], limit: number): unknown {
+/** The field `data` of the reply, by the kind of the list. */
+export interface Lists {
+  readonly series: readonly Labels[];
+  readonly labels: readonly string[];
+  readonly values: readonly string[];
+  readonly metadata: Readonly<Record<string, Metadata>>;
+}
+
+/** `items` are those of itemsOf() for this kind. `limit` applies to metadata. */
+export function listOf<Kind extends keyof Lists>(kind: Kind, items: readonly unknown[], limit: number): Lists[Kind];
+export function listOf(kind: keyof Lists, items: readonly unknown[], limit: number): unknown {
   if (kind === 'series') return items;
   if (kind !== 'metadata') return [...new Set(items)].sort();
   return Object.fromEntries([...new Map(items as readonly (readonly [string, unknown])[])].slice(0, limit));

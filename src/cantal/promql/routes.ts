@@ -1,13 +1,15 @@
-import { type HttpReply, type HttpRequest, json, type Route } from '../../http/route.ts';
+import { route } from '../../http/implement.ts';
+import { type JsonReply, json, type Refusal, type Reply, type Route } from '../../http/route.ts';
 import { type Budget, type CostLimit, costLimit } from '../query/cost.ts';
 import { maxSamplesPerQuery } from '../query/extract.ts';
 import type { Cantal } from '../shell.ts';
 import { type Data, instant, maxSteps, overRange, type Reading } from './answer.ts';
 import type { Expr } from './ast.ts';
 import { catalogs } from './catalog.ts';
+import { promqlContract as contract, type Success } from './contract.ts';
 import { prepare, samplesOf } from './evaluate.ts';
 import { historyStorage } from './history.ts';
-import { itemsOf, type Listing, listOf } from './listing.ts';
+import { itemsOf, type Listing, type Lists, listOf } from './listing.ts';
 import { type Notes, takeNotes } from './notes.ts';
 import type { QueryTimes } from './parse.ts';
 import type { Storage } from './storage.ts';
@@ -15,9 +17,9 @@ import { durationOf, numberOf } from './text.ts';
 import { Unanswerable } from './vector.ts';
 
 type Parser = typeof import('./parse.ts');
-type Answer = (request: HttpRequest, work: Work) => unknown;
 
 interface Work {
+  readonly client: string;
   readonly parser: Parser;
   readonly notes: Notes;
   readonly budget: Budget;
@@ -54,7 +56,9 @@ export function promqlRoutes(
 ): readonly Route[] {
   const catalogOf = catalogs();
   return apiRoutes({
-    ...{ prefix: '', subject: '', cost, nowMs },
+    prefix: '',
+    cost,
+    nowMs,
     items: (listing) => itemsOf(listing, catalogOf(cantal.moment()).find),
     storage(_plan, budget) {
       const source = cantal.moment();
@@ -65,9 +69,7 @@ export function promqlRoutes(
 
 /** The API over the series of one host or of all. What is taken from a budget is charged to the client. */
 export interface Api {
-  readonly prefix: string;
-  /** Begins the summary of each route. */
-  readonly subject: string;
+  readonly prefix: '' | '/v1/cluster';
   readonly cost: CostLimit;
   readonly nowMs: () => number;
   items(listing: Listing, budget: Budget, notes: Notes): readonly unknown[] | Promise<readonly unknown[]>;
@@ -76,16 +78,16 @@ export interface Api {
 }
 
 export function apiRoutes(api: Api): readonly Route[] {
-  const { cost, nowMs } = api;
+  const { prefix, cost, nowMs } = api;
 
-  const asked = async (request: HttpRequest, answer: Answer): Promise<HttpReply> => {
+  const asked = async <T>(client: string, answer: (work: Work) => Promise<T>): Promise<Reply<Success<T>>> => {
     const budget = { samples: maxSamplesPerQuery };
     try {
       // Loaded on demand, because the parser's tables are large.
       const parser = await import('./parse.ts');
       const notes = takeNotes();
-      const data = await answer(request, { parser, notes, budget });
-      return json({
+      const data = await answer({ client, parser, notes, budget });
+      return json<Success<T>>({
         status: 'success',
         data,
         ...(notes.warnings.size > 0 ? { warnings: [...notes.warnings] } : {}),
@@ -96,25 +98,25 @@ export function apiRoutes(api: Api): readonly Route[] {
       if (error instanceof Unanswerable) return failed({ status: 422, errorType: 'execution', error: error.message });
       throw error;
     } finally {
-      cost.charge(request.remoteAddress, maxSamplesPerQuery - budget.samples);
+      cost.charge(client, maxSamplesPerQuery - budget.samples);
     }
   };
 
-  const admit = ({ remoteAddress }: HttpRequest): void => {
-    const wait = cost.refusal(remoteAddress);
+  const admit = (client: string): void => {
+    const wait = cost.refusal(client);
     if (wait !== null) throw new Refused(`too much data requested: try again in ${wait} s`, 429, 'execution');
   };
 
   const evaluated = async (
-    request: HttpRequest,
-    { parser, notes, budget }: Work,
+    text: string | undefined,
+    { client, parser, notes, budget }: Work,
     timesOf: () => QueryTimes,
     run: (expr: Expr, reading: Reading, times: QueryTimes) => Data,
   ): Promise<Data> => {
-    admit(request);
-    if (request.query.get('query') === null) throw new Refused('the parameter query is missing');
+    admit(client);
+    const query = needed('query', text);
     const times = timesOf();
-    const expr = exprOf(request, parser, times);
+    const expr = exprOf(query, parser, times);
     const plan = (storage: Storage): void => {
       if (expr.kind === 'range' || expr.kind === 'subquery') samplesOf(expr, storage, takeNotes(), times.startMs);
       else if (expr.kind !== 'string') prepare(expr, storage, takeNotes(), times.startMs, times.endMs);
@@ -124,104 +126,99 @@ export function apiRoutes(api: Api): readonly Route[] {
     return run(expr, { storage: storage instanceof Promise ? await storage : storage, notes }, times);
   };
 
-  const listed = async (request: HttpRequest, { notes, budget }: Work, listing: Listing): Promise<unknown> => {
-    if (api.prefix !== '') admit(request);
-    return listOf(listing, await api.items(listing, budget, notes), limitOf(request.query.get('limit')));
+  const listed = async <L extends Listing>(
+    { client, notes, budget }: Work,
+    listing: L,
+    limit = Number.POSITIVE_INFINITY,
+  ): Promise<Lists[L['kind']]> => {
+    if (prefix !== '') admit(client);
+    return listOf<L['kind']>(listing.kind, await api.items(listing, budget, notes), limit);
   };
 
-  const both = (path: string, summary: string, answer: Answer) =>
-    (['GET', 'POST'] as const).map(
-      (method): Route => ({
-        method,
-        path,
-        access: 'read',
-        summary,
-        form: method === 'POST',
-        handle: (request) => asked(request, answer),
-      }),
-    );
+  const both = <Path extends string>(path: Path) => [`GET ${prefix}${path}`, `POST ${prefix}${path}`] as const;
 
-  const routes: readonly Route[] = [
-    ...both('/api/v1/query', 'PromQL at one time: ?query=EXPR&time=T', (request, work) => {
-      const timesOf = (): QueryTimes => {
-        const given = request.query.get('time');
-        const ms = given === null ? nowMs() : timeOf('time', given);
-        return { startMs: ms, endMs: ms, stepMs: 0 };
-      };
-      return evaluated(request, work, timesOf, (expr, reading, { endMs }) => instant(expr, reading, endMs));
-    }),
-    ...both('/api/v1/query_range', 'PromQL over time: ?query=EXPR&start=T&end=T&step=DURATION', (request, work) =>
-      evaluated(
-        request,
-        work,
-        () => rangeOf(request.query),
-        (expr, reading, { startMs, endMs, stepMs }) => overRange(expr, reading, startMs, endMs, stepMs),
+  return [
+    ...both('/api/v1/query').map((name) =>
+      route(contract, name, ({ query: { query, time }, remoteAddress }) => {
+        const timesOf = (): QueryTimes => {
+          const ms = time === undefined ? nowMs() : timeOf('time', time);
+          return { startMs: ms, endMs: ms, stepMs: 0 };
+        };
+        return asked(remoteAddress, (work) =>
+          evaluated(query, work, timesOf, (expr, reading, { endMs }) => instant(expr, reading, endMs)),
+        );
+      }),
+    ),
+    ...both('/api/v1/query_range').map((name) =>
+      route(contract, name, ({ query, remoteAddress }) =>
+        asked(remoteAddress, (work) =>
+          evaluated(
+            query.query,
+            work,
+            () => rangeOf(query),
+            (expr, reading, { startMs, endMs, stepMs }) => overRange(expr, reading, startMs, endMs, stepMs),
+          ),
+        ),
       ),
     ),
-    ...both('/api/v1/series', 'Series that fulfil ?match[]=SELECTOR', (request, work) => {
-      if (request.query.getAll('match[]').length === 0) throw new Refused('the parameter match[] is missing');
-      return listed(request, work, { kind: 'series', selectors: selectorsOf(request, work.parser) });
-    }),
-    ...both('/api/v1/labels', 'Names of labels; ?match[]=SELECTOR narrows', (request, work) =>
-      listed(request, work, { kind: 'labels', selectors: selectorsOf(request, work.parser) }),
+    ...both('/api/v1/series').map((name) =>
+      route(contract, name, ({ query: { 'match[]': matches }, remoteAddress }) =>
+        asked(remoteAddress, (work) => {
+          needed('match[]', matches[0]);
+          return listed(work, { kind: 'series', selectors: selectorsOf(matches, work.parser) });
+        }),
+      ),
     ),
-    {
-      method: 'GET',
-      path: '/api/v1/label/:name/values',
-      access: 'read',
-      summary: 'Values of a label; ?match[]=SELECTOR narrows',
-      handle: (request) =>
-        asked(request, ({ params: { name: label = '' } }, work) =>
-          listed(request, work, { kind: 'values', label, selectors: selectorsOf(request, work.parser) }),
+    ...both('/api/v1/labels').map((name) =>
+      route(contract, name, ({ query, remoteAddress }) =>
+        asked(remoteAddress, (work) =>
+          listed(work, { kind: 'labels', selectors: selectorsOf(query['match[]'], work.parser) }),
         ),
-    },
-    {
-      method: 'GET',
-      path: '/api/v1/status/buildinfo',
-      access: 'read',
-      summary: 'The version of Prometheus whose language is answered, as data sources ask for it',
-      handle: () =>
-        json({
-          status: 'success',
-          data: { version: languageVersion, revision: '', branch: '', buildUser: '', buildDate: '', goVersion: '' },
-        }),
-    },
-    {
-      method: 'GET',
-      path: '/api/v1/metadata',
-      access: 'read',
-      summary: 'What metrics are: {NAME: [{type, help, unit}]}; ?metric=NAME narrows',
-      handle: (request) =>
-        asked(request, ({ query }, work) => {
-          const value = query.get('metric');
-          const selectors = value === null ? [] : [[{ label: '__name__', op: '=', value } as const]];
-          return listed(request, work, { kind: 'metadata', selectors });
-        }),
-    },
+      ),
+    ),
+    route(contract, `GET ${prefix}/api/v1/label/:name/values`, ({ params, query, remoteAddress }) =>
+      asked(remoteAddress, (work) =>
+        listed(work, { kind: 'values', label: params.name, selectors: selectorsOf(query['match[]'], work.parser) }),
+      ),
+    ),
+    route(contract, `GET ${prefix}/api/v1/status/buildinfo`, () =>
+      json({
+        status: 'success' as const,
+        data: { version: languageVersion, revision: '', branch: '', buildUser: '', buildDate: '', goVersion: '' },
+      }),
+    ),
+    route(contract, `GET ${prefix}/api/v1/metadata`, ({ query: { metric: value, limit }, remoteAddress }) => {
+      const selectors = value === undefined ? [] : [[{ label: '__name__', op: '=', value } as const]];
+      return asked(remoteAddress, (work) => listed(work, { kind: 'metadata', selectors }, limitOf(limit)));
+    }),
   ];
-  return routes.map((route) => ({ ...route, path: api.prefix + route.path, summary: api.subject + route.summary }));
 }
 
-function failed({ status, errorType, error }: Failure): HttpReply {
+function needed(name: string, text: string | undefined): string {
+  if (text === undefined) throw new Refused(`the parameter ${name} is missing`);
+  return text;
+}
+
+function failed({ status, errorType, error }: Failure): JsonReply<Refusal> {
   return json({ status: 'error', errorType, error }, status);
 }
 
-function exprOf({ query }: HttpRequest, { parsePromql }: Parser, times: QueryTimes) {
-  const parsed = parsePromql(query.get('query') ?? '', times);
+function exprOf(query: string, { parsePromql }: Parser, times: QueryTimes) {
+  const parsed = parsePromql(query, times);
   if (parsed.kind === 'bad') throw new Refused(`query: ${parsed.reason}`);
   return parsed.expr;
 }
 
-function selectorsOf({ query }: HttpRequest, { parseSelector }: Parser): Listing['selectors'] {
-  return query.getAll('match[]').flatMap((each) => {
+function selectorsOf(texts: readonly string[], { parseSelector }: Parser): Listing['selectors'] {
+  return texts.flatMap((each) => {
     const parsed = parseSelector(each);
     if (parsed.kind === 'bad') throw new Refused(`match[]: ${parsed.reason}`);
     return 'selector' in parsed ? [parsed.selector.matchers] : [];
   });
 }
 
-function limitOf(text: string | null): number {
-  const limit = text === null ? Number.NaN : Number(text);
+function limitOf(text: string | undefined): number {
+  const limit = Number(text);
   return limit > 0 ? limit : Number.POSITIVE_INFINITY;
 }
 
@@ -234,15 +231,10 @@ function timeOf(name: string, text: string): number {
   return Math.round(ms);
 }
 
-function rangeOf(query: URLSearchParams): QueryTimes {
-  const needed = (name: string): string => {
-    const text = query.get(name);
-    if (text === null) throw new Refused(`the parameter ${name} is missing`);
-    return text;
-  };
-  const start = timeOf('start', needed('start'));
-  const end = timeOf('end', needed('end'));
-  const step = durationOf(needed('step'));
+function rangeOf(query: { readonly [Name in 'start' | 'end' | 'step']?: string | undefined }): QueryTimes {
+  const start = timeOf('start', needed('start', query.start));
+  const end = timeOf('end', needed('end', query.end));
+  const step = durationOf(needed('step', query.step));
   if (step === null || !(step >= 1)) throw new Refused('step: a duration as 15s, or seconds, of at least 1 ms');
   if (end < start) throw new Refused('end is before start');
   if ((end - start) / step > maxSteps) throw new Refused(`more than ${maxSteps} steps: take a longer step`);

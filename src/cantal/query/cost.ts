@@ -1,4 +1,4 @@
-import type { HttpReply } from '../../http/route.ts';
+import type { JsonReply, Refusal } from '../../http/route.ts';
 
 /** The number of samples that a query may still read. */
 export interface Budget {
@@ -50,7 +50,7 @@ export function costLimit(nowMs: () => number = () => performance.now()): CostLi
 }
 
 /** The reply if a query is refused. */
-export function tooMuchAsked(seconds: number): HttpReply {
+export function tooMuchAsked(seconds: number): JsonReply<Refusal> {
   const error = `too much data requested: try again in ${seconds} s`;
   return { status: 429, json: { error }, headers: { 'retry-after': String(seconds) } };
 }

@@ -1,7 +1,11 @@
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { Cantal } from '../shell.ts';
-import { ageOfOwn, type ClusterMember, type ClusterView, RefusedQuery } from './by-host.ts';
-import { answerPart, type ClusterAnswer, type ClusterQuery, continued, readParts, windowOf } from './cluster-query.ts';
+import type { ClusterAnswer } from './api.ts';
+import { ageIn, ageOfOwn, type ClusterMember, type ClusterView, hasEachRule, RefusedQuery } from './by-host.ts';
+import { answerPart, type ClusterQuery, continued, windowOf } from './cluster-query.ts';
+import { remoteContract } from './contract.ts';
 import { type Folded, foldParts, type Part } from './fold.ts';
+import type { PeerParts } from './messages.ts';
 import { type PeerPost, pull } from './pull.ts';
 import { type HostFacts, selects } from './select.ts';
 import type { Streams } from './streams.ts';
@@ -15,8 +19,6 @@ export interface AcrossHostsOptions {
   readonly self: HostFacts;
 }
 
-/** The route at which peers request their parts from each other. */
-export const peerFoldPath = '/v1/peer/fold';
 /** Labels change only with a restart, so a host with other labels is queried again after this time. */
 const labelsKeptMs = 60_000;
 /** For queries of open pages. The closed buckets of each query are kept while it is repeated. */
@@ -107,9 +109,11 @@ export function acrossHosts({ cantal, cluster, http, streams, self }: AcrossHost
       const again: ClusterMember[] = [];
       const rounds = [...bodies.values()].map(async ({ since, hosts }) => {
         const body = { ...query.raw, since };
-        const read = (reply: unknown) => replyOf(reply, query);
-        const leftMs = Math.max(1, endMs - performance.now());
-        const answers = await pull(hosts, { http, path: peerFoldPath, body, deadlineMs: leftMs, read });
+        const answers = await pull(hosts, {
+          deadlineMs: Math.max(1, endMs - performance.now()),
+          ask: async (request) =>
+            replyOf(await askPeer(http, remoteContract, 'POST /v1/peer/fold', { ...request, body }), query),
+        });
         for (const member of hosts) {
           const reply = answers.get(member.id);
           if (reply === undefined) continue;
@@ -202,26 +206,11 @@ function sinceOf(query: ClusterQuery, known: ReadonlyMap<string, Part> | undefin
   return Object.fromEntries(since);
 }
 
-function replyOf(reply: unknown, query: ClusterQuery): PeerReply | null {
-  if (typeof reply !== 'object' || reply === null) return null;
-  const fields = reply as Readonly<Record<string, unknown>>;
-  const labels = labelsIn(fields.labels);
-  if (fields.selected === false) return { kind: 'left-out', labels };
-  if (typeof fields.refused === 'string') return { kind: 'refused', reason: fields.refused.slice(0, 500), labels };
-  const parts = readParts(fields.parts, query.rules);
-  if (parts === null) return null;
-  const { scan_time: scan, current_time: current } = fields;
-  const ageMs =
-    typeof scan === 'number' && typeof current === 'number' ? Math.max(0, Math.round(current - scan)) : null;
-  const clock = typeof fields.clock === 'string' ? fields.clock.slice(0, 100) : null;
-  return { kind: 'parts', parts, ageMs, labels, clock };
-}
-
-function labelsIn(value: unknown): Labels {
-  if (typeof value !== 'object' || value === null) return {};
-  return Object.fromEntries(
-    Object.entries(value)
-      .filter(([, text]) => typeof text === 'string')
-      .slice(0, 64),
-  );
+function replyOf(reply: PeerParts, query: ClusterQuery): PeerReply | null {
+  const { labels } = reply;
+  if ('selected' in reply) return { kind: 'left-out', labels };
+  if ('refused' in reply) return { kind: 'refused', reason: reply.refused, labels };
+  if (!hasEachRule(reply.parts, query.rules)) return null;
+  const parts = new Map(Object.entries(reply.parts));
+  return { kind: 'parts', parts, ageMs: ageIn(reply), labels, clock: reply.clock ?? null };
 }

@@ -1,8 +1,11 @@
+import type { Answer } from '../../http/endpoint.ts';
+import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { Dataset } from '../query/dataset.ts';
-import { isDataset } from '../query/dataset.ts';
 import { evaluate } from '../query/evaluate.ts';
 import { checkRules, type Rule } from '../query/rule.ts';
 import type { Cantal } from '../shell.ts';
+import type { Source, Values } from './api.ts';
+import { remoteContract } from './contract.ts';
 import { filtersOf, type WantedFilter } from './filter.ts';
 import type { Mirror } from './mirror.ts';
 import { type PeerPost, pull } from './pull.ts';
@@ -29,19 +32,6 @@ export interface ClusterMember {
   readonly liveness: 'alive' | 'suspect' | 'dead';
   /** Whether it holds connections to the other nodes for queries. */
   readonly hasRemote?: boolean;
-}
-
-type Values = Readonly<Record<string, Dataset>>;
-
-/** The source of a host's answer. */
-export interface Source {
-  /**
-   * `own`: this host. `stream`: an open stream. `asked`: a request just now. `mirror`: the data left from a broken
-   * stream.
-   */
-  readonly from: 'own' | 'stream' | 'asked' | 'mirror';
-  /** Age of the newest scan in the answer; null: not reported. */
-  readonly age_ms: number | null;
 }
 
 export interface ByHost {
@@ -76,8 +66,6 @@ export class RefusedQuery extends Error {
   }
 }
 
-/** The route at which peers query each other. */
-export const peerQueryPath = '/v1/peer/query';
 /** If the newest message of a stream is older than this many scan intervals, the host is asked directly. */
 const freshPeriods = 3;
 const minFreshMs = 2_000;
@@ -108,11 +96,14 @@ export async function queryByHost(
       sources.set(member.id, answer.source);
     }
   }
-  const read = (reply: unknown) => answerOf(reply, rules);
-  const answers = await pull(asked, { http, path: peerQueryPath, body: { rules }, deadlineMs, read });
-  for (const [id, { values, ageMs }] of answers) {
-    byHost.set(id, values);
-    sources.set(id, { from: 'asked', age_ms: ageMs });
+  const answers = await pull(asked, {
+    deadlineMs,
+    ask: (request) => askPeer(http, remoteContract, 'POST /v1/peer/query', { ...request, body: { rules } }),
+  });
+  for (const [id, answer] of answers) {
+    if (!hasEachRule(answer.values, checked.value)) continue;
+    byHost.set(id, answer.values);
+    sources.set(id, { from: 'asked', age_ms: ageIn(answer) });
   }
   const kept = new Map<string, Values>();
   for (const { id } of filters === null ? [] : members) {
@@ -211,22 +202,16 @@ export function ageOfOwn(cantal: Pick<Cantal, 'scanAgeMs'>): number | null {
   return Number.isFinite(ageMs) ? Math.round(ageMs) : null;
 }
 
-/** The part of a peer's answer that matches the query; null if the answer is invalid. */
-function answerOf(
-  reply: unknown,
-  rules: Readonly<Record<string, unknown>>,
-): { readonly values: Values; readonly ageMs: number | null } | null {
-  if (typeof reply !== 'object' || reply === null || !('values' in reply)) return null;
-  const { values } = reply;
-  if (typeof values !== 'object' || values === null) return null;
-  const entries = Object.entries(values);
-  const fits = entries.every(([id, dataset]) => Object.hasOwn(rules, id) && isDataset(dataset));
-  if (!fits || entries.length !== Object.keys(rules).length) return null;
-  return { values: Object.fromEntries(entries) as Values, ageMs: ageIn(reply) };
+/** Whether a peer has answered exactly these rules. */
+export function hasEachRule(answers: object, rules: Rules): boolean {
+  const ids = Object.keys(answers);
+  return ids.length === rules.size && ids.every((id) => rules.has(id));
 }
 
 /** Returns null if the reply lacks the times. */
-function ageIn(reply: object): number | null {
-  const { scan_time: scan, current_time: current } = reply as Readonly<Record<string, unknown>>;
-  return typeof scan === 'number' && typeof current === 'number' ? Math.max(0, Math.round(current - scan)) : null;
+export function ageIn({
+  scan_time: scan,
+  current_time: current,
+}: Omit<Answer<'POST /v1/peer/query'>, 'values'>): number | null {
+  return scan === undefined || current === undefined ? null : Math.max(0, Math.round(current - scan));
 }

@@ -1,9 +1,10 @@
-import type { Dataset, Labels } from '../query/dataset.ts';
+import type { Labels } from '../query/dataset.ts';
 import { resultsOf } from '../query/evaluate.ts';
 import { appendable } from '../query/follow.ts';
 import { type Checked, checkRules, type Rule } from '../query/rule.ts';
 import type { SeriesSource } from '../query/source.ts';
-import { checkFold, type FoldSpec, type Group, type Part, partOf, readPart } from './fold.ts';
+import { type Across, type FoldSpec, type Group, type Part, partOf } from './fold.ts';
+import type { ClusterQueryBody } from './messages.ts';
 import { checkHosts, type HostFacts, type HostSelector, selects } from './select.ts';
 
 /** A validated query for sums over hosts: {"rules": {ID: rule}, "fold": {…}, "hosts": …}. */
@@ -14,51 +15,23 @@ export interface ClusterQuery {
   /** Rule → the first requested bucket; set in queries between peers. */
   readonly since: ReadonlyMap<string, number>;
   /** The original values, for the request to peers. */
-  readonly raw: { readonly rules: unknown; readonly fold: unknown; readonly hosts: unknown };
+  readonly raw: Omit<ClusterQueryBody, 'since'>;
 }
 
-export interface ClusterAnswer {
-  readonly values: Readonly<Record<string, Dataset>>;
-  /** Rule → number of hosts in each bucket, newest first. */
-  readonly hosts_per_bucket: Readonly<Record<string, readonly number[]>>;
-  /** Ids of the hosts that are included, with the source of their parts. */
-  readonly sources: Readonly<Record<string, { readonly from: 'own' | 'asked'; readonly age_ms: number | null }>>;
-  /** Ids of hosts that are not dead and may be selected, but did not answer in time. */
-  readonly missing: readonly string[];
-  /** Host → why it cannot answer. */
-  readonly refused: Readonly<Record<string, string>>;
-  /** Number of hosts that the selection excludes. */
-  readonly left_out: number;
-}
-
-export function checkClusterQuery(body: unknown): Checked<ClusterQuery> {
-  if (typeof body !== 'object' || body === null || Array.isArray(body)) {
-    return { kind: 'bad', path: 'body', reason: 'an object {"rules": {ID: rule}, "fold": {"step": MS}}' };
-  }
-  const {
-    rules: rawRules,
-    fold: rawFold,
-    hosts: rawHosts,
-    since: rawSince,
-    ...others
-  } = body as Record<string, unknown>;
-  const strange = Object.keys(others)[0];
-  if (strange !== undefined) {
-    return { kind: 'bad', path: `body.${strange}`, reason: 'not known here; known: rules, fold, hosts' };
-  }
-  const rules = checkRules(rawRules);
+export function checkClusterQuery({ since = {}, ...raw }: ClusterQueryBody): Checked<ClusterQuery> {
+  const rules = checkRules(raw.rules);
   if (rules.kind === 'bad') return rules;
-  const fold = checkFold(rawFold);
-  if (fold.kind === 'bad') return fold;
-  const hosts = checkHosts(rawHosts);
+  const hosts = checkHosts(raw.hosts);
   if (hosts.kind === 'bad') return hosts;
-  const since = new Map<string, number>();
-  for (const [id, bucket] of typeof rawSince === 'object' && rawSince !== null ? Object.entries(rawSince) : []) {
-    if (!Number.isSafeInteger(bucket)) return { kind: 'bad', path: `since.${id}`, reason: 'the number of a bucket' };
-    since.set(id, bucket as number);
-  }
-  const raw = { rules: rawRules, fold: rawFold, hosts: rawHosts };
-  return { kind: 'ok', value: { rules: rules.value, fold: fold.value, selector: hosts.value, since, raw } };
+  const { step, across = 'Sum', by = [] } = raw.fold;
+  const fold = { step, across: acrossOf(across), by: [by].flat() };
+  const value = { rules: rules.value, fold, selector: hosts.value, since: new Map(Object.entries(since)), raw };
+  return { kind: 'ok', value };
+}
+
+function acrossOf(given: NonNullable<ClusterQueryBody['fold']['across']>): Across {
+  if (typeof given === 'string') return { how: given };
+  return given[0] === 'Quantile' ? { how: 'Quantile', q: given[1] } : { how: given[0] };
 }
 
 export type HostAnswer =
@@ -108,14 +81,6 @@ function cut(part: SeriesPart, rows: number): SeriesPart {
       counts: counts?.slice(0, length) ?? null,
     })),
   };
-}
-
-/** Reads the parts of a peer's reply; null if it is invalid. */
-export function readParts(reply: unknown, rules: ReadonlyMap<string, Rule>): ReadonlyMap<string, Part> | null {
-  if (typeof reply !== 'object' || reply === null) return null;
-  const entries = Object.entries(reply).map(([id, part]) => [id, readPart(part)] as const);
-  if (entries.length !== rules.size || entries.some(([id, part]) => part === null || !rules.has(id))) return null;
-  return new Map(entries as [string, Part][]);
 }
 
 /** How many buckets the rule covers if closed buckets never change; otherwise null. */

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
-import { parseJson } from '../../base/json.ts';
+import { tryParseJson } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
 import { checkRules, type Rule } from '../query/rule.ts';
 import { limits } from './limits.ts';
+import { filterSchema } from './messages.ts';
 
 /** The selection of a subscription: source and condition of a rule. */
 export interface Filter {
@@ -59,13 +61,9 @@ function rowsOf({ extract }: Rule, intervalMs: number): number {
 
 /** The rule of a peer's filter; null if it is invalid. */
 export function ruleOfFilter(text: string): Rule | null {
-  try {
-    const value: unknown = parseJson(text);
-    if (!Array.isArray(value) || value.length !== 2) return null;
-    const [source, condition] = value as readonly unknown[];
-    const checked = checkRules({ filter: { series: { source, condition }, extract: ['Tip'] } });
-    return checked.kind === 'ok' ? (checked.value.get('filter') ?? null) : null;
-  } catch {
-    return null;
-  }
+  const filter = tryParse(filterSchema, tryParseJson(text));
+  if (filter === undefined) return null;
+  const [source, condition] = filter;
+  const checked = checkRules({ filter: { series: { source, condition }, extract: ['Tip'] } });
+  return checked.kind === 'ok' ? (checked.value.get('filter') ?? null) : null;
 }

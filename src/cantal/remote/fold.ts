@@ -1,6 +1,5 @@
 import type { Conflict, Dataset, Labels, Result, Series, SeriesJson } from '../query/dataset.ts';
 import { ownLabel } from '../query/label-index.ts';
-import type { Checked } from '../query/rule.ts';
 import type { Sample } from '../query/sample.ts';
 
 /**
@@ -47,42 +46,8 @@ export interface Group {
 export const maxNumbers = 50_000;
 /** More points than a page can show. An hour in steps of 10 s has 360. */
 export const maxBuckets = 2_000;
-const minStepMs = 100;
-const longestStepMs = 24 * 3_600_000;
 /** Significant digits sent to other hosts. They are sufficient for sums of rates and halve the size. */
 const digits = 9;
-
-export function checkFold(value: unknown): Checked<FoldSpec> {
-  const bad = (path: string, reason: string): Checked<FoldSpec> => ({ kind: 'bad', path: `fold${path}`, reason });
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    return bad('', 'an object {"step": MS, "across": "Sum", "by": [LABEL]}');
-  }
-  const { step, across = 'Sum', by = [], ...others } = value as Readonly<Record<string, unknown>>;
-  const strange = Object.keys(others)[0];
-  if (strange !== undefined) return bad(`.${strange}`, 'not known here; known: step, across, by');
-  if (typeof step !== 'number' || !Number.isInteger(step) || step < minStepMs || step > longestStepMs) {
-    return bad('.step', `a whole number of milliseconds from ${minStepMs} to ${longestStepMs}`);
-  }
-  const labels = typeof by === 'string' ? [by] : by;
-  if (!Array.isArray(labels) || labels.length > 8 || labels.some((label) => typeof label !== 'string')) {
-    return bad('.by', 'a label, or a list of at most eight');
-  }
-  const known = acrossOf(across);
-  if (known === null) return bad('.across', '"Sum", "Avg", "Min", "Max", "Count" or ["Quantile", 0…1]');
-  return { kind: 'ok', value: { step, across: known, by: labels as readonly string[] } };
-}
-
-function acrossOf(value: unknown): Across | null {
-  if (Array.isArray(value)) {
-    const [name, q, ...rest] = value as readonly unknown[];
-    if (rest.length === 0 && name === 'Quantile') {
-      return typeof q === 'number' && q >= 0 && q <= 1 ? { how: 'Quantile', q } : null;
-    }
-    return rest.length === 0 && q === undefined ? acrossOf(name) : null;
-  }
-  const how = (['Sum', 'Avg', 'Min', 'Max', 'Count'] as const).find((each) => each === value);
-  return how === undefined ? null : { how };
-}
 
 /** The part of this host, or a text with the reason why there is none. */
 export function partOf(result: Result, spec: FoldSpec, host: Labels): Part | string {
@@ -315,40 +280,4 @@ function fold(members: readonly Member[], row: number, across: Across): number |
     default:
       return across satisfies never;
   }
-}
-
-/** Reads a peer's part; null if it is invalid or too large. */
-export function readPart(value: unknown): Part | null {
-  if (typeof value !== 'object' || value === null) return null;
-  const { kind, newest, span, groups, conflict } = value as Readonly<Record<string, unknown>>;
-  if (kind === 'incompatible') return typeof conflict === 'string' ? { kind, conflict: conflict.slice(0, 100) } : null;
-  if (!Array.isArray(groups)) return null;
-  let numbers = 0;
-  const read: Group[] = [];
-  for (const each of groups as readonly unknown[]) {
-    const group = readGroup(each);
-    if (group === null || group.values.length > maxBuckets) return null;
-    numbers += group.values.length + (group.counts?.length ?? 0);
-    if (numbers > maxNumbers) return null;
-    read.push(group);
-  }
-  if (kind === 'series') {
-    return Number.isSafeInteger(newest) && (newest as number) >= 0
-      ? { kind, newest: newest as number, groups: read }
-      : null;
-  }
-  if (kind !== 'tips' || !Array.isArray(span) || span.length !== 2 || !span.every(Number.isFinite)) return null;
-  return { kind, span: [Number(span[0]), Number(span[1])], groups: read };
-}
-
-function readGroup(value: unknown): Group | null {
-  if (typeof value !== 'object' || value === null) return null;
-  const { key, values, counts } = value as Readonly<Record<string, unknown>>;
-  if (typeof key !== 'object' || key === null || !Object.values(key).every((text) => typeof text === 'string'))
-    return null;
-  if (!Array.isArray(values) || !values.every((each) => each === null || Number.isFinite(each))) return null;
-  if (counts !== null && (!Array.isArray(counts) || !counts.every((each) => Number.isSafeInteger(each) && each >= 0))) {
-    return null;
-  }
-  return { key: key as Labels, values: values as (number | null)[], counts: counts as number[] | null };
 }

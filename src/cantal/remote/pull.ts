@@ -1,20 +1,17 @@
 import { workOn } from '../../base/at-once.ts';
+import type { PeerRequest } from '../../http/peers/ask-peer.ts';
+import type { PeerClient } from '../../http/peers/peer-http.ts';
 
 /** Sends a signed HTTP request to each peer once, and returns the answers that arrive before the deadline. */
 
-export interface PeerPost {
-  postJson(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Promise<unknown>;
-}
+export type PeerPost = Pick<PeerClient, 'postJson'>;
 
 export interface Pull<T> {
-  readonly http: PeerPost;
-  readonly path: string;
-  readonly body: unknown;
   readonly deadlineMs: number;
   /** The largest accepted reply of a peer; default: 1 MiB. */
   readonly maxBytes?: number;
-  /** Returns null if the reply is invalid. */
-  readonly read: (reply: unknown) => T | null;
+  /** Rejects or returns null if the reply is invalid. */
+  readonly ask: (request: PeerRequest) => Promise<T | null>;
 }
 
 const maxInFlight = 64;
@@ -22,7 +19,7 @@ const maxInFlight = 64;
 /** The answers that arrived in time, by node id. */
 export async function pull<T>(
   peers: readonly { readonly id: string; readonly addr: string }[],
-  { http, path, body, deadlineMs, maxBytes = 1024 * 1024, read }: Pull<T>,
+  { deadlineMs, maxBytes = 1024 * 1024, ask }: Pull<T>,
 ): Promise<ReadonlyMap<string, T>> {
   const answers = new Map<string, T>();
   if (peers.length === 0) return answers;
@@ -31,7 +28,7 @@ export async function pull<T>(
     const left = deadline - performance.now();
     if (left <= 0) return;
     try {
-      const answer = read(await http.postJson(peer.addr, path, body, left, maxBytes));
+      const answer = await ask({ addr: peer.addr, timeoutMs: left, maxBytes });
       if (answer !== null && performance.now() <= deadline) answers.set(peer.id, answer);
     } catch {
       // The caller lists the host as missing.

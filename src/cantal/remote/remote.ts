@@ -3,9 +3,11 @@ import type { PeerStream } from '../../http/peers/peer-streams.ts';
 import type { Labels } from '../query/dataset.ts';
 import type { Cantal } from '../shell.ts';
 import { acrossHosts } from './across-hosts.ts';
+import type { ClusterAnswer, MemInfo, RemoteStats } from './api.ts';
 import { type ByHost, type ClusterMember, type ClusterView, queryByHost } from './by-host.ts';
-import { answerPart, type ClusterAnswer, type ClusterQuery } from './cluster-query.ts';
+import { answerPart, type ClusterQuery } from './cluster-query.ts';
 import type { Beacon } from './message.ts';
+import type { PeerParts } from './messages.ts';
 import type { PeerPost } from './pull.ts';
 import type { HostFacts } from './select.ts';
 import { type PeerService, servePeers } from './serve.ts';
@@ -42,10 +44,10 @@ export interface Remote {
   /** Opens the connections before the first query. */
   start(): void;
   /** This host's answer to /v1/peer/fold. */
-  part(query: ClusterQuery): unknown;
-  stats(): unknown;
+  part(query: ClusterQuery): PeerParts;
+  stats(): RemoteStats;
   /** Null while the connections are closed. */
-  memInfo(): unknown;
+  memInfo(): MemInfo | null;
   readonly labels: Labels;
   /** The stream to which other agents subscribe. */
   readonly stream: PeerStream;

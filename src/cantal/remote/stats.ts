@@ -1,13 +1,13 @@
 import type { SeriesSource } from '../query/source.ts';
+import type { MemInfo, RemoteStats } from './api.ts';
 import type { Streams } from './streams.ts';
 
 /** The data of GET /remote_stats and GET /remote/mem_info. */
 
-export function remoteStats(streams: Streams, clients: number): unknown {
+export function remoteStats(streams: Streams, clients: number): RemoteStats {
   const { peers, on, wanted } = streams.state();
   return {
     on,
-    /** Agents connected to this one. */
     clients,
     subscriptions: [...wanted.values()].map(({ id, text, samples, askedMs }) => ({
       id,
@@ -30,7 +30,7 @@ export function remoteStats(streams: Streams, clients: number): unknown {
   };
 }
 
-export function memInfo(streams: Streams, own: SeriesSource): unknown {
+export function memInfo(streams: Streams, own: SeriesSource): MemInfo | null {
   const { peers, on, wanted } = streams.state();
   if (!on) return null;
   const all = [...peers.values()];

@@ -2,6 +2,7 @@ import { type StepClock, systemClock } from '../../base/clock.ts';
 import type { Env } from '../../base/env.ts';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket, type PeerSocket } from '../../http/peers/peer-socket.ts';
+import type { Traffic } from './api.ts';
 import { decodeReply } from './decode.ts';
 import { encodeRequest } from './encode.ts';
 import type { WantedFilter } from './filter.ts';
@@ -40,11 +41,6 @@ export interface Streams {
   received(peer: string): Traffic;
   mirrorSizes(): ReadonlyMap<string, { readonly filters: number; readonly series: number; readonly samples: number }>;
   stop(): void;
-}
-
-export interface Traffic {
-  readonly messages: number;
-  readonly bytes: number;
 }
 
 const noTraffic: Traffic = { messages: 0, bytes: 0 };

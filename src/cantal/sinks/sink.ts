@@ -1,3 +1,6 @@
+import type { SenderStatus } from './carbon/sender.ts';
+import type { PushStatus } from './push/pusher.ts';
+
 /** Data that is waiting or was dropped: lines for carbon, whole scans for the other protocols. */
 export interface Backlog {
   readonly queued: number;
@@ -11,7 +14,7 @@ export interface Sink {
   /** Called at each interval. */
   push(): void | Promise<void>;
   /** The data for /v1/sinks. */
-  status(): object;
+  status(): PushStatus | (SenderStatus & { readonly host: string; readonly port: number });
   backlog(): Backlog;
   /** Waits at most this long until the remaining data is sent. */
   stop(graceMs: number): Promise<void>;

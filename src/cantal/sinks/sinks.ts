@@ -20,14 +20,13 @@ export interface SinksOptions {
   readonly isMuted?: (() => boolean) | undefined;
 }
 
-/** Further fields depend on the protocol: carbon/sender.ts, push/pusher.ts. */
-export interface SinkStatus {
+export type SinkStatus = ReturnType<Sink['status']> & {
   /** File name without `.KIND.yaml`. */
   readonly name: string;
   readonly kind: SinkConfig['kind'];
   /** In seconds. */
   readonly interval: number;
-}
+};
 
 export interface Sinks {
   status(): readonly SinkStatus[];

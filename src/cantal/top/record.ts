@@ -2,6 +2,9 @@ import type { ProcessRow } from '../../native/scanner.ts';
 import type { MachineUsage } from '../usage.ts';
 import type { Traffic } from './network.ts';
 
+/** How often the largest consumers are recorded. */
+export const recordedEveryMs = 10_000;
+
 export const resources = ['memory', 'cpu', 'disk', 'network', 'files'] as const;
 export type Resource = (typeof resources)[number];
 

@@ -1,8 +1,10 @@
+import { route } from '../implement.ts';
 import type { Route } from '../route.ts';
+import { graphqlContract as contract } from './contract.ts';
 
 export interface ExplorerOptions {
   /** Path of the page. Its script and style are below it. */
-  readonly path: string;
+  readonly path: '/graphiql' | '/v1/graphiql';
   /** Path of the GraphQL endpoint. */
   readonly endpoint: string;
   /** The initial query. */
@@ -14,23 +16,18 @@ export interface ExplorerOptions {
  * several megabytes of scripts. Any GraphQL client with an explorer can use the endpoint as well.
  */
 export function explorerRoutes({ path, endpoint, query }: ExplorerOptions): readonly Route[] {
-  const file = (own: string, contentType: string, text: string, summary: string): Route => ({
-    method: 'GET',
-    path: own,
-    access: 'read',
-    summary,
-    handle: () => ({ status: 200, text, contentType, page: true }),
-  });
+  const file = (below: '' | '/explorer-js' | '/explorer-css', type: string, text: string): Route =>
+    route(contract, `GET ${path}${below}`, () => ({
+      status: 200,
+      text,
+      contentType: `${type}; charset=utf-8`,
+      page: true,
+    }));
   const page = pageText.replaceAll('{path}', path).replace('{query}', () => escaped(query));
   return [
-    file(path, 'text/html; charset=utf-8', page, `A page to try GraphQL on: ${endpoint}`),
-    file(
-      `${path}/explorer-js`,
-      'text/javascript; charset=utf-8',
-      script.replaceAll('{endpoint}', endpoint),
-      'Its script',
-    ),
-    file(`${path}/explorer-css`, 'text/css; charset=utf-8', style, 'Its style'),
+    file('', 'text/html', page),
+    file('/explorer-js', 'text/javascript', script.replaceAll('{endpoint}', endpoint)),
+    file('/explorer-css', 'text/css', style),
   ];
 }
 

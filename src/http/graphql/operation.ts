@@ -11,14 +11,8 @@ import {
   validate,
 } from 'graphql';
 import { maxTokens, measure } from './limits.ts';
+import type { Asked } from './messages.ts';
 import type { GraphqlService } from './service.ts';
-
-/** {query, operationName?, variables?} as received. */
-export interface Asked {
-  readonly query: string;
-  readonly operationName: string | null;
-  readonly variables: Readonly<Record<string, unknown>>;
-}
 
 export type Prepared =
   | {
@@ -33,18 +27,6 @@ export type Prepared =
 /** A subscription may have several top-level fields, as in the original. */
 const rules = specifiedRules.filter((rule) => rule !== SingleFieldSubscriptionsRule);
 const maxErrors = 20;
-
-/** The parts of a request, or the reason why it is invalid. */
-export function askedOf(body: unknown): Asked | string {
-  if (typeof body !== 'object' || body === null || Array.isArray(body)) return shape;
-  const { query, operationName = null, variables = null } = body as Readonly<Record<string, unknown>>;
-  if (typeof query !== 'string') return shape;
-  if (operationName !== null && typeof operationName !== 'string') return 'operationName is a string';
-  if (typeof variables !== 'object' || Array.isArray(variables)) return 'variables is an object';
-  return { query, operationName, variables: (variables ?? {}) as Asked['variables'] };
-}
-
-const shape = 'the body is {"query": TEXT, "operationName"?: NAME, "variables"?: {NAME: value}}';
 
 /** Parses and validates a request. The result can be executed repeatedly. */
 export function prepare(service: GraphqlService, { query, operationName, variables }: Asked): Prepared {

@@ -1,6 +1,7 @@
 import type { ExecutionResult, GraphQLError } from 'graphql';
 import { parseJson } from '../../base/json.ts';
-import { type Asked, askedOf } from './operation.ts';
+import { tryParse } from '../../base/schema.ts';
+import { type Asked, askedOf, clientMessageSchema } from './messages.ts';
 
 /** A message of a client, independent of the protocol. */
 export type Said =
@@ -67,20 +68,19 @@ export function hear(text: string, words: Words): Said {
   } catch (error) {
     return { kind: 'bad', reason: `not JSON: ${(error as Error).message}` };
   }
-  if (typeof message !== 'object' || message === null || Array.isArray(message)) {
-    return { kind: 'bad', reason: 'a message is {"type": NAME, …}' };
-  }
-  const { type, id, payload } = message as Readonly<Record<string, unknown>>;
+  const known = tryParse(clientMessageSchema, message);
+  if (known === undefined) return { kind: 'bad', reason: 'a message is {"type": NAME, …}' };
+  const { type, id, payload } = known;
   switch (words === modernWords ? type : olderNames.get(type)) {
     case 'connection_init':
       return { kind: 'init' };
     case 'subscribe': {
-      if (typeof id !== 'string' || id === '') return { kind: 'bad', reason: 'an operation has an id' };
+      if (!id) return { kind: 'bad', reason: 'an operation has an id' };
       const asked = askedOf(payload);
       return typeof asked === 'string' ? { kind: 'unreadable', id, reason: asked } : { kind: 'start', id, asked };
     }
     case 'complete':
-      return typeof id === 'string' ? { kind: 'stop', id } : { kind: 'bad', reason: 'an operation has an id' };
+      return id !== undefined ? { kind: 'stop', id } : { kind: 'bad', reason: 'an operation has an id' };
     case 'ping':
       return { kind: 'ping', payload };
     case 'pong':
@@ -88,12 +88,12 @@ export function hear(text: string, words: Words): Said {
     case 'connection_terminate':
       return words === modernWords ? { kind: 'bad', reason: 'no such message' } : { kind: 'terminate' };
     default:
-      return { kind: 'bad', reason: `no message of the type ${JSON.stringify(type) ?? 'nothing'}` };
+      return { kind: 'bad', reason: `no message of the type ${JSON.stringify(type)}` };
   }
 }
 
 /** The older names of the same messages. */
-const olderNames: ReadonlyMap<unknown, string> = new Map([
+const olderNames: ReadonlyMap<string, string> = new Map([
   ['connection_init', 'connection_init'],
   ['start', 'subscribe'],
   ['stop', 'complete'],

@@ -1,21 +1,24 @@
-import { type HttpReply, type HttpRequest, json, type Route } from '../route.ts';
+import { type ReplyOf, route } from '../implement.ts';
+import { type HttpRequest, json, type Route } from '../route.ts';
+import { graphqlContract as contract } from './contract.ts';
+import { askedOf } from './messages.ts';
 import type { GraphqlService } from './service.ts';
 
 /**
  * GraphQL over HTTP: {"query", "operationName"?, "variables"?} → {"data", "errors"?}. An operation that cannot be
  * executed gives status 400.
  */
-export function graphqlRoute(path: string, summary: string, load: () => Promise<GraphqlService>): Route {
-  return { method: 'POST', path, access: 'read', summary, handle: (request) => reply(load, request) };
+export function graphqlRoute(path: '/graphql' | '/v1/graphql', load: () => Promise<GraphqlService>): Route {
+  return route(contract, `POST ${path}`, ({ raw }) => reply(load, raw));
 }
 
 async function reply(
   load: () => Promise<GraphqlService>,
   { body, remoteAddress, grant }: HttpRequest,
-): Promise<HttpReply> {
+): Promise<ReplyOf<typeof contract, 'POST /graphql'>> {
   const fatal = (message: string) => json({ errors: [{ message }] }, 400);
   // Loaded on demand, because it is half a megabyte of code that most agents never need.
-  const [{ askedOf, prepare }, service] = await Promise.all([import('./operation.ts'), load()]);
+  const [{ prepare }, service] = await Promise.all([import('./operation.ts'), load()]);
   const asked = askedOf(body);
   if (typeof asked === 'string') return fatal(asked);
   const turn = service.begin(remoteAddress);

@@ -1,5 +1,5 @@
 import type { GraphQLSchema } from 'graphql';
-import type { HttpReply } from '../route.ts';
+import type { JsonReply, Refusal } from '../route.ts';
 import type { Weights } from './limits.ts';
 
 /** The GraphQL schema and data behind one path. */
@@ -12,7 +12,7 @@ export interface GraphqlService {
    * Called before an operation runs. Returns the context for the fields and a function to call at the end, or how long
    * the client must wait.
    */
-  begin(remoteAddress: string): Turn | { readonly waitSeconds: number; readonly reply: HttpReply };
+  begin(remoteAddress: string): Turn | { readonly waitSeconds: number; readonly reply: JsonReply<Refusal> };
   /**
    * Reports events. The listener gets a function that returns whether an operation with these top-level fields is
    * affected. Returns a function that unsubscribes.

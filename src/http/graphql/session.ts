@@ -1,6 +1,7 @@
 import { type ExecutionResult, GraphQLError } from 'graphql';
 import type { StreamClient, StreamSocket } from '../route.ts';
-import { type Asked, type Prepared, prepare } from './operation.ts';
+import type { Asked } from './messages.ts';
+import { type Prepared, prepare } from './operation.ts';
 import { hear, type Said, type Words } from './protocol.ts';
 import type { GraphqlService } from './service.ts';
 

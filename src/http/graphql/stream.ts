@@ -15,6 +15,7 @@ export function graphqlStream(path: string, service: () => Promise<GraphqlServic
   let open: Open | null = null;
   return {
     path,
+    shows: {},
     summary: 'WebSocket: GraphQL with subscriptions; subprotocols graphql-transport-ws and graphql-ws (the older one)',
     subprotocols: ['graphql-transport-ws', 'graphql-ws'],
     open(_query, _send, socket) {

@@ -4,7 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { graphqlRoutes } from '../../../src/cantal/graphql/routes.ts';
 import { serviceOf } from '../../../src/cantal/graphql/service.ts';
 import { RefusedQuery } from '../../../src/cantal/remote/by-host.ts';
-import { askedOf, prepare } from '../../../src/http/graphql/operation.ts';
+import { askedOf } from '../../../src/http/graphql/messages.ts';
+import { prepare } from '../../../src/http/graphql/operation.ts';
 import type { HttpReply, HttpRequest } from '../../../src/http/route.ts';
 import { peer, type TestWorld, testWorld } from './world.ts';
 
@@ -177,9 +178,9 @@ describe('metrics', () => {
 
 describe('invalid operations', () => {
   test.each([
-    ['nothing', undefined, /the body is/],
-    ['no text', { query: 1 }, /the body is/],
-    ['bad variables', { query: '{ status { id } }', variables: [] }, /variables is an object/],
+    ['nothing', undefined, /query: is missing/],
+    ['no text', { query: 1 }, /query: expected string/],
+    ['bad variables', { query: '{ status { id } }', variables: [] }, /variables: expected an object/],
     ['a syntax error', { query: '{ status {' }, /Syntax Error/],
     ['an unknown field', { query: '{ status { nothing } }' }, /Cannot query field/],
     ['several operations', { query: 'query a { status { id } } query b { status { id } }' }, /operationName/],

@@ -1,8 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { BadInput, parse, tryParse } from '../../../src/base/schema.ts';
 import type { Dataset, Labels, Result, Series } from '../../../src/cantal/query/dataset.ts';
 import { checkClusterQuery, continued } from '../../../src/cantal/remote/cluster-query.ts';
-import { checkFold, type FoldSpec, foldParts, type Part, partOf, readPart } from '../../../src/cantal/remote/fold.ts';
+import { type FoldSpec, foldParts, type Part, partOf } from '../../../src/cantal/remote/fold.ts';
+import { clusterQuerySchema, partSchema } from '../../../src/cantal/remote/messages.ts';
 import { checkHosts, parseLabel, selects } from '../../../src/cantal/remote/select.ts';
 
 const step = 10_000;
@@ -182,6 +184,17 @@ function withoutEmpty(whole: Part): Part {
 }
 
 describe('untrusted data', () => {
+  const readPart = (value: unknown) => tryParse(partSchema, value) ?? null;
+  const refusalOf = (body: unknown): string | null => {
+    try {
+      const checked = checkClusterQuery(parse(clusterQuerySchema, body));
+      return checked.kind === 'bad' ? `${checked.path}: ${checked.reason}` : null;
+    } catch (error) {
+      if (error instanceof BadInput) return error.message;
+      throw error;
+    }
+  };
+
   test('a peer’s part is read if it is valid', async () => {
     const whole = part(ofSeries(series({ a: 'b' }, [1, null, 3])), spec({ how: 'Avg' }, ['a']));
     expect(readPart(JSON.parse(JSON.stringify(whole)))).toEqual(whole);
@@ -209,29 +222,28 @@ describe('untrusted data', () => {
   test.each([
     [{ step: 0 }, 'fold.step', /from 100/],
     [{ step: 1000, across: 'Mean' }, 'fold.across', /"Sum"/],
-    [{ step: 1000, across: ['Quantile', 2] }, 'fold.across', /Quantile/],
-    [{ step: 1000, by: [1] }, 'fold.by', /label/],
-    [{ step: 1000, who: 1 }, 'fold.who', /known: step/],
-    [7, 'fold', /object/],
+    [{ step: 1000, across: ['Quantile', 2] }, 'fold.across.1', /Quantile/],
+    [{ step: 1000, by: [1] }, 'fold.by.0', /label/],
+    [{ step: 1000, who: 1 }, 'fold.who', /not a known field/],
+    [7, 'fold', /Object/],
   ])('a fold %j is refused at %s', (fold, path, reason) => {
-    expect(checkFold(fold)).toEqual({ kind: 'bad', path, reason: expect.stringMatching(reason) });
+    const refusal = refusalOf({ rules: {}, fold });
+    expect(refusal?.split(': ')[0]).toBe(path);
+    expect(refusal).toMatch(reason);
   });
 
   test('an invalid query gives the error and its place', async () => {
     const rules = { r: { series: { source: 'Fine', condition: ['Has', 'm'] }, extract: ['Tip'] } };
-    const problem = (body: unknown) => {
-      const checked = checkClusterQuery(body);
-      return checked.kind === 'bad' ? checked.path : 'fine';
-    };
+    const problem = (body: unknown) => refusalOf(body)?.split(': ')[0] ?? 'fine';
     expect(problem({ rules, fold: { step: 1000 } })).toBe('fine');
     expect(problem({ rules, fold: { step: 1000 }, hosts: { role: 'web' } })).toBe('fine');
     expect(problem({ rules, fold: { step: 1000 }, hosts: ['RegexLike', 'hostname', '('] })).toBe('hosts[2]');
     expect(problem({ rules, fold: { step: 1000 }, hosts: 'web' })).toBe('hosts');
-    expect(problem({ rules, fold: { step: 1000 }, host: {} })).toBe('body.host');
+    expect(problem({ rules, fold: { step: 1000 }, host: {} })).toBe('host');
     expect(problem({ rules: { r: 1 }, fold: { step: 1000 } })).toBe('rules.r');
-    expect(problem([])).toBe('body');
+    expect(problem([])).toBe('rules');
     await fc.assert(
-      fc.property(fc.jsonValue(), (value) => void checkClusterQuery(value)),
+      fc.property(fc.jsonValue(), (value) => void refusalOf(value)),
       { numRuns: 300 },
     );
   });

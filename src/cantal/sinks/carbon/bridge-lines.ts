@@ -1,4 +1,6 @@
-import { isObject } from '../../../base/json.ts';
+import { errorText } from '../../../base/error-text.ts';
+import { type Parsed, parse } from '../../../base/schema.ts';
+import { scrapeSchema } from './messages.ts';
 import { cleaned, level, line } from './path.ts';
 
 export interface BridgeNaming {
@@ -20,26 +22,20 @@ const placed: ReadonlySet<string> = new Set([
  * with equal names are summed. Counters are sent as they are; Graphite's perSecond() computes rates.
  */
 export function bridgeLines(reply: unknown, { prefix, processes }: BridgeNaming): readonly string[] | string {
-  if (!isObject(reply) || !Array.isArray(reply.metrics) || typeof reply.host !== 'string') {
-    return 'not the answer of a cantal: no "host" and "metrics"';
+  let scrape: Parsed<typeof scrapeSchema>;
+  try {
+    scrape = parse(scrapeSchema, reply);
+  } catch (error) {
+    return `not the answer of a cantal: ${errorText(error)}`;
   }
-  const cluster = typeof reply.cluster === 'string' ? reply.cluster : 'no-cluster';
-  const root = [...(prefix === '' ? [] : [cleaned(prefix)]), cleaned(cluster), level(reply.host)].join('.');
+  const root = [...(prefix === '' ? [] : [cleaned(prefix)]), cleaned(scrape.cluster), level(scrape.host)].join('.');
   const sums = new Map<string, { readonly path: string; readonly seconds: number; value: number }>();
-  for (const metric of reply.metrics as readonly unknown[]) {
-    if (!isObject(metric) || !isObject(metric.labels)) return 'one of its metrics has no labels';
-    const labels = labelsOf(metric.labels);
-    if (labels === null) return 'one of its metrics has a label that is no text';
+  for (const metric of scrape.metrics) {
+    const labels = new Map(Object.entries(metric.labels));
     if (!processes && isOfProcess(labels)) continue;
-    const path = `${root}.${pathOf(labels, typeof metric.name === 'string' ? metric.name : '')}`;
-    const samples: readonly unknown[] = Array.isArray(metric.samples)
-      ? metric.samples
-      : [[metric.timestamp, metric.value]];
-    for (const sample of samples) {
-      const [time, value] = Array.isArray(sample) ? (sample as readonly unknown[]) : [];
-      if (value === null) continue;
-      const number = typeof value === 'string' || typeof value === 'number' ? Number(value) : Number.NaN;
-      if (typeof time !== 'number' || Number.isNaN(number)) return `${path}: a sample without a valid number and time`;
+    const path = `${root}.${pathOf(labels, metric.name)}`;
+    for (const [time, number] of metric.samples ?? [[metric.timestamp, metric.value] as const]) {
+      if (number === null) continue;
       const seconds = Math.floor(time / 1000);
       const key = `${path} ${time}`;
       const sum = sums.get(key);
@@ -48,11 +44,6 @@ export function bridgeLines(reply: unknown, { prefix, processes }: BridgeNaming)
     }
   }
   return [...sums.values()].flatMap(({ path, value, seconds }) => line(path, value, seconds) ?? []);
-}
-
-function labelsOf(labels: Readonly<Record<string, unknown>>): ReadonlyMap<string, string> | null {
-  const texts = Object.entries(labels).filter((label): label is [string, string] => typeof label[1] === 'string');
-  return texts.length === Object.keys(labels).length ? new Map(texts) : null;
 }
 
 /** The kernel's metrics of single processes have only these labels. */

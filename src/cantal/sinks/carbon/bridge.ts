@@ -1,7 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { workOn } from '../../../base/at-once.ts';
+import { tryParse } from '../../../base/schema.ts';
 import { allowSlowHandshakes } from '../../../base/slow-handshakes.ts';
+import { pathOf } from '../../../http/endpoint.ts';
 import { type BridgeNaming, bridgeLines } from './bridge-lines.ts';
+import { outcomeSchema } from './messages.ts';
 import { type Sender, startSender } from './sender.ts';
 
 export interface BridgeOptions extends BridgeNaming {
@@ -79,22 +82,23 @@ async function scrape(
   newest: Map<string, number>,
 ): Promise<string | null> {
   const { pattern, everySample, token, intervalMs, stopped } = options;
-  const query = new URLSearchParams({ pattern });
   // The first round requests only the newest values, because an hour of every series would be unexpectedly much.
-  const since = newest.get(host);
-  if (everySample && since !== undefined) query.set('since', String(since));
+  const path = pathOf('GET /v1/metrics.json', {
+    query: { pattern, since: everySample ? newest.get(host) : undefined },
+  });
   const timeout = AbortSignal.timeout(Math.min(longestAskMs, intervalMs));
   allowSlowHandshakes();
-  const reply = await fetch(`http://${host}/v1/metrics.json?${query}`, {
+  const reply = await fetch(`http://${host}${path}`, {
     headers: token === null ? {} : { authorization: `Bearer ${token}` },
     signal: AbortSignal.any([timeout, stopped]),
   });
   if (Number(reply.headers.get('content-length') ?? 0) > maxReplyBytes) return 'its answer is too large; use --pattern';
-  const body = (await reply.json()) as { readonly timestamp?: unknown; readonly error?: unknown };
-  if (reply.status !== 200) return `answers ${reply.status}: ${String(body.error)}`;
+  const body: unknown = await reply.json();
+  const { timestamp, error } = tryParse(outcomeSchema, body) ?? {};
+  if (reply.status !== 200) return `answers ${reply.status}: ${error}`;
   const lines = bridgeLines(body, options);
   if (typeof lines === 'string') return lines;
-  if (typeof body.timestamp === 'number') newest.set(host, body.timestamp);
+  if (timestamp !== undefined) newest.set(host, timestamp);
   sender.send(lines.map((line) => Buffer.from(line)));
   return null;
 }

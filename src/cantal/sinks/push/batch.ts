@@ -1,4 +1,4 @@
-import { ofProcess } from '../../export-routes.ts';
+import { ofProcess } from '../../process-metrics.ts';
 import type { Labels } from '../../query/dataset.ts';
 import type { Regex } from '../../query/regex.ts';
 import type { NumberKind } from '../../query/sample.ts';
