@@ -1,91 +1,83 @@
-import { type ByName, isAmount, isData, type Report, readReport, siteNamePattern } from './report.ts';
+import * as v from 'valibot';
+import { anyObject, BadInput, type Parsed, parse, text } from '../base/schema.ts';
+import { type ByName, isAmount, isData, readReport, siteNamePattern } from './report.ts';
 
 /** The lowest and the highest number of the protocol that this version speaks. */
 export const protocols = [1, 1] as const;
 
+const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
+const word = text(/^[\w.+-]{1,64}$/);
+const flag = v.fallback(v.boolean(), false);
+
 /** The first message in each direction. Its fields keep their meaning in all protocols. */
-export interface Hello {
-  readonly kind: 'hello';
-  readonly protocols: readonly [lowest: number, highest: number];
-  readonly version: string;
-  readonly site: string;
-  readonly node: string;
+const hello = v.object({
+  kind: v.literal('hello'),
+  /** The lowest and the highest. */
+  protocols: v.tuple([amount, amount]),
+  version: word,
+  site: text(siteNamePattern),
+  node: word,
   /** Changes whenever a node begins to keep the links of its site. */
-  readonly session: string;
+  session: word,
   /** Counts the connections that the sender has dialled in this session; 0: it has accepted this one. */
-  readonly attempt: number;
-  readonly at: number;
+  attempt: amount,
+  at: amount,
+});
+
+/** Leaves out what it does not understand, because the other site may run another version. */
+function agesOf(given: unknown): ByName<number> {
+  const ages = Object.entries(isData(given) ? given : {}).filter(
+    (entry): entry is [string, number] => siteNamePattern.test(entry[0]) && isAmount(entry[1]),
+  );
+  return Object.fromEntries(ages);
 }
 
 /** Part of each message after the first. */
-export interface Pulse {
+const pulse = v.object({
   /** On the sender's monotonic clock. The receiver only returns it in `echo`. */
-  readonly at: number;
-  /** The last `at` that the sender has received on this connection, and how long ago that was. */
-  readonly echo: readonly [at: number, agoMs: number];
+  at: amount,
+  /** The last `at` that the sender has received on this connection, and how many milliseconds ago that was. */
+  echo: v.tuple([amount, amount]),
   /** The sender's time of day, only to show the difference. */
-  readonly wall: number;
+  wall: v.number(),
   /** False: the site has no leader now. */
-  readonly leads: boolean;
+  leads: flag,
   /** The nodes that the sender sees, including itself. */
-  readonly alive: number;
+  alive: amount,
   /** Milliseconds since the sender has heard each third site. */
-  readonly heard: ByName<number>;
+  heard: v.pipe(v.optional(v.unknown(), null), v.transform(agesOf)),
   /** The sender prefers the reports of another leader of the receiver's site. */
-  readonly outvoted: boolean;
-}
+  outvoted: flag,
+});
 
-export interface Beat extends Pulse {
-  readonly kind: 'beat';
-}
+const beat = v.object({ kind: v.literal('beat'), ...pulse.entries });
 
-export interface ReportMessage extends Pulse {
-  readonly kind: 'report';
+const report = v.object({
+  kind: v.literal('report'),
+  ...pulse.entries,
   /** Increases within a session. */
-  readonly number: number;
-  readonly report: Report;
-}
+  number: amount,
+  report: v.pipe(
+    anyObject,
+    v.transform((given) => readReport(given)),
+  ),
+});
 
-export type Message = Hello | Beat | ReportMessage;
+export const messageSchema = v.variant('kind', [hello, beat, report]);
 
-function isPair(value: unknown): value is readonly [number, number] {
-  return Array.isArray(value) && isAmount(value[0]) && isAmount(value[1]);
-}
-
-function isWord(value: unknown): value is string {
-  return typeof value === 'string' && /^[\w.+-]{1,64}$/.test(value);
-}
-
-function malformed(kind: string): Error {
-  return new Error(`a ${kind} is malformed`);
-}
+export type Hello = Parsed<typeof hello>;
+export type Pulse = Parsed<typeof pulse>;
+export type Beat = Parsed<typeof beat>;
+export type ReportMessage = Parsed<typeof report>;
+export type Message = Parsed<typeof messageSchema>;
 
 /** Returns null for a kind that a later version has added. Throws if a known kind is malformed. */
 export function readMessage(given: unknown): Message | null {
-  if (!isData(given)) throw new Error('a message is not an object');
-  const { kind, at } = given;
-  if (kind === 'hello') {
-    const { protocols: range, version, site, node, session, attempt } = given;
-    if (!isPair(range) || !isWord(version) || !isWord(node) || !isWord(session)) throw malformed(kind);
-    if (!isWord(site) || !siteNamePattern.test(site) || !isAmount(attempt) || !isAmount(at)) throw malformed(kind);
-    return { kind, protocols: [range[0], range[1]], version, site, node, session, attempt, at };
+  const { kind } = parse(anyObject, given);
+  if (!messageSchema.options.some(({ entries }) => entries.kind.literal === kind)) return null;
+  try {
+    return parse(messageSchema, given);
+  } catch (error) {
+    throw error instanceof BadInput ? new Error(`a ${kind} is malformed: ${error.message}`) : error;
   }
-  if (kind !== 'beat' && kind !== 'report') return null;
-  const { echo, wall, alive, heard, number, report } = given;
-  if (!isAmount(at) || !isPair(echo) || typeof wall !== 'number' || !isAmount(alive)) throw malformed(kind);
-  const ages = Object.entries(isData(heard) ? heard : {}).filter(
-    (entry): entry is [string, number] => siteNamePattern.test(entry[0]) && isAmount(entry[1]),
-  );
-  const pulse: Pulse = {
-    at,
-    echo: [echo[0], echo[1]],
-    wall,
-    leads: given.leads === true,
-    alive,
-    heard: Object.fromEntries(ages),
-    outvoted: given.outvoted === true,
-  };
-  if (kind === 'beat') return { kind, ...pulse };
-  if (!isAmount(number) || !isData(report)) throw malformed(kind);
-  return { kind, ...pulse, number, report: readReport(report) };
 }

@@ -3,6 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ContainerReport, Overview, OverviewNode } from '../agent/overview/api.ts';
 import { formatSeconds } from '../base/durations.ts';
 import { errorText } from '../base/error-text.ts';
+import { retry } from '../base/retry.ts';
+import { agentClient, errorOf } from '../client/agent.ts';
+import { ask, call } from '../client/call.ts';
 import type { RunningCluster, RunningNode } from './cluster.ts';
 import { commandLine } from './cluster.ts';
 
@@ -38,18 +41,12 @@ export async function playStory(cluster: RunningCluster, story: Story): Promise<
 
   /** Polls until `probe` returns a value. On timeout, reports its last error. */
   async function until<T>(step: string, limitMs: number, probe: () => Promise<T>): Promise<T> {
-    const deadline = Math.min(Date.now() + limitMs, endsAt);
-    for (;;) {
-      try {
-        return await probe();
-      } catch (error) {
-        if (story.signal.aborted) throw new StepFailed(`${step}: interrupted`);
-        if (Date.now() > deadline) {
-          const reason = errorText(error);
-          throw new StepFailed(`${step}: not within ${Math.round(limitMs / 1000)} s: ${reason}`);
-        }
-        await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
-      }
+    const withinMs = Math.min(limitMs, endsAt - Date.now());
+    try {
+      return await retry(probe, { when: () => !story.signal.aborted, withinMs, pause: pollIntervalMs });
+    } catch (error) {
+      if (story.signal.aborted) throw new StepFailed(`${step}: interrupted`);
+      throw new StepFailed(`${step}: not within ${Math.round(limitMs / 1000)} s: ${errorText(error)}`);
     }
   }
 
@@ -227,19 +224,14 @@ function runningOf(overview: Overview, process: string): number {
 
 /** Queries the cluster through the HTTP API of the first node other than `except`. */
 function clusterView(cluster: RunningCluster) {
-  const get = async (node: RunningNode, path: string): Promise<unknown> => {
-    const reply = await fetch(`http://${node.layout.ip}:${node.layout.ports.agent}${path}`, {
-      signal: AbortSignal.timeout(10_000),
-    });
-    if (!reply.ok) throw new Error(`${node.layout.name} answers ${reply.status} on ${path}`);
-    return reply.json();
-  };
+  const clientOf = ({ layout }: RunningNode, token: string | null = null) =>
+    agentClient(`http://${layout.ip}:${layout.ports.agent}`, token);
   const asked = (except?: RunningNode): RunningNode => {
     const node = cluster.nodes.find((each) => each !== except);
     if (node === undefined) throw new Error('no node to ask');
     return node;
   };
-  const overviewOf = async (node: RunningNode): Promise<Overview> => (await get(node, '/v1/overview')) as Overview;
+  const overviewOf = (node: RunningNode): Promise<Overview> => call(clientOf(node), 'GET /v1/overview');
   return {
     overviewOf,
     overview: (except?: RunningNode): Promise<Overview> => overviewOf(asked(except)),
@@ -263,33 +255,20 @@ function clusterView(cluster: RunningCluster) {
     },
     /** Average of the newest known points, as the plot shows them. */
     async requestsPerMinute(): Promise<number | null> {
-      const plots = (await get(asked(), `/v1/plots?since=${Date.now() - 20_000}`)) as {
-        series: { requestsPerMinute: (number | null)[] };
-      };
+      const plots = await call(clientOf(asked()), 'GET /v1/plots', { query: { since: Date.now() - 20_000 } });
       const known = plots.series.requestsPerMinute.filter((value): value is number => value !== null).slice(-3);
       return known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;
     },
     async act(action: string): Promise<void> {
-      const node = asked();
-      const origin = `http://${node.layout.ip}:${node.layout.ports.agent}`;
+      const client = clientOf(asked(), cluster.layout.token);
       // Repeated requests with the same key act once.
-      const key = randomUUID();
+      const request = { body: { button: { role: 'load', action } }, headers: { 'idempotency-key': randomUUID() } };
       for (const end = Date.now() + actionLimitMs; ; await sleep(pollIntervalMs)) {
-        const reply = await fetch(`${origin}/v1/action`, {
-          method: 'POST',
-          headers: {
-            'content-type': 'application/json',
-            authorization: `Bearer ${cluster.layout.token}`,
-            'idempotency-key': key,
-          },
-          body: JSON.stringify({ button: { role: 'load', action } }),
-          signal: AbortSignal.timeout(10_000),
-        });
+        const reply = await ask(client, 'POST /v1/action', request);
         if (reply.ok) return;
-        const text = await reply.text();
         // 503: the cluster is electing a leader.
         if (reply.status !== 503 || Date.now() > end)
-          throw new StepFailed(`the button "${action}" is answered with ${reply.status}: ${text}`);
+          throw new StepFailed(`the button "${action}" is refused: ${errorOf(reply)}`);
       }
     },
   };

@@ -1,3 +1,5 @@
+import { tryParse } from '../../base/schema.ts';
+import { offerSchema } from './messages.ts';
 import type { PeerTlsMode } from './peer-tls-mode.ts';
 
 /** How this agent connects to another one. */
@@ -63,10 +65,9 @@ export function chooseWay({ mode, offer, failure, hasWorked }: Attempt): PeerWay
  * another node of the cluster cannot take its place. `id` null: the node at this address is not known yet.
  */
 export function offerOf(status: unknown, id: string | null): PeerOffer {
-  if (typeof status !== 'object' || status === null) return { kind: 'refusal' };
-  const { id: own, peer_tls: told } = status as { id?: unknown; peer_tls?: unknown };
-  if (id !== null && own !== id) return { kind: 'refusal' };
-  const { port, problem } = (told ?? {}) as { port?: unknown; problem?: unknown };
+  const told = tryParse(offerSchema, status);
+  if (told === undefined || (id !== null && told.id !== id)) return { kind: 'refusal' };
+  const { port, problem } = told.peer_tls ?? {};
   if (typeof port === 'number') return { kind: 'port', port };
   return typeof problem === 'string'
     ? { kind: 'none', reason: problem, isExpected: false }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { writeDurably } from '../../base/replace-file.ts';
-import { readStoredFile, storedList, textToStore } from '../../formats/stored-file.ts';
+import { tlsNodesFile } from './stored.ts';
 
 /** The nodes with which TLS has worked. STORAGE/tls-nodes.json keeps them over a restart. */
 export interface TlsNodes {
@@ -23,7 +23,7 @@ export function openTlsNodes(folder: string | null, log: (line: string) => void)
   const write = async (path: string): Promise<void> => {
     while (!isStored) {
       isStored = true;
-      await writeDurably(path, textToStore('tls-nodes', { nodes: [...nodes] })).catch((error: Error) =>
+      await writeDurably(path, tlsNodesFile.text({ nodes: [...nodes] })).catch((error: Error) =>
         log(`${path} cannot be written: ${error.message}`),
       );
     }
@@ -47,6 +47,6 @@ export function openTlsNodes(folder: string | null, log: (line: string) => void)
 }
 
 function read(file: string, log: (line: string) => void): readonly string[] {
-  const nodes = readStoredFile(file, (bytes) => storedList('tls-nodes', JSON.parse(`${bytes}`), 'nodes'), log) ?? [];
-  return nodes.filter((id) => typeof id === 'string').slice(-max);
+  const nodes = tlsNodesFile.read(file, log)?.nodes ?? [];
+  return nodes.filter((id) => id !== null).slice(-max);
 }
