@@ -154,7 +154,7 @@ describe('actions', () => {
     expect(await call(b, 'POST', '/v1/guard', apply)).toEqual({ status: 200, json: 'ok' });
     expect(await call(a, 'POST', '/v1/guard', apply)).toEqual({ status: 200, json: 'ok' });
     expect(a.seen).toEqual([apply, apply]);
-    expect(await call(b, 'POST', '/v1/guard', undefined)).toMatchObject({ status: 415 });
+    expect(await call(b, 'POST', '/v1/guard', undefined)).toMatchObject({ status: 400 });
     const none = cluster(null);
     expect(await none.call(none.b, 'POST', '/v1/guard', apply)).toMatchObject({ status: 409 });
     expect(await call(b, 'POST', '/v1/peer/action', { path: '/v1/guard', action: apply })).toMatchObject({
