@@ -2,6 +2,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
+import { RE2JS } from 're2js';
+import { compileRegex, remembering } from '../src/cantal/query/regex.ts';
 import { type MetricTip, startCantal } from '../src/cantal/shell.ts';
 import { type ExportRequest, exportMetrics, openScanner, shareScanner } from '../src/native/export.ts';
 import { createScanner } from '../src/native/scanner.ts';
@@ -9,8 +11,10 @@ import { exposition } from '../test/support/exposition.ts';
 import { type BenchRow, benchRow, median } from './row.ts';
 
 const rounds = 9;
-const sizes = [10_000, 100_000];
+const sizes = [10_000, 20_000, 100_000];
 const maxPerProgram = 10_000;
+/** Selects a fifth of the series. */
+const pattern = '^requests\\.\\d*[05]$';
 
 /** Compares answers with all series written by the addon with those written by JavaScript on the event loop. */
 export async function measure(): Promise<readonly BenchRow[]> {
@@ -39,15 +43,18 @@ async function ofSeries(folder: string, size: number): Promise<readonly BenchRow
   // The other scanner object runs the scans; this one only reads.
   const cantal = startCantal({ scanner: openScanner(shareScanner(scanner)), intervalMs: 2000, version: 'bench' });
   const all = { pattern: '', mostSeries: 2 * size, mostSamples: 0, since: null };
+  const json = { ...all, what: 'json', head: '{', timestamp: true, states: false } as const;
+  const plainJson = (passes: (name: string) => boolean): string => {
+    const { timestamp } = scanner.snapshot();
+    return JSON.stringify({ timestamp, metrics: cantal.metrics(passes).map(plainRow), left_out: 0 });
+  };
+  const compiled = compileRegex(pattern);
+  if (compiled.kind === 'bad') throw new Error(compiled.reason);
+  const re2 = RE2JS.compile(pattern);
+  const byRe2 = remembering((name) => re2.test(name));
   const answers: readonly (readonly [string, ExportRequest, () => string])[] = [
-    [
-      '/v1/metrics.json',
-      { ...all, what: 'json', head: '{', timestamp: true, states: false },
-      () => {
-        const { timestamp } = scanner.snapshot();
-        return JSON.stringify({ timestamp, metrics: cantal.metrics(() => true).map(plainRow), left_out: 0 });
-      },
-    ],
+    ['/v1/metrics.json', json, () => plainJson(() => true)],
+    ['/v1/metrics.json?pattern', { ...json, pattern: compiled.program }, () => plainJson(byRe2)],
     [
       '/metrics',
       { what: 'exposition', pattern: '', openMetrics: false, processes: true },

@@ -16,6 +16,7 @@ const optional = [
   'openid-client',
   'pg',
   'protobufjs/minimal.js',
+  're2js',
   'snappyjs',
   'undici',
   'ws',
@@ -24,7 +25,7 @@ const optional = [
 
 /**
  * Writes the optional libraries into one file of `options.outdir`, so that a daemon needs one descriptor to keep them.
- * Returns two esbuild plugins that replace imports: `all`, and `http` for the modules of HTTP only.
+ * Returns two esbuild plugins that replace imports: `all`, and `http` for the modules of HTTP and for RE2 only.
  */
 export async function onDemand(build, options) {
   const built = await Promise.all(
@@ -55,7 +56,7 @@ export async function onDemand(build, options) {
   );
   // An import of node:http reads all its exports, and one of them loads the implementation of `fetch`. That takes 60 ms.
   // undici takes twice as long, and most builds download nothing.
-  return { all: plugin(places, /^[^./]/), http: plugin(places, /^(node:http|undici)$/) };
+  return { all: plugin(places, /^[^./]/), http: plugin(places, /^(node:http|re2js|undici)$/) };
 }
 
 function plugin(places, filter) {

@@ -28,7 +28,7 @@ const rarelyNeeded = [
 ];
 
 /** These are three quarters of the code. Each gets its own file, so that a start does not even read them. */
-const rarePackages = ['commander', 'diff', 'docopt', 'log-update', 'tar-stream', 'undici', 'yaml'];
+const rarePackages = ['commander', 'diff', 'docopt', 'log-update', 're2js', 'tar-stream', 'undici', 'yaml'];
 
 const lazyModules = {
   name: 'lazy-modules',

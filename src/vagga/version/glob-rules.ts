@@ -1,18 +1,18 @@
 // Rules of !Copy, !Depends and !Build work like an inverted .gitignore. A rule without `!` includes files and must
 // start with `/`. A rule with `!` excludes files, at any depth unless it starts with `/`. A rule that ends with `/`
 // matches folders and their content. Later rules win.
+//
+// Rules become regular expressions of JavaScript, because loading RE2 would delay each start that checks a version.
 
 export interface Rule {
   readonly text: string;
   readonly takes: boolean;
-  /**
-   * Regex sources (rust-regex.ts, flag s) for the files and folders that the rule matches, with paths such as `a/b`.
-   */
-  readonly file: string;
+  /** Matches the files of the rule, with paths such as `a/b`. */
+  readonly file: RegExp;
   /** Null: matches no folder. Naming a folder does not include it; it is included along with its selected content. */
-  readonly folder: string | null;
-  /** Matches folders below which the rule may match. Used only for including rules. */
-  readonly mayBegin: string;
+  readonly folder: RegExp | null;
+  /** Matches the folders on the way to a match. Used only for including rules. */
+  readonly mayBegin: RegExp;
 }
 
 export type ParsedRule =
@@ -43,25 +43,42 @@ export function parseRule(text: string): ParsedRule {
   // null represents `**`: zero or more components.
   const parts: (string | null)[] = anchored ? [] : [null];
   for (const word of words) {
-    const part = word === '**' ? null : partSource(Array.from(word));
+    const part = word === '**' ? null : partSource(Array.from(word), `part${parts.length}`);
     if (part === undefined) return invalid('a \\ at the end of a part');
     if (part !== null || parts.length === 0 || parts.at(-1) !== null) parts.push(part);
   }
   // A trailing `**` matches the content of a folder, but not the folder itself.
   if (parts.at(-1) === null) parts.push('[^/]+');
-  return { kind: 'rule', rule: { text, takes, ...sources(parts, takes, folders) } };
+  return { kind: 'rule', rule: { text, takes, ...expressions(parts, takes, folders) } };
 }
 
-function sources(parts: readonly (string | null)[], takes: boolean, folders: boolean): Omit<Rule, 'text' | 'takes'> {
-  const whole = parts
-    .map((part, at) => (part === null ? '(?:[^/]+/)*' : part + (at < parts.length - 1 ? '/' : '')))
-    .join('');
-  const itselfAndBelow = parts.length === 0 ? '^' : `^${whole}(?:/|$)`;
-  const below = parts.length === 0 ? '^' : `^${whole}/`;
-  const mayBegin = folders ? `(?:${itselfAndBelow}|${beginning(parts)})` : beginning(parts);
-  if (folders) return { file: below, folder: itselfAndBelow, mayBegin };
-  if (takes) return { file: `^${whole}$`, folder: null, mayBegin };
+function expressions(
+  parts: readonly (string | null)[],
+  takes: boolean,
+  folders: boolean,
+): Omit<Rule, 'text' | 'takes'> {
+  const runs = [''];
+  for (const [at, part] of parts.entries())
+    runs.push(part === null ? '' : runs.pop() + part + (at < parts.length - 1 ? '/' : ''));
+  const whole = joined(runs, '(?:[^/]+/)*', 'run');
+  const followedBy = (end: string): RegExp => new RegExp(parts.length === 0 ? '^' : `^${whole}${end}`, 'su');
+  const itselfAndBelow = followedBy('(?:/|$)');
+  const mayBegin = new RegExp(beginning(parts), 'su');
+  if (folders) return { file: followedBy('/'), folder: itselfAndBelow, mayBegin };
+  if (takes) return { file: followedBy('$'), folder: null, mayBegin };
   return { file: itselfAndBelow, folder: itselfAndBelow, mayBegin };
+}
+
+/**
+ * Joins pieces by a wildcard. A piece between two wildcards takes its first occurrence and never tries another, because
+ * a look-ahead does not backtrack. Otherwise the time would be exponential in the number of wildcards.
+ */
+function joined(pieces: readonly string[], wildcard: string, name: string): string {
+  return pieces.reduce((source, piece, at) =>
+    at === pieces.length - 1
+      ? source + wildcard + piece
+      : `${source}(?=(?<${name}_${at}>${wildcard}?${piece}))\\k<${name}_${at}>`,
+  );
 }
 
 /** Matches folders that are a proper prefix of a matching path. */
@@ -91,13 +108,16 @@ function splitParts(pattern: string): readonly string[] {
   return parts;
 }
 
-/** Returns undefined for an invalid pattern. */
-function partSource(word: readonly string[]): string | undefined {
+/** Returns undefined for an invalid pattern. `name` distinguishes its groups from those of other parts. */
+function partSource(word: readonly string[], name: string): string | undefined {
+  const pieces: string[] = [];
   let source = '';
   for (let at = 0; at < word.length; at++) {
     const char = word[at] ?? '';
     if (char === '*') {
-      if (word[at - 1] !== '*') source += '[^/]*';
+      if (word[at - 1] === '*') continue;
+      pieces.push(source);
+      source = '';
     } else if (char === '?') source += '[^/]';
     else if (char === '\\') {
       const next = word[++at];
@@ -109,7 +129,7 @@ function partSource(word: readonly string[]): string | undefined {
       at = set?.end ?? at;
     } else source += literal(char);
   }
-  return source;
+  return joined([...pieces, source], '[^/]*', name);
 }
 
 /** Parses `[a-z]` or `[!a-z]`. An unclosed `[` is a literal, as in gitignore(5). */
@@ -137,8 +157,7 @@ function characterSet(
       index += 2;
     }
   }
-  if (ranges === '') return { source: negated ? '[^/]' : '[a&&b]', end: at };
-  return { source: negated ? `[^/${ranges}]` : `[[${ranges}]&&[^/]]`, end: at };
+  return { source: negated ? `[^/${ranges}]` : `(?!/)[${ranges}]`, end: at };
 }
 
 function codeOf(char: string): number {

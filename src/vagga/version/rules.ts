@@ -21,7 +21,11 @@ export interface Judge {
 export type CompiledSelection =
   { readonly kind: 'judge'; readonly judge: Judge } | { readonly kind: 'invalid'; readonly message: string };
 
-export const defaultIgnoreRegex = '(^|/)\\.(git|hg|svn|vagga)($|/)|~$|\\.bak$|\\.orig$|^#.*#$';
+/** The default of `ignore-regex`. Most steps have no other regex, and so need not load RE2. */
+const ignoredByDefault: RustRegex = {
+  matches: (path) => /(?:^|\/)\.(?:git|hg|svn|vagga)(?:$|\/)|~$|\.bak$|\.orig$|^#[^\n]*#$/.test(path),
+  matchesWhateverFollows: (path) => /(?:^|\/)\.(?:git|hg|svn|vagga)\//.test(path),
+};
 
 export function compileSelection(selection: Selection): CompiledSelection {
   const { ignoreRegex, includeRegex, rules, noDefaultRules } = selection;
@@ -31,7 +35,7 @@ export function compileSelection(selection: Selection): CompiledSelection {
   }
   if (rules.length > 0) return compileRules(rules, !noDefaultRules);
   if (noDefaultRules && !byRegex) return compileRules([], false);
-  return compileRegexes(includeRegex, ignoreRegex ?? defaultIgnoreRegex);
+  return compileRegexes(includeRegex, ignoreRegex);
 }
 
 /** !Build supports only rules, and has no default rules. */
@@ -43,13 +47,7 @@ export function compileRules(texts: readonly string[], withDefaults: boolean): C
     if (parsed.kind === 'invalid') return parsed;
     all.push(parsed.rule);
   }
-  let runs: readonly Run[];
-  try {
-    runs = sameSense(all);
-  } catch (error) {
-    if (!(error instanceof TooLarge)) throw error;
-    return { kind: 'invalid', message: error.message };
-  }
+  const lastFirst = all.toReversed();
   const warnings = all.some(({ takes }) => takes)
     ? []
     : ["You didn't add any include rules: nothing is taken; add one that starts with /, as /src/"];
@@ -57,11 +55,11 @@ export function compileRules(texts: readonly string[], withDefaults: boolean): C
     kind: 'judge',
     judge: {
       takes: (path, isFolder) =>
-        runs.find((run) => (isFolder ? run.folder : run.file)?.matches(path) === true)?.takes === true,
-      prunes(folder) {
-        for (const { takes, folder: regex, mayBegin } of runs) {
-          if (takes && mayBegin.matches(folder)) return false;
-          if (!takes && regex?.matches(folder) === true) return true;
+        lastFirst.find((rule) => (isFolder ? rule.folder : rule.file)?.test(path))?.takes === true,
+      prunes(path) {
+        for (const { takes, folder, mayBegin } of lastFirst) {
+          if (folder?.test(path)) return !takes;
+          if (takes && mayBegin.test(path)) return false;
         }
         return true;
       },
@@ -70,55 +68,19 @@ export function compileRules(texts: readonly string[], withDefaults: boolean): C
   };
 }
 
-class TooLarge extends Error {}
-
-function either(sources: readonly string[]): RustRegex {
-  const compiled = compileRustRegex(`(?s)${sources.map((each) => `(?:${each})`).join('|')}`);
-  if (compiled.kind === 'invalid') throw new TooLarge('rules: too many or too long');
-  return compiled.regex;
-}
-
-interface Run {
-  readonly takes: boolean;
-  readonly file: RustRegex;
-  readonly folder: RustRegex | null;
-  readonly mayBegin: RustRegex;
-}
-
-/** Merges adjacent rules with the same effect into one regex, as their order does not matter. Last group first. */
-function sameSense(rules: readonly Rule[]): readonly Run[] {
-  const groups: Rule[][] = [];
-  for (const rule of rules.toReversed()) {
-    const last = groups.at(-1);
-    if (last?.[0]?.takes === rule.takes) last.push(rule);
-    else groups.push([rule]);
-  }
-  return groups.map((group) => {
-    const folders = group.flatMap(({ folder }) => folder ?? []);
-    return {
-      takes: group[0]?.takes === true,
-      file: either(group.map(({ file }) => file)),
-      folder: folders.length === 0 ? null : either(folders),
-      mayBegin: either(group.map(({ mayBegin }) => mayBegin)),
-    };
-  });
-}
-
 /** Selects the paths that match `include` and do not match `ignore`. */
-function compileRegexes(include: string | null, ignore: string): CompiledSelection {
+function compileRegexes(include: string | null, ignore: string | null): CompiledSelection {
   const included = include === null ? null : compileRustRegex(include);
-  const ignored = compileRustRegex(ignore);
+  const ignored = ignore === null ? null : compileRustRegex(ignore);
   if (included?.kind === 'invalid') return { kind: 'invalid', message: `include-regex: ${included.message}` };
-  if (ignored.kind === 'invalid') return { kind: 'invalid', message: `ignore-regex: ${ignored.message}` };
-  const includes = included?.regex ?? everything;
+  if (ignored?.kind === 'invalid') return { kind: 'invalid', message: `ignore-regex: ${ignored.message}` };
+  const ignores = ignored?.regex ?? ignoredByDefault;
   return {
     kind: 'judge',
     judge: {
-      takes: (path) => includes.matches(path) && !ignored.regex.matches(path),
-      prunes: (folder) => ignored.regex.matchesWhateverFollows(`${folder}/`),
+      takes: (path) => (included?.regex.matches(path) ?? true) && !ignores.matches(path),
+      prunes: (folder) => ignores.matchesWhateverFollows(`${folder}/`),
       warnings: [],
     },
   };
 }
-
-const everything: RustRegex = { matches: () => true, matchesWhateverFollows: () => true };

@@ -28,6 +28,23 @@ describe('which files a step takes', () => {
     expect(judgeOf({}).prunes('a~')).toBe(false);
   });
 
+  it('by default the same as with the regex that the manual shows', async () => {
+    const [usual, written] = [
+      judgeOf({}),
+      judgeOf({ ignoreRegex: String.raw`(^|/)\.(git|hg|svn|vagga)($|/)|~$|\.bak$|\.orig$|^#.*#$` }),
+    ];
+    const unit = fc.constantFrom('a', '/', '.git', '.vagga', '~', '.bak', '#', '\n', '\r');
+    await fc.assert(
+      fc.property(fc.string({ unit, maxLength: 5 }), (path) => {
+        expect([usual.takes(path, false), usual.prunes(path)]).toEqual([
+          written.takes(path, false),
+          written.prunes(path),
+        ]);
+      }),
+      { numRuns: runs },
+    );
+  });
+
   it('with both regexes what the first includes and the second does not ignore', () => {
     const judge = judgeOf({ includeRegex: '\\.c$', ignoreRegex: '^old' });
     expect(taken(judge, ['a.c', 'old/a.c', 'a.h', 'dir/'])).toEqual(['a.c']);

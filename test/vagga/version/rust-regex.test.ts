@@ -26,25 +26,23 @@ describe('regexes in the syntax of Rust', () => {
     ['^a(?i)b(?-i)c$', 'aBc', 'ABc'],
     ['^a{2,}$', 'aaa', 'a'],
     ['^(?P<name>a|b)+$', 'abba', 'abc'],
-    ['^\\x{e4}\\u00e4\\U000000e4\\xe4$', 'ääää', 'aaaa'],
     ['^\\p{Greek}\\pL\\P{L}$', 'αz1', 'a11'],
-    ['^[[:alpha:]_&&[^b]]+$', 'ac_', 'ab'],
-    ['^[a-z--[aeiou]]+$', 'xyz', 'xay'],
-    ['^[a-c~~b-d]+$', 'ad', 'ab'],
     ['^[]a]+$', ']a', 'b'],
     ['^[^]a]+$', 'b', ']'],
     ['^[-a]+$', '-a', 'b'],
     ['^[a\\-z]+$', 'a-z', 'b'],
     ['^[\\w.]+$', 'ä_1.', '-'],
     ['^[^\\s/]+$', 'ab', 'a b'],
-    ['\\bfoo\\b', 'a foo.', 'afoo'],
-    ['\\Bfoo', 'afoo', 'a foo'],
     ['\\Aa\\z', 'a', 'ba'],
     ['^a{2,3}?$', 'aaa', 'aaaa'],
-    ['^(?:a+)**$', 'aa', 'b'],
     ['^\\d$', '٣', 'x'],
     ['^a\\/\\#\\&\\-\\{$', 'a/#&-{', 'a'],
     ['^(?U)a+(?-U)$', 'aa', 'b'],
+    ['^\\x{e4}\\xe4$', 'ää', 'aa'],
+    ['^[[:alpha:]_]+$', 'ac_', 'aä'],
+    ['^\\w\\W\\s\\S\\D$', 'ä-\u2003aa', 'ää\u2003aa'],
+    ['(?ix) ^a\\ b[#] # [ {\n c$', 'A b#c', 'ab#c'],
+    ['(~|.py[co])$', 'a.pyc', 'a.py'],
     ['', 'anything', null],
   ])('%s matches %j and not %j', (pattern, good, bad) => {
     expect(matches(pattern, good)).toBe(true);
@@ -56,29 +54,43 @@ describe('regexes in the syntax of Rust', () => {
     ['(?<!a)', 'look-around'],
     ['(a)\\1', 'a reference to a group'],
     ['a{', 'a { that repeats nothing'],
-    ['*a', 'a * that repeats nothing'],
-    ['(a', 'a ( without its )'],
-    ['a)', 'a ) too many'],
-    ['[a', 'a [ without its ]'],
-    ['a\\', 'a \\ at the end'],
-    ['[z-a]', 'a range in descending order'],
-    ['\\p{Nothing}', 'the property "Nothing"'],
+    ['a{1, 2}', 'a { that repeats nothing'],
+    ['*a', 'missing argument to repetition'],
+    ['(a', 'missing closing )'],
+    ['a)(b', 'unexpected )'],
+    ['[a', 'missing closing ]'],
+    ['a\\', 'trailing backslash'],
+    ['[z-a]', 'invalid character class range'],
+    ['\\p{Nothing}', '\\p{Nothing}'],
     ['\\y', '\\y'],
-    ['(a{1000}){1000}', 'too large'],
-    ['a{3,2}', 'a repetition whose minimum exceeds its maximum'],
-    ['a{99999}', 'a repetition of more than 1000'],
-    [`${'('.repeat(5000)}${')'.repeat(5000)}`, 'nested too deep'],
+    ['\\u00e4', 'write the character itself'],
+    ['\\Qa', 'before each special character'],
+    ['[[:alpha:]_&&[^b]]', '"&&" in a class'],
+    ['[a-z--[aeiou]]', '"--" in a class'],
+    ['[a-c~~b-d]', '"~~" in a class'],
+    ['[a[b]]', '"[" in a class'],
+    ['(?x)[a - z]', '" " in a class'],
+    ['[\\W_]', '\\W in a class'],
+    ['\\bfoo', 'a word boundary'],
+    ['\\Bfoo', 'a word boundary'],
+    ['a(?x: b)', 'only as (?x) at the start'],
+    ['a**', 'invalid nested repetition'],
+    ['(a{1000}){1000}', 'invalid repeat count'],
+    ['a{3,2}', 'invalid repeat count'],
+    ['a{99999}', 'invalid repeat count'],
+    [`${'('.repeat(5000)}${')'.repeat(5000)}`, 'nests too deeply'],
   ])('%s is refused, and the message says why', (pattern, why) => {
     expect(refusal(pattern)).toContain(why);
   });
 
   it('report whether a prefix matches with any suffix', () => {
-    const compiled = compileRustRegex('(^|/)\\.git($|/)|~$|^a\\b');
+    const compiled = compileRustRegex('(^|/)\\.git($|/)|~$|^a\\W|^b/$');
     if (compiled.kind === 'invalid') throw new Error(compiled.message);
     expect(compiled.regex.matchesWhateverFollows('x/.git/')).toBe(true);
     expect(compiled.regex.matchesWhateverFollows('x~/')).toBe(false);
     expect(compiled.regex.matchesWhateverFollows('a/')).toBe(true);
     expect(compiled.regex.matchesWhateverFollows('a')).toBe(false);
+    expect(compiled.regex.matchesWhateverFollows('b/')).toBe(false);
     expect(compiled.regex.matchesWhateverFollows('.github/')).toBe(false);
   });
 
