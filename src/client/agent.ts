@@ -2,7 +2,9 @@ import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import type { Socket } from 'node:net';
 import { errorText } from '../base/error-text.ts';
+import { isObject } from '../base/json.ts';
 import { allowSlowHandshakes } from '../base/slow-handshakes.ts';
+import { exchange, type WholeAnswer } from '../http/short-request.ts';
 import type { Clocked } from './clock.ts';
 import { AgentUnreachable, PartlyDone } from './exits.ts';
 
@@ -42,45 +44,28 @@ export function agentClient(
     const reply = await send(secret, ...words);
     return reply.status === 401 && spare !== null ? send(spare, ...words) : reply;
   };
-  const send = (
+  const send = async (
     sentSecret: string | null,
     method: 'GET' | 'POST',
     path: string,
     body: string | null,
-    options: PostOptions,
-  ): Promise<ClientReply> =>
-    new Promise((resolve, reject) => {
-      const own: Readonly<Record<string, string>> =
-        sentSecret === null ? {} : { authorization: `Bearer ${sentSecret}` };
-      const timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
-      const fail = (error: Error): void => reject(new AgentUnreachable(`${url}: ${errorText(error)}`));
-      const headers = { ...own, ...(body === null ? {} : { 'content-type': 'application/json' }), ...options.headers };
-      const sent = request(
-        new URL(path, tunnel === undefined ? url : 'http://localhost'),
-        { method, headers, ...transport },
-        (reply) => {
-          const chunks: Buffer[] = [];
-          let size = 0;
-          reply.on('data', (chunk: Buffer) => {
-            size += chunk.length;
-            if (size > maxBytes) sent.destroy(new Error(`the answer is larger than ${maxBytes / 1024 / 1024} MiB`));
-            chunks.push(chunk);
-          });
-          reply.on('error', fail);
-          reply.on('end', () => {
-            clearTimeout(timer);
-            const text = Buffer.concat(chunks).toString();
-            resolve({ status: reply.statusCode ?? 0, headers: reply.headers, value: bodyOf(text, reply) });
-          });
-        },
-      );
-      const timer = setTimeout(() => sent.destroy(new Error(`no answer within ${timeoutMs / 1000} s`)), timeoutMs);
-      sent.on('error', (error) => {
-        clearTimeout(timer);
-        fail(error);
-      });
-      sent.end(body ?? undefined);
+    { timeoutMs = defaultTimeoutMs, headers: given }: PostOptions,
+  ): Promise<ClientReply> => {
+    const headers = {
+      ...(sentSecret !== null && { authorization: `Bearer ${sentSecret}` }),
+      ...(body !== null && { 'content-type': 'application/json' }),
+      ...given,
+    };
+    const sent = request(new URL(path, tunnel === undefined ? url : 'http://localhost'), {
+      method,
+      headers,
+      ...transport,
     });
+    const answer = await exchange(sent, body ?? undefined, { timeoutMs, maxBytes }).catch((error: unknown) => {
+      throw new AgentUnreachable(`${url}: ${errorText(error)}`);
+    });
+    return { status: answer.status, headers: answer.headers, value: bodyOf(answer) };
+  };
 
   return {
     get: (path, timeoutMs) => ask('GET', path, null, timeoutMs === undefined ? {} : { timeoutMs }),
@@ -88,7 +73,8 @@ export function agentClient(
   };
 }
 
-function bodyOf(text: string, { headers }: IncomingMessage): unknown {
+function bodyOf({ headers, bytes }: WholeAnswer): unknown {
+  const text = bytes.toString();
   if (text === '') return null;
   if (!/^application\/json\b/.test(headers['content-type'] ?? '')) return text;
   try {
@@ -105,7 +91,7 @@ export function withStatus(error: string, status: number | undefined): string {
 
 /** Formats an agent's error response for display. */
 export function errorOf({ status, value }: ClientReply): string {
-  const { error } = (typeof value === 'object' && value !== null ? value : {}) as { readonly error?: unknown };
+  const error = isObject(value) ? value.error : undefined;
   const text = typeof error === 'string' ? withStatus(error, status) : `HTTP ${status}`;
   return status === 401 ? `${text}; name a token with --token-file, or use --to ssh://USER@HOST` : text;
 }
@@ -113,6 +99,6 @@ export function errorOf({ status, value }: ClientReply): string {
 /** The value of a successful reply. Throws the error of any other. */
 export function accepted(reply: ClientReply): unknown {
   if (reply.status === 200) return reply.value;
-  const isUnconfirmed = (reply.value as { readonly unconfirmed?: unknown } | null)?.unconfirmed === true;
+  const isUnconfirmed = isObject(reply.value) && reply.value.unconfirmed === true;
   throw new (isUnconfirmed ? PartlyDone : Error)(errorOf(reply));
 }

@@ -1,5 +1,6 @@
 import { userInfo } from 'node:os';
 import type { AgentClient } from './agent.ts';
+import { ask as askAgent } from './call.ts';
 import { clearTextRefusal, mayGetToken, withoutToken } from './clear-text.ts';
 import type { Clocked } from './clock.ts';
 import { AgentUnreachable } from './exits.ts';
@@ -71,14 +72,14 @@ export async function connectCluster(
     const opened = await linkTo(target, options);
     current = opened;
     requireOpen();
-    const reply = await opened.get('/v1/session', probeMs);
-    const { status, value } = reply;
+    const reply = await askAgent(opened, 'GET /v1/session', { timeoutMs: probeMs });
     mismatches.set(opened, mismatchIn(reply));
-    if (status === 401 && opened.tunnel !== null)
+    if (reply.status === 401 && opened.tunnel !== null)
       throw new Error(
         `${target}: the agent does not know this login; an administrator runs: stellwerk users add NAME KEY`,
       );
-    name = (value as { readonly name?: string | null } | null)?.name ?? null;
+    // A proxy may answer without a body.
+    name = (reply.ok ? reply.value?.name : null) ?? null;
     return opened;
   };
   const firstAnswering = async (): Promise<Link> => {
@@ -149,7 +150,7 @@ export async function liveLink(cluster: Cluster): Promise<Link> {
   const link = await cluster.link();
   if (link.tunnel?.isOpen() !== false) return link;
   // The failure of a request makes the cluster drop the link.
-  await cluster.get('/v1/session').catch(() => {});
+  await askAgent(cluster, 'GET /v1/session').catch(() => {});
   return cluster.link();
 }
 

@@ -2,6 +2,7 @@ import { createWriteStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type Dispatcher, fetch, type RequestInit, type Response } from 'undici';
+import { retry } from '../../base/retry.ts';
 import { shortRequest } from '../short-request.ts';
 import { asStored, storedHeaders } from './as-stored.ts';
 import { hasProxy, proxyAgent, reasonOf } from './connections.ts';
@@ -54,18 +55,15 @@ export function httpClient(
       throw new Error(`Error downloading ${url}: ${reasonOf(error)}`, { cause: error });
     }
   };
-  const again = async <T>(url: string, work: () => Promise<T>): Promise<T> => {
-    for (let left = attempts - 1; ; left -= 1) {
-      try {
-        return await work();
-      } catch (error) {
-        if (left === 0 || (error instanceof StatusError && error.status < 500) || error instanceof RangeError) {
-          throw new Error(`Error downloading ${url}: ${reasonOf(error)}`);
-        }
-        onRetry?.(reasonOf(error));
-      }
-    }
-  };
+  const again = <T>(url: string, work: () => Promise<T>): Promise<T> =>
+    retry(work, {
+      attempts,
+      pause: 0,
+      when: (error) => !((error instanceof StatusError && error.status < 500) || error instanceof RangeError),
+      onRetry: (error) => onRetry?.(reasonOf(error)),
+    }).catch((error: unknown) => {
+      throw new Error(`Error downloading ${url}: ${reasonOf(error)}`);
+    });
   const open = async (url: string): Promise<Response> => {
     const answer = await fetch(url, { dispatcher: asStored(connections()), headers: storedHeaders });
     if (answer.ok) return answer;

@@ -1,8 +1,9 @@
-import { Agent, type AgentOptions, type ClientRequestArgs, type IncomingMessage, request } from 'node:http';
+import { Agent, type AgentOptions, type ClientRequestArgs, request } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { joinAddr } from '../../base/address.ts';
-import { errorText } from '../../base/error-text.ts';
+import { isObject, tryParseJson } from '../../base/json.ts';
 import { checkReply, proofHeaders, prove } from '../access/cluster-auth.ts';
+import { AnswerTimeout, exchange, type WholeAnswer } from '../short-request.ts';
 import type { PeerConnector } from './peer-connector.ts';
 
 export interface PeerHttpOptions {
@@ -85,8 +86,8 @@ interface Call {
   readonly body: Buffer;
   readonly timeoutMs: number;
   readonly maxBytes: number;
-  /** Default: the JSON of a successful answer. */
-  readonly wanted?: 'bytes' | 'answer';
+  /** A signed refusal is an answer too. */
+  readonly isRelayed?: true;
   readonly range?: string | null;
 }
 
@@ -103,20 +104,28 @@ export function peerHttp({ keys, connector }: PeerHttpOptions): PeerClient & Pee
   const separate: AgentOptions = { keepAlive: false, maxSockets: singlesPerPeer };
   const agent = connector === undefined ? new Agent(persistent) : new ConnectorAgent(connector, persistent);
   const single = connector === undefined ? new Agent(separate) : new ConnectorAgent(connector, separate);
-  const call = (what: Call) => once(agent, keys, what, performance.now() + what.timeoutMs, true);
-  const callOnce = (through: Agent, what: Call) => once(through, keys, what, performance.now() + what.timeoutMs, false);
+  const call = (through: Agent, what: Call, mayRetry: boolean) =>
+    signedExchange(through, keys, what, performance.now() + what.timeoutMs, mayRetry);
+  const json = async (through: Agent, what: Call, mayRetry: boolean): Promise<unknown> => {
+    const { bytes } = await call(through, what, mayRetry);
+    try {
+      return JSON.parse(bytes.toString());
+    } catch {
+      throw new PeerError(what.addr, what.path, 'the answer is not JSON');
+    }
+  };
   return {
     getJson: (addr, path, timeoutMs, maxBytes) =>
-      call({ method: 'GET', addr, path, body: Buffer.alloc(0), timeoutMs, maxBytes }),
-    postJson: async (...request) => call(postOf(...request)),
-    async postForBytes(...request) {
-      return (await callOnce(agent, { ...postOf(...request), wanted: 'bytes' })) as Buffer;
-    },
-    postOnce: async (...request) => callOnce(single, postOf(...request)),
+      json(agent, { method: 'GET', addr, path, body: Buffer.alloc(0), timeoutMs, maxBytes }, true),
+    postJson: async (...request) => json(agent, postOf(...request), true),
+    postForBytes: async (...request) => (await call(agent, postOf(...request), false)).bytes,
+    postOnce: async (...request) => json(single, postOf(...request), false),
     async relay(addr, { method, path, body, range }, timeoutMs, maxBytes) {
       const sent = method === 'POST' ? Buffer.from(JSON.stringify(body ?? {})) : Buffer.alloc(0);
-      const what: Call = { method, addr, path, body: sent, timeoutMs, maxBytes, range, wanted: 'answer' };
-      return (await callOnce(single, what)) as RelayedAnswer;
+      const what: Call = { method, addr, path, body: sent, timeoutMs, maxBytes, range, isRelayed: true };
+      const { status, bytes, headers } = await call(single, what, false);
+      const { 'content-type': type = '', 'content-range': contentRange = null } = headers;
+      return { status, bytes, isJson: type.startsWith('application/json'), contentRange };
     },
     stop() {
       agent.destroy();
@@ -148,129 +157,75 @@ class ConnectorAgent extends Agent {
   }
 }
 
-function once(
+async function signedExchange(
   agent: Agent,
   keys: readonly Uint8Array[],
   call: Call,
   deadline: number,
   mayRetry: boolean,
-): Promise<unknown> {
-  const { method, addr, path, body } = call;
-  const key = keys[0];
-  const proof = key === undefined ? null : prove(key, { method, target: path, host: addr, body }, Date.now());
-  return new Promise((resolve, reject) => {
-    const fail = (reason: string, status: number | null = null) => reject(new PeerError(addr, path, reason, status));
-    let url: URL;
-    try {
-      url = new URL(`http://${addr}`);
-    } catch {
-      return fail('not an address');
-    }
-    const sent = request({
-      agent,
-      method,
-      // Brackets are part of the URL, but not of the address.
-      hostname: url.hostname.replace(/^\[|\]$/g, ''),
-      port: url.port === '' ? 80 : url.port,
-      path,
-      headers: {
-        host: addr,
-        accept: 'application/json',
-        ...(call.range ? { range: `bytes=${call.range}` } : {}),
-        ...(method === 'POST' ? { 'content-type': 'application/json', 'content-length': String(body.length) } : {}),
-        ...(proof === null
-          ? {}
-          : {
-              [proofHeaders.date]: proof.date,
-              [proofHeaders.nonce]: proof.nonce,
-              [proofHeaders.mac]: proof.mac,
-            }),
-      },
-    });
-    // A single deadline for connecting, sending and reading, so that a slow peer cannot block a query.
-    const timer = setTimeout(
-      () => {
-        fail(`no answer within ${call.timeoutMs} ms`);
-        sent.destroy();
-      },
-      Math.max(1, deadline - performance.now()),
-    );
-    sent.on('error', (error: NodeJS.ErrnoException) => {
-      clearTimeout(timer);
+): Promise<WholeAnswer> {
+  const { method, addr, path, body, maxBytes } = call;
+  const url = URL.parse(`http://${addr}`);
+  if (url === null) throw new PeerError(addr, path, 'not an address');
+  const proof = keys[0] && prove(keys[0], { method, target: path, host: addr, body }, Date.now());
+  const sent = request({
+    agent,
+    method,
+    // Brackets are part of the URL, but not of the address.
+    hostname: url.hostname.replace(/^\[|\]$/g, ''),
+    port: url.port === '' ? 80 : url.port,
+    path,
+    headers: {
+      host: addr,
+      accept: 'application/json',
+      ...(call.range ? { range: `bytes=${call.range}` } : {}),
+      ...(method === 'POST' && { 'content-type': 'application/json', 'content-length': String(body.length) }),
+      ...(proof && {
+        [proofHeaders.date]: proof.date,
+        [proofHeaders.nonce]: proof.nonce,
+        [proofHeaders.mac]: proof.mac,
+      }),
+    },
+  });
+  let hasBegun = false;
+  sent.on('response', () => {
+    hasBegun = true;
+  });
+  const timeoutMs = Math.max(1, deadline - performance.now());
+  return exchange(sent, body.length > 0 ? body : undefined, { timeoutMs, maxBytes }).then(
+    (answer) => accepted(answer, call, keys, proof?.nonce ?? null),
+    (error: NodeJS.ErrnoException) => {
       // The peer may have closed the idle connection at the same moment. Such requests only read, so repeating them is
       // safe.
-      if (mayRetry && sent.reusedSocket && error.code === 'ECONNRESET' && deadline > performance.now()) {
-        once(agent, keys, call, deadline, false).then(resolve, reject);
-      } else fail(error.message);
-    });
-    sent.on('response', (reply) => {
-      collect(reply, call.maxBytes)
-        .then((bytes) => resolve(accepted(reply, bytes, call, keys, proof?.nonce ?? null)))
-        .catch((error: unknown) => {
-          sent.destroy();
-          if (error instanceof PeerError) reject(error);
-          else fail(errorText(error));
-        })
-        .finally(() => clearTimeout(timer));
-    });
-    sent.end(body.length > 0 ? body : undefined);
-  });
+      const wasClosed = sent.reusedSocket && !hasBegun && error.code === 'ECONNRESET';
+      if (mayRetry && wasClosed && deadline > performance.now())
+        return signedExchange(agent, keys, call, deadline, false);
+      const reason = error instanceof AnswerTimeout ? `no answer within ${call.timeoutMs} ms` : error.message;
+      throw new PeerError(addr, path, reason);
+    },
+  );
 }
 
 function postOf(addr: string, path: string, body: unknown, timeoutMs: number, maxBytes: number): Call {
   return { method: 'POST', addr, path, body: Buffer.from(JSON.stringify(body)), timeoutMs, maxBytes };
 }
 
-function collect(reply: IncomingMessage, maxBytes: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = [];
-    let size = 0;
-    reply.on('data', (chunk: Buffer) => {
-      size += chunk.length;
-      if (size > maxBytes) {
-        reject(new Error(`the answer is larger than ${maxBytes} bytes`));
-        reply.destroy();
-      } else chunks.push(chunk);
-    });
-    reply.on('end', () => resolve(Buffer.concat(chunks)));
-    reply.on('error', reject);
-    reply.on('aborted', () => reject(new Error('the answer broke off')));
-  });
-}
-
 function accepted(
-  reply: IncomingMessage,
-  bytes: Buffer,
-  { addr, path, wanted }: Call,
+  answer: WholeAnswer,
+  { addr, path, isRelayed }: Call,
   keys: readonly Uint8Array[],
   nonce: string | null,
-): unknown {
-  const status = reply.statusCode ?? 0;
-  const mac = reply.headers[proofHeaders.mac];
-  const isPassedOn = wanted === 'answer' && (nonce === null || mac !== undefined);
-  if ((status < 200 || status > 299) && !isPassedOn)
-    throw new PeerError(addr, path, `${status} ${errorOf(bytes).slice(0, 200)}`, status, errorOf(bytes));
+): WholeAnswer {
+  const { status, headers, bytes } = answer;
+  const mac = headers[proofHeaders.mac];
+  const isPassedOn = isRelayed && (nonce === null || mac !== undefined);
+  if ((status < 200 || status > 299) && !isPassedOn) {
+    const value = tryParseJson(bytes.toString());
+    const refusal = isObject(value) && typeof value.error === 'string' ? value.error.slice(0, 2_000) : '';
+    throw new PeerError(addr, path, `${status} ${refusal.slice(0, 200)}`, status, refusal);
+  }
   if (nonce !== null && (typeof mac !== 'string' || !checkReply(keys, nonce, status, bytes, mac))) {
     throw new PeerError(addr, path, 'the answer is not signed with a key of this cluster');
   }
-  if (wanted === 'bytes') return bytes;
-  if (wanted === 'answer') {
-    const { 'content-type': type = '', 'content-range': contentRange = null } = reply.headers;
-    return { status, bytes, isJson: type.startsWith('application/json'), contentRange } satisfies RelayedAnswer;
-  }
-  try {
-    return JSON.parse(bytes.toString('utf8'));
-  } catch {
-    throw new PeerError(addr, path, 'the answer is not JSON');
-  }
-}
-
-function errorOf(bytes: Buffer): string {
-  try {
-    const value: unknown = JSON.parse(bytes.toString('utf8'));
-    if (typeof value === 'object' && value !== null && 'error' in value) return String(value.error).slice(0, 2_000);
-  } catch {
-    // Invalid or truncated. The status is sufficient.
-  }
-  return '';
+  return answer;
 }

@@ -1,9 +1,9 @@
 // Tells temporary failures of a server from refusals, and repeats the requests that met one.
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { formatDuration } from '../../base/durations.ts';
 import { errorText } from '../../base/error-text.ts';
+import { retry } from '../../base/retry.ts';
 import type { Answer } from '../../http/download/client.ts';
 import { reasonOf } from '../../http/download/connections.ts';
 import { retryAfterMs as parseRetryAfter } from '../../http/retry-after.ts';
@@ -67,19 +67,18 @@ export async function* bodyOf(answer: Answer): AsyncGenerator<Uint8Array> {
 }
 
 /** Runs `work` again after temporary failures, and tells each pause. */
-export async function withAttempts<T>(work: () => Promise<T>, tell: (text: string) => void): Promise<T> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await work();
-    } catch (error) {
-      const failure = causesOf(error).find((each) => each instanceof TemporaryFailure);
-      const pauseMs = failure?.retryAfterMs ?? backoffMs(pauses, attempt);
-      const isTemporary = failure !== undefined || hasCode(error, brokenCodes);
-      if (!isTemporary || attempt === maxAttempts || pauseMs > maxRetryAfterMs) throw error;
-      tell(`${(error as Error).message}; attempt ${attempt + 1} of ${maxAttempts} in ${formatDuration(pauseMs)}`);
-      await sleep(pauseMs);
-    }
-  }
+export function withAttempts<T>(work: () => Promise<T>, tell: (text: string) => void): Promise<T> {
+  const failureIn = (error: unknown) => causesOf(error).find((each) => each instanceof TemporaryFailure);
+  return retry(work, {
+    attempts: maxAttempts,
+    when(error) {
+      const failure = failureIn(error);
+      return failure === undefined ? hasCode(error, brokenCodes) : (failure.retryAfterMs ?? 0) <= maxRetryAfterMs;
+    },
+    pause: (error, failures) => failureIn(error)?.retryAfterMs ?? backoffMs(pauses, failures),
+    onRetry: (error, failures, pauseMs) =>
+      tell(`${errorText(error)}; attempt ${failures + 1} of ${maxAttempts} in ${formatDuration(pauseMs)}`),
+  });
 }
 
 /**
