@@ -1,8 +1,11 @@
 // Lists the features that upgraded hosts have not enabled. Their `doctor` decides, so both commands give the same advice.
+
 import { groupBy } from '../../base/group-by.ts';
+import { parse } from '../../base/schema.ts';
 import type { Finding } from '../host/doctor/finding.ts';
 import { installCommand } from './dependencies.ts';
 import type { Host } from './login.ts';
+import { findingsSchema } from './messages.ts';
 
 export async function optionalLines(hosts: readonly Host[]): Promise<readonly string[]> {
   const ask = async (host: Host): Promise<readonly [string, readonly Finding[]]> => [
@@ -10,7 +13,7 @@ export async function optionalLines(hosts: readonly Host[]): Promise<readonly st
     // The upgrade is complete without the answer.
     await host.shell
       .must('exec 2> /dev/null; stellwerk doctor --optional --json')
-      .then((text) => [...JSON.parse(text), ...dnsFindings(host)])
+      .then((text) => [...parse(findingsSchema, JSON.parse(text)), ...dnsFindings(host)])
       .catch(() => []),
   ];
   return notEnabledLines(new Map(await Promise.all(hosts.map(ask))));

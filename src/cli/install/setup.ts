@@ -1,8 +1,11 @@
 // `stellwerk setup HOST…`: installs Stellwerk through ssh, and runs the setup of each host there.
 
 import { isIP } from 'node:net';
+import * as v from 'valibot';
 import { parseInvitation } from '../../agent/invitations/text.ts';
+import { choicesSchema } from '../../apps/setup/stored.ts';
 import { errorText } from '../../base/error-text.ts';
+import { parse } from '../../base/schema.ts';
 import { exits, PartlyDone, UsageError } from '../../client/exits.ts';
 import { isValidName } from '../../http/access/token.ts';
 import { remoteNextSteps, remoteVariable } from '../host/setup/next-steps.ts';
@@ -215,7 +218,8 @@ async function conclude(
   { domain, name }: RemoteSetupOptions,
 ): Promise<void> {
   const { nodes, leader, problems } = await mustSee(first);
-  const { sshUser } = JSON.parse(await first.shell.must('cat /etc/verwalter/setup.json')) as { sshUser: string };
+  const choices = await first.shell.must('cat /etc/verwalter/setup.json');
+  const { sshUser } = parse(v.pick(choicesSchema, ['sshUser']), JSON.parse(choices));
   const hosts = nodes.filter(({ liveness }) => liveness === 'alive').map(({ hostname }) => hostname);
   const urlsOf = (some: readonly Host[]): readonly string[] => some.map(({ target }) => deployUrl(target, sshUser));
   const formed = { hosts: urlsOf([first, ...others]), former: urlsOf([first, ...others].filter(isMember)), name };

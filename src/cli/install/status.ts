@@ -1,7 +1,10 @@
+import * as v from 'valibot';
 import type { OverviewNode } from '../../agent/overview/api.ts';
 import type { Problem } from '../../agent/problems/problem.ts';
 import type { AppView, JobView, ProcessView, StorageView } from '../../apps/model/api.ts';
 import { isObject } from '../../base/json.ts';
+import { tryParse } from '../../base/schema.ts';
+import { statusShape } from './messages.ts';
 
 /** The fields of `stellwerk status --json` that the commands for hosts read. */
 export interface ClusterStatus {
@@ -33,9 +36,12 @@ export function jsonIn(output: string): Readonly<Record<string, unknown>> | null
 }
 
 export function readStatus(output: string): ClusterStatus | null {
-  const value = jsonIn(output);
-  const isComplete = value !== null && [value.nodes, value.problems, value.apps].every(Array.isArray);
-  return isComplete ? (value as unknown as ClusterStatus) : null;
+  return (
+    tryParse(
+      v.custom<ClusterStatus>((value) => v.is(statusShape, value)),
+      jsonIn(output),
+    ) ?? null
+  );
 }
 
 /** The hosts of the cluster that the command line does not name. */

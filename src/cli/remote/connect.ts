@@ -1,5 +1,6 @@
 // Connects to the cluster of a command, and tells the user which one it is.
 
+import { ask } from '../../client/call.ts';
 import { type Cluster, type ClusterOptions, connectCluster, type Judge } from '../../client/cluster.ts';
 import { AgentUnreachable } from '../../client/exits.ts';
 import { hasLocalAgent } from '../../client/local-agent.ts';
@@ -54,10 +55,10 @@ function clusterText({ targets, known, stage }: Destination, target: string): st
 
 function judgeOf(known: KnownCluster, { written }: Destination): Judge {
   return async ({ target, get }) => {
-    const { status, value } = await get('/v1/overview?brief');
+    const reply = await ask({ get }, 'GET /v1/overview', { query: { brief: true } });
     // The command meets the same refusal, and explains it.
-    if (status !== 200) return true;
-    const view = value as View;
+    if (!reply.ok) return true;
+    const view = reply.value;
     const membership = membershipOf(known, view);
     if (membership === 'member') remember(known.name, target, view);
     if (membership !== 'stranger') return membership === 'member';

@@ -1,10 +1,10 @@
 import { type Rights, uploadPaths } from '../../../agent/access/people-api.ts';
-import { type AgentClient, accepted } from '../../../client/agent.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import type { Signed } from '../../../ssh/signature.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
 import { grantText, readGrant } from '../../../sync/trust/grant.ts';
-import type { Greeting } from '../../../sync/trust/greeting.ts';
 
 export interface SignedGrants {
   readonly grants: readonly Signed[];
@@ -24,7 +24,7 @@ export async function signGrants(
   identity: string | undefined,
 ): Promise<SignedGrants> {
   const paths = rights === null || keys.length === 0 ? [] : uploadPaths(rights);
-  const greeting = accepted(await agent.get('/v1/sync/ticket')) as Greeting;
+  const greeting = await call(agent, 'GET /v1/sync/ticket');
   const common = { cluster: greeting.cluster, name, paths, time: Date.now(), expires: rights?.expires };
   const sign = findSigner(identity, process.env);
   const grants = (keys.length === 0 ? [''] : keys).map((holder) => {

@@ -2,6 +2,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { errorOf } from '../../../client/agent.ts';
+import { ask } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
@@ -46,14 +47,9 @@ function hosts(text: string): number {
 }
 
 async function invite({ cluster, print }: Session, options: InviteOptions): Promise<number> {
-  const { invitePath } = await import('../../../agent/invitations/paths.ts');
-  const reply = await cluster.post(invitePath, { hosts: options.hosts }, { timeoutMs: longestMs });
-  if (reply.status !== 200) throw new Error(errorOf(reply));
-  const { invitation, expires, untold } = reply.value as {
-    readonly invitation: string;
-    readonly expires: number;
-    readonly untold: readonly string[];
-  };
+  const reply = await ask(cluster, 'POST /v1/invite', { body: { hosts: options.hosts }, timeoutMs: longestMs });
+  if (!reply.ok) throw new Error(errorOf(reply));
+  const { invitation, expires, untold } = reply.value;
   print({ invitation, hosts: options.hosts, expires, untold }, invitation);
   const count = options.hosts === 1 ? 'one host' : `${options.hosts} hosts`;
   const until = timeText(expires);

@@ -1,6 +1,8 @@
 // Asks before the only administrator ends her own access.
+
 import { isLastAdmin, type Lockout, lockoutText } from '../../../agent/access/lockout.ts';
 import type { PersonView } from '../../../agent/access/people-api.ts';
+import { ask } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { confirm } from '../../../terminal/ask.ts';
 
@@ -15,8 +17,8 @@ export interface OwnChange {
 /** Whether the person with this name sends the requests. With the token of a host, `user` is only the local account. */
 export async function isCaller(cluster: Cluster, name: string): Promise<boolean> {
   if (name !== cluster.user) return false;
-  const { value } = await cluster.get('/v1/session');
-  return (value as { readonly name?: unknown } | null)?.name === name;
+  const reply = await ask(cluster, 'GET /v1/session');
+  return reply.ok && reply.value.name === name;
 }
 
 /** Throws unless the change is harmless or confirmed. */

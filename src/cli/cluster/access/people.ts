@@ -3,25 +3,17 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { lossOf, wayBack } from '../../../agent/access/lockout.ts';
-import {
-  type ChangeAnswer,
-  othersWith,
-  type PeopleView,
-  type PersonChange,
-  peoplePath,
-  type Rights,
-  sharedKeyText,
-} from '../../../agent/access/people-api.ts';
-import { type ProviderView, providerPath } from '../../../agent/access/provider/api.ts';
+import { othersWith, type PeopleView, type Rights, sharedKeyText } from '../../../agent/access/people-api.ts';
 import { type RightsOptions, wishedRights } from '../../../agent/access/wished-rights.ts';
 import { hostIdentity } from '../../../apps/setup/keys.ts';
 import { isLoopback } from '../../../base/address.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { agentUrl, isSshTarget, localAgent } from '../../../client/target.ts';
 import { digestOf } from '../../../http/access/token.ts';
+import type { BodyOf } from '../../../http/endpoint.ts';
 import { fingerprintOf } from '../../../ssh/public-key.ts';
 import { confirm } from '../../../terminal/ask.ts';
 import { plainText } from '../../../terminal/plain.ts';
@@ -58,7 +50,7 @@ function tell(...lines: readonly string[]): void {
 }
 
 export async function peopleOf(cluster: Cluster): Promise<PeopleView> {
-  return accepted(await cluster.get(peoplePath, longestMs)) as PeopleView;
+  return call(cluster, 'GET /v1/people', { timeoutMs: longestMs });
 }
 
 export async function list({ cluster, print }: Session): Promise<number> {
@@ -101,7 +93,7 @@ export async function change(
     throw new Error(
       `nobody has the name ${name}. To add the person:  stellwerk users add ${name} ${keyFile ?? addKey ?? 'KEY'}`,
     );
-  const logins = changesLogins(options) ? (accepted(await cluster.get(providerPath)) as ProviderView) : null;
+  const logins = changesLogins(options) ? await call(cluster, 'GET /v1/provider') : null;
   const rights = wishedRights(former, options, Date.now());
   const keys = remove ? [] : wishedKeys(former?.keys ?? [], keyFile, options);
   const dropped = (former?.keys ?? []).filter((key) => !keys.includes(key));
@@ -222,7 +214,7 @@ export function loginUrl(target: string, isRemembered: boolean): string {
 export async function store(
   cluster: Cluster,
   { signs }: PeopleView,
-  body: PersonChange,
+  body: BodyOf<'POST /v1/people'>,
   { keys, rights }: { readonly keys: readonly string[]; readonly rights: Rights | null },
   options: Pick<PersonOptions, 'identity' | 'to'>,
 ): Promise<readonly string[]> {
@@ -231,14 +223,15 @@ export async function store(
   const isNeeded = !signs && (remove ? identity !== undefined : rights !== null);
   const own = isNeeded ? await signGrants(cluster, name, rights, keys, identity) : null;
   const [uploadGrant, ...uploadGrants] = own?.grants ?? [];
-  const reply = await cluster.post(peoplePath, { ...body, uploadGrant, uploadGrants }, { timeoutMs: longestMs });
-  const { untold, endsUploads, isSigned } = accepted(reply) as ChangeAnswer;
+  const { untold, endsUploads, isSigned } = await call(cluster, 'POST /v1/people', {
+    body: { ...body, uploadGrant, uploadGrants },
+    timeoutMs: longestMs,
+  });
+  const isViewer = !body.remove && body.role === 'view';
   if (endsUploads) tell('The ssh key of this person may no longer upload.');
   if (own?.note) tell(own.note);
-  if (keys.length > 0 && !endsUploads && (isSigned || body.role === 'view'))
-    tell(
-      `${name} ${body.role === 'view' ? 'logs in' : 'deploys'} through ssh with ${keys.map(fingerprintOf).join(', ')}.`,
-    );
+  if (keys.length > 0 && !endsUploads && (isSigned || isViewer))
+    tell(`${name} ${isViewer ? 'logs in' : 'deploys'} through ssh with ${keys.map(fingerprintOf).join(', ')}.`);
   if (untold.length > 0) tell(`These hosts do not know it yet: ${untold.join(', ')}`);
   return untold;
 }

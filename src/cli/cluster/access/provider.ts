@@ -1,11 +1,13 @@
 // `stellwerk users provider`
+
 import { Command, InvalidArgumentError } from 'commander';
-import { type ProviderChange, type ProviderView, providerPath } from '../../../agent/access/provider/api.ts';
+import type { ProviderView } from '../../../agent/access/provider/api.ts';
 import { sealCredentials } from '../../../apps/model/credentials.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
+import type { BodyOf } from '../../../http/endpoint.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { warn } from '../../../terminal/tell.ts';
 import { exitStatus } from '../../apps/commands.ts';
@@ -65,15 +67,15 @@ async function sealedSecret({ publicKey }: ProviderView): Promise<string> {
 
 async function run({ cluster, print }: Session, issuer: string | undefined, options: ProviderOptions): Promise<number> {
   const { clientId = '', groupsClaim = 'groups', off } = options;
-  const before = accepted(await cluster.get(providerPath)) as ProviderView;
-  const change: ProviderChange | { readonly off: true } | null =
+  const before = await call(cluster, 'GET /v1/provider');
+  const change: BodyOf<'POST /v1/provider'> | null =
     issuer === undefined
       ? off
         ? { off }
         : null
       : { issuer, clientId, groupsClaim, sealed: await sealedSecret(before) };
-  const after = change === null ? before : accepted(await cluster.post(providerPath, change, { timeoutMs }));
-  const { provider, redirectUri, untold = [] } = after as ProviderView & { readonly untold?: readonly string[] };
+  const { provider, redirectUri, untold } =
+    change === null ? { ...before, untold: [] } : await call(cluster, 'POST /v1/provider', { body: change, timeoutMs });
   print(
     { provider, redirectUri, untold },
     provider === null

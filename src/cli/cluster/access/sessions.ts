@@ -1,16 +1,11 @@
 // The verbs of `users` for the sessions of browsers.
+
 import { Command } from 'commander';
-import {
-  type EndedView,
-  endingDoubts,
-  endSessionsPath,
-  type SessionsView,
-  sessionsPath,
-} from '../../../agent/access/sessions/api.ts';
+import { endingDoubts } from '../../../agent/access/sessions/api.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { counted } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { exitStatus } from '../../apps/commands.ts';
@@ -45,8 +40,7 @@ export function sessionVerbs(preference: Preference): readonly Command[] {
 }
 
 async function list({ cluster, print }: Session, name: string | undefined): Promise<number> {
-  const query = name === undefined ? 'all' : new URLSearchParams({ name });
-  const view = accepted(await cluster.get(`${sessionsPath}?${query}`)) as SessionsView;
+  const view = await call(cluster, 'GET /v1/sessions', { query: { name, all: name === undefined } });
   const rows = view.sessions.map((each) => [
     each.name,
     each.id,
@@ -65,7 +59,7 @@ async function list({ cluster, print }: Session, name: string | undefined): Prom
 }
 
 async function end({ cluster, print }: Session, name: string | undefined, id: string | undefined): Promise<number> {
-  const view = accepted(await cluster.post(endSessionsPath, { name, id })) as EndedView;
+  const view = await call(cluster, 'POST /v1/sessions/end', { body: { name, id } });
   const doubts = endingDoubts(view);
   print(
     view,

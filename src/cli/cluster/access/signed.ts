@@ -1,17 +1,21 @@
 // The releases that depend on a key which a person loses.
 
-import { peoplePath, type SignedQuestion, type SignedView } from '../../../agent/access/people-api.ts';
+import type { SignedQuestion, SignedView } from '../../../agent/access/people-api.ts';
 import { sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import type { BodyOf } from '../../../http/endpoint.ts';
 import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 
 const longestMs = 120_000;
 
-export async function signedBy(cluster: Cluster, name: string, question: SignedQuestion): Promise<SignedView> {
-  const path = `${peoplePath}/${encodeURIComponent(name)}/signed`;
-  return accepted(await cluster.post(path, question, { timeoutMs: longestMs })) as SignedView;
+export async function signedBy(
+  cluster: Cluster,
+  name: string,
+  body: BodyOf<'POST /v1/people/:name/signed'>,
+): Promise<SignedView> {
+  return call(cluster, 'POST /v1/people/:name/signed', { params: { name }, body, timeoutMs: longestMs });
 }
 
 function releaseLines({ releases }: SignedView): readonly string[] {

@@ -3,8 +3,7 @@ import { type AlertsAnswer, storedNameOf } from '../../../agent/alerts/api.ts';
 import { isCovered, type RebootPhase, rebootPhases, type Silence } from '../../../agent/alerts/silence.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
-import type { Cluster } from '../../../client/cluster.ts';
+import { call } from '../../../client/call.ts';
 import { exits, unconfirmedExit } from '../../../client/exits.ts';
 import { plain } from '../../../terminal/plain.ts';
 import { nameOf, noun } from '../../program/noun.ts';
@@ -75,13 +74,9 @@ function silenceCommand(): Command {
 }
 
 async function list({ cluster }: Session, { json }: RemoteOptions): Promise<number> {
-  const answer = await askAlerts(cluster);
+  const answer = await call(cluster, 'GET /v1/alerts');
   process.stdout.write(`${json ? JSON.stringify(answer) : alertsText(answer)}\n`);
   return exits.fine;
-}
-
-async function askAlerts(cluster: Cluster): Promise<AlertsAnswer> {
-  return accepted(await cluster.get('/v1/alerts')) as AlertsAnswer;
 }
 
 async function silence(
@@ -90,12 +85,11 @@ async function silence(
   options: SilenceOptions,
 ): Promise<number> {
   const { host, app, reason, reboot, undo } = options;
-  const { alerts } = await askAlerts(cluster);
-  const reply = await cluster.post('/v1/silence', { kind, host, app, reason, reboot, undo, for: `${options.for}ms` });
-  const { silence: made, untold } = accepted(reply) as {
-    readonly silence: Silence | null;
-    readonly untold: readonly string[];
-  };
+  const { alerts } = await call(cluster, 'GET /v1/alerts');
+  const scope = { kind, host, app };
+  const { silence: made, untold } = await call(cluster, 'POST /v1/silence', {
+    body: undo ? { ...scope, undo } : { ...scope, reason, reboot, for: `${options.for}ms` },
+  });
   if (untold.length > 0)
     process.stderr.write(`Not reached: ${untold.join(', ')}. They get the change when they return.\n`);
   // The count reveals a mistyped name.

@@ -1,13 +1,12 @@
 import { Command, Option } from 'commander';
-import { type NotifyAnswer, notifyPath, type StoredReceiver, type TestResult } from '../../../agent/alerts/api.ts';
+import type { StoredReceiver } from '../../../agent/alerts/api.ts';
 import type { Links } from '../../../agent/alerts/links.ts';
 import { checkedKind, type ReceiverKind, receiverKinds } from '../../../agent/alerts/receivers/address.ts';
 import { sealTarget } from '../../../agent/alerts/receivers/sealing.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { type Severity, severities } from '../../../base/severity.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { accepted } from '../../../client/agent.ts';
-import type { Cluster } from '../../../client/cluster.ts';
+import { call } from '../../../client/call.ts';
 import { exits, UsageError, unconfirmedExit } from '../../../client/exits.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { aligned } from '../../../terminal/table.ts';
@@ -95,7 +94,10 @@ export function receiversCommand(): Command {
     .argument('<name>', 'as "stellwerk receivers list" prints it')
     .action((name: string, options: RemoteOptions) =>
       onCluster(nameOf(remove), options, async ({ cluster, print }) => {
-        print(await change(cluster, '', { name, remove: true }), `The receiver ${name} is removed.`);
+        print(
+          told(await call(cluster, 'POST /v1/notify', { body: { name, remove: true }, timeoutMs })),
+          `The receiver ${name} is removed.`,
+        );
         return exits.fine;
       }),
     );
@@ -118,15 +120,8 @@ export function receiversCommand(): Command {
   return noun('receivers', description, [listing, add, remove, test, link]);
 }
 
-async function askReceivers(cluster: Cluster): Promise<NotifyAnswer> {
-  return accepted(await cluster.get(notifyPath)) as NotifyAnswer;
-}
-
-async function change<T extends object>(cluster: Cluster, path: string, body: object): Promise<T> {
-  const answer = accepted(await cluster.post(notifyPath + path, body, { timeoutMs })) as T & {
-    readonly untold?: string[];
-  };
-  if (answer.untold?.length)
+function told<A extends { readonly untold: readonly string[] }>(answer: A): A {
+  if (answer.untold.length > 0)
     process.stderr.write(`Not reached: ${answer.untold.join(', ')}. They get the change when they return.\n`);
   return answer;
 }
@@ -140,18 +135,12 @@ async function addReceiver(
   const url = (given ?? (canAsk() ? await askLine('URL (hidden): ', false) : readTextFile(0))).trim();
   const kind = kindOf(url, options);
   const roots = caFile === undefined ? {} : { roots: readRoots(caFile, kind) };
-  const { publicKey, link } = await askReceivers(cluster);
+  const { publicKey, link } = await call(cluster, 'GET /v1/notify');
   if (publicKey === null) throw new Error('this host has no key for secrets; run there: stellwerk setup');
   const sealed = sealTarget({ url, ...roots }, publicKey);
-  const added = await change<Pick<StoredReceiver, 'name' | 'origin'> & { readonly replaced: boolean }>(cluster, '', {
-    name,
-    kind,
-    sealed,
-    minSeverity,
-    deployments,
-    output,
-    test,
-  });
+  const body = { name, kind, sealed, minSeverity, deployments, output, test };
+  const added = told(await call(cluster, 'POST /v1/notify', { body, timeoutMs }));
+  if (!('origin' in added)) throw new Error('the agent has not stored the receiver');
   print(
     added,
     ...(test ? [`${added.origin} has accepted ${kind === 'heartbeat' ? 'a request' : 'a test message'}.`] : []),
@@ -191,7 +180,7 @@ function linkText({ base, isChosen }: Links): string {
 }
 
 async function list({ cluster, print }: Session): Promise<number> {
-  const { receivers, link } = await askReceivers(cluster);
+  const { receivers, link } = await call(cluster, 'GET /v1/notify');
   const rows = receivers.map((each) => [each.name, each.kind, each.origin, contentText(each), each.error ?? '']);
   print(
     { receivers, link },
@@ -209,7 +198,7 @@ function contentText({ kind, minSeverity, deployments, output }: StoredReceiver)
 }
 
 async function testReceivers({ cluster, print }: Session, name: string | undefined): Promise<number> {
-  const { results } = await change<{ readonly results: readonly TestResult[] }>(cluster, '/test', { name });
+  const { results } = await call(cluster, 'POST /v1/notify/test', { body: { name }, timeoutMs });
   print(
     { results },
     ...results.map((each) => `${each.name}: ${each.error === null ? 'accepted' : `failed: ${each.error}`}`),
@@ -221,8 +210,8 @@ async function testReceivers({ cluster, print }: Session, name: string | undefin
 async function setLink({ cluster, print }: Session, url: string | null | undefined): Promise<number> {
   const { link } =
     url === undefined
-      ? await askReceivers(cluster)
-      : await change<Pick<NotifyAnswer, 'link'>>(cluster, '/link', { url });
+      ? await call(cluster, 'GET /v1/notify')
+      : told(await call(cluster, 'POST /v1/notify/link', { body: { url }, timeoutMs }));
   print({ link }, linkText(link));
   return exits.fine;
 }

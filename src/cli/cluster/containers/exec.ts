@@ -1,10 +1,15 @@
 import pLimit from 'p-limit';
 import { WebSocket } from 'ws';
-import type { FromClient, TerminalSize, ToClient } from '../../../agent/exec/messages.ts';
+import type { FromClient, TerminalSize } from '../../../agent/exec/messages.ts';
+import { toClient } from '../../../agent/exec/messages.ts';
 import { windowBytes } from '../../../agent/exec/window.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { tryParse } from '../../../base/schema.ts';
 import { withStatus } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { targetText } from '../../../http/endpoint.ts';
+import { refusal } from './messages.ts';
 
 export interface Execution {
   /** SANDBOX/PROCESS[.N] */
@@ -24,9 +29,8 @@ const [sigint, sigterm] = [2, 15];
 /** Runs a program in a container, connected to this process's standard streams. Returns the exit code. */
 export async function exec(cluster: Cluster, execution: Execution): Promise<number> {
   const { container, host, terminal } = execution;
-  const query = host === undefined ? '' : `?${new URLSearchParams({ host })}`;
-  const path = container.split('/').map(encodeURIComponent).join('/');
-  const socket = await (await cluster.link()).socket(`/v1/exec/${path}${query}`);
+  const path = targetText('GET /v1/exec/*name', { params: { name: container }, query: { host } });
+  const socket = await (await cluster.link()).socket(path);
   const restore = terminal && process.stdin.isTTY ? rawMode() : () => {};
   try {
     return await converse(socket, execution);
@@ -76,8 +80,9 @@ function converse(socket: WebSocket, { host, argv, terminal, complain }: Executi
       input.start();
     });
     socket.on('message', (data) => {
-      const message = JSON.parse(String(data)) as ToClient;
-      if ('stdout' in message) write(process.stdout, message.stdout);
+      const message = tryParse(toClient, tryParseJson(String(data)));
+      if (message === undefined) lost('the agent has sent an invalid message');
+      else if ('stdout' in message) write(process.stdout, message.stdout);
       else if ('stderr' in message) write(process.stderr, message.stderr);
       else if ('taken' in message) input.taken(message.taken);
       else if ('exit' in message) finish(message.exit.code ?? 128 + (message.exit.signal ?? 0));
@@ -143,9 +148,5 @@ function sizeOf({ columns, rows }: { readonly columns?: number; readonly rows?: 
 }
 
 function errorIn(text: string): string {
-  try {
-    return String((JSON.parse(text) as { readonly error?: unknown }).error ?? text);
-  } catch {
-    return text;
-  }
+  return tryParse(refusal, tryParseJson(text))?.error ?? text;
 }

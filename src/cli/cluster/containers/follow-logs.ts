@@ -3,15 +3,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
 import type { LogAnswer, LogLine } from '../../../apps/model/logs.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { tryParse } from '../../../base/schema.ts';
 import { withStatus } from '../../../client/agent.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
+import type { Target } from '../../../http/endpoint.ts';
+import { targetText } from '../../../http/endpoint.ts';
 import { policyViolation } from '../../../http/route.ts';
+import { logMessage, refusal } from './messages.ts';
+
+export type LogQuery = NonNullable<Target<'GET /v1/logs/*name'>['query']>;
 
 export interface FollowOptions {
   readonly cluster: Cluster;
   /** Null: the first connection. Otherwise, the time of the last line that was received. */
-  readonly queryOf: (since: number | null) => URLSearchParams;
+  readonly queryOf: (since: number | null) => LogQuery & { readonly name: string };
   readonly print: (answer: LogAnswer) => void;
   readonly warn: (text: string) => void;
 }
@@ -36,7 +43,7 @@ export async function followLogs({ cluster, queryOf, print, warn }: FollowOption
     });
     if (link === null) continue;
     let isOpen = false;
-    const reason = await receive(await link.socket(`/v1/logs?${queryOf(since)}`), (answer) => {
+    const reason = await receive(await link.socket(targetText('GET /v1/logs', { query: queryOf(since) })), (answer) => {
       // Duplicates of lines without a timestamp cannot be detected.
       const isRepeated = wasOpen && !isOpen;
       isOpen = true;
@@ -67,8 +74,9 @@ function receive(socket: WebSocket, take: (answer: LogAnswer) => void): Promise<
     };
     socket.on('message', (data) => {
       silence.refresh();
-      const message = JSON.parse(String(data)) as LogAnswer | { readonly error: string };
-      if ('error' in message) refuse(message.error);
+      const message = tryParse(logMessage, tryParseJson(String(data)));
+      if (message === undefined) refuse('the agent has sent an invalid message');
+      else if ('error' in message) refuse(message.error);
       else take(message);
     });
     socket.on('unexpected-response', (_, reply) => {
@@ -86,11 +94,8 @@ function receive(socket: WebSocket, take: (answer: LogAnswer) => void): Promise<
 }
 
 function refusalOf(text: string, { statusCode: status = 0 }: IncomingMessage): string {
-  try {
-    return withStatus((JSON.parse(text) as { readonly error: string }).error, status);
-  } catch {
-    return `HTTP ${status}`;
-  }
+  const said = tryParse(refusal, tryParseJson(text));
+  return said === undefined ? `HTTP ${status}` : withStatus(said.error, status);
 }
 
 interface Printed {

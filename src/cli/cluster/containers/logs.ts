@@ -5,7 +5,7 @@ import { appNames, appView } from '../../../apps/deployment/cluster/requests.ts'
 import { type LogAnswer, type LogLine, maxLines } from '../../../apps/model/logs.ts';
 import { appOfSandbox, sandboxOf } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { accepted } from '../../../client/agent.ts';
+import { ask, call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { closest } from '../../../config/suggest.ts';
@@ -16,6 +16,7 @@ import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { checkPeriod, type PeriodOptions, sinceTime, untilTime } from '../../remote/period-options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { timeForms } from '../../remote/time-range.ts';
+import type { LogQuery } from './follow-logs.ts';
 
 interface LogsOptions extends RemoteOptions, PeriodOptions {
   readonly follow: boolean;
@@ -104,7 +105,10 @@ function warn(text: string): void {
 /** A sandbox that belongs to no app may have a similar name, so the hosts are asked first. */
 async function refuseMisspeltApp(cluster: Cluster, name: string, apps: readonly string[]): Promise<void> {
   const meant = appOfSandbox(name) === null ? closest(name, apps) : null;
-  if (meant !== null && (await cluster.get(`/v1/logs/${encodeURIComponent(name)}?lines=1`)).status === 404)
+  if (
+    meant !== null &&
+    (await ask(cluster, 'GET /v1/logs/*name', { params: { name }, query: { lines: 1 } })).status === 404
+  )
     throw new Error(`there is no app "${name}"; did you mean ${meant}?`);
 }
 
@@ -130,20 +134,14 @@ async function last(cluster: Cluster, name: string, options: LogsOptions): Promi
 
 async function lastLines(cluster: Cluster, name: string, options: LogsOptions): Promise<LogAnswer> {
   const { grep, until, fixedStrings, ignoreCase } = options;
-  const path = `/v1/logs/${name.split('/').map(encodeURIComponent).join('/')}`;
+  const params = { name };
   const query = queryOf(options, null);
   const isSelective = grep !== undefined || until !== undefined;
   // A plain request reads only the end of each log, which may not reach back to --since.
   if (!isSelective && (options.since === undefined || appOfSandbox(name) === null))
-    return accepted(await cluster.get(`${path}?${query}`)) as LogAnswer;
-  for (const [key, value] of Object.entries({
-    grep: grep ?? '',
-    until,
-    fixed: fixedStrings,
-    'ignore-case': ignoreCase,
-  }))
-    if (value !== undefined && value !== false) query.set(key, `${value}`);
-  return accepted(await cluster.get(`${path}?${query}`, searchTimeoutMs)) as LogAnswer;
+    return call(cluster, 'GET /v1/logs/*name', { params, query });
+  const search = { ...query, grep: grep ?? '', until, fixed: fixedStrings, 'ignore-case': ignoreCase };
+  return call(cluster, 'GET /v1/logs/*name', { params, query: search, timeoutMs: searchTimeoutMs });
 }
 
 function matching(answer: LogAnswer, options: LogsOptions): LogAnswer {
@@ -153,13 +151,8 @@ function matching(answer: LogAnswer, options: LogsOptions): LogAnswer {
 }
 
 /** `resumeAt`: the time at which an interrupted stream continues. */
-function queryOf({ lines, since, release, requests }: LogsOptions, resumeAt: number | null): URLSearchParams {
-  const query = new URLSearchParams({ lines: `${resumeAt === null ? lines : maxLines}` });
-  const from = resumeAt ?? since;
-  if (from !== undefined) query.set('since', `${from}`);
-  if (release !== undefined) query.set('release', `${release}`);
-  if (requests) query.set('requests', '1');
-  return query;
+function queryOf({ lines, since, release, requests }: LogsOptions, resumeAt: number | null): LogQuery {
+  return { lines: resumeAt === null ? lines : maxLines, since: resumeAt ?? since, release, requests };
 }
 
 async function follow(cluster: Cluster, name: string, options: LogsOptions): Promise<number> {
@@ -172,7 +165,7 @@ async function follow(cluster: Cluster, name: string, options: LogsOptions): Pro
   const resumed = (since: number | null): number | null => (until === null ? since : Math.max(since ?? 0, until + 1));
   await followLogs({
     cluster,
-    queryOf: (since) => new URLSearchParams([...queryOf(options, resumed(since)), ['name', name]]),
+    queryOf: (since) => ({ ...queryOf(options, resumed(since)), name }),
     print: (answer) => print(matching(answer, options), options),
     warn,
   });

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RestartBegun } from '../../../agent/containers/restart-routes.ts';
 import { appInstanceOf, isMeant, parseLogName } from '../../../agent/logs/name.ts';
 import { overviewOf } from '../../../agent/overview/client.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import type { WrittenData } from '../../../apps/storage/model/written.ts';
 import { type AgentClient, errorOf } from '../../../client/agent.ts';
+import { ask } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { confirmRestart } from '../../apps/restart-losses.ts';
 import type { Session } from '../../remote/session.ts';
-import { restartProgress, type Seen, type Watched, wasKilled } from './restart-progress.ts';
+import { restartProgress, type Watched, wasKilled } from './restart-progress.ts';
 
 export interface RestartOptions {
   readonly host?: string;
@@ -79,27 +79,27 @@ async function inTurn(client: AgentClient, targets: readonly Target[]): Promise<
 }
 
 async function restartOne(client: AgentClient, target: Target): Promise<boolean> {
-  const path = `/v1/restart/${target.name}?${new URLSearchParams({ host: target.host })}`;
+  const request = { params: { name: target.name }, query: { host: target.host } };
   const startMs = performance.now();
   say(target, 'restarting');
-  const begun = await client.post(path, {});
-  if (begun.status !== 200) {
+  const begun = await ask(client, 'POST /v1/restart/*name', request);
+  if (!begun.ok) {
     say(target, `not restarted: ${errorOf(begun)}`);
     return false;
   }
-  const { before, withinMs } = begun.value as RestartBegun;
+  const { before, withinMs } = begun.value;
   let watched: Watched = { before, untilMs: startMs + withinMs, running: null };
   for (let unanswered = 0; ;) {
     await sleep(lookMs);
-    const reply = await client.get(path).catch((error: Error) => error);
-    if (reply instanceof Error || reply.status !== 200) {
+    const reply = await ask(client, 'GET /v1/restart/*name', request).catch((error: Error) => error);
+    if (reply instanceof Error || !reply.ok) {
       unanswered += 1;
       if (unanswered < maxUnanswered) continue;
       say(target, `unknown whether it runs: ${reply instanceof Error ? reply.message : errorOf(reply)}`);
       return false;
     }
     unanswered = 0;
-    const { container } = reply.value as { readonly container: Seen | null };
+    const { container } = reply.value;
     const progress = restartProgress(watched, container, performance.now());
     if (progress.kind === 'waits') {
       watched = progress.watched;

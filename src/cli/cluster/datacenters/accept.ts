@@ -1,19 +1,12 @@
 // `sites accept` and `sites refuse`, and the lines of `sites list` about standbys.
 
-import {
-  limitsText,
-  type PartnerAnswer,
-  type PartnerChange,
-  type StandbysView,
-  standbyPath,
-  standbyText,
-} from '../../../apps/model/standby-view.ts';
-import { accepted } from '../../../client/agent.ts';
+import { limitsText, type StandbysView, standbyText } from '../../../apps/model/standby-view.ts';
+import { call, callOrNull } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import { optional } from '../../apps/lost-volumes.ts';
+import type { BodyOf } from '../../../http/endpoint.ts';
 import { askSecret } from '../../host/setup/ask.ts';
 import type { Session } from '../../remote/session.ts';
 
@@ -31,7 +24,7 @@ const connectMs = 20_000;
 
 /** Null: no leader answers, or the user may not see them. */
 export async function standbysOf(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<StandbysView | null> {
-  return (await optional<StandbysView>(cluster, standbyPath)) ?? null;
+  return callOrNull(cluster, 'GET /v1/standby');
 }
 
 export function standbyLines(view: StandbysView | null, nowMs: number): readonly string[] {
@@ -53,7 +46,7 @@ export async function accept({ cluster, print }: Session, site: string, options:
     );
   if (printKey && !(await standbysOf(cluster))?.partners.some((each) => each.site === site))
     throw new Error(`this site has not accepted ${site}, or has no leader. To accept it, leave out --print-key`);
-  const body: PartnerChange = {
+  const body: BodyOf<'POST /v1/standby'> = {
     ...{ site, key, newKey, showKey: printKey },
     ...{
       apps: apps === 'all' ? null : apps,
@@ -61,7 +54,8 @@ export async function accept({ cluster, print }: Session, site: string, options:
       mbit: mbit === 'none' ? null : mbit,
     },
   };
-  const answer = accepted(await cluster.post(standbyPath, body)) as PartnerAnswer;
+  const answer = await call(cluster, 'POST /v1/standby', { body });
+  if (answer.here === undefined) throw new Error(`the agent has not accepted ${site}`);
   const headline = `This site accepts ${site}: ${limitsText(answer)}.`;
   if (answer.key !== undefined) {
     const steps = [
@@ -88,7 +82,7 @@ export async function accept({ cluster, print }: Session, site: string, options:
 
 export async function refuse({ cluster, print }: Session, site: string): Promise<number> {
   const apps = Object.entries((await standbysOf(cluster))?.apps ?? {}).filter(([, each]) => each.site === site);
-  accepted(await cluster.post(standbyPath, { site, remove: true } satisfies PartnerChange));
+  await call(cluster, 'POST /v1/standby', { body: { site, remove: true } });
   print(
     { site, refused: true },
     `This site no longer accepts ${site}.`,

@@ -1,13 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { LinkAnswer } from '../../../agent/datacenters/routes.ts';
-import type { LinkChange } from '../../../agent/datacenters/settings.ts';
 import type { Overview } from '../../../agent/overview/api.ts';
 import { joinAddr, splitAddr } from '../../../base/address.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
-import { type DatacentersView, datacentersPath } from '../../../datacenters/api.ts';
+import type { DatacentersView } from '../../../datacenters/api.ts';
+import type { Answer, BodyOf } from '../../../http/endpoint.ts';
 import { askSecret } from '../../host/setup/ask.ts';
 import type { Session } from '../../remote/session.ts';
 import { standbyLines, standbysOf } from './accept.ts';
@@ -35,8 +34,8 @@ function withPort(host: string): string {
 
 export async function link(session: Session, name: string | undefined, options: LinkOptions): Promise<number> {
   const { cluster: client } = session;
-  const change = async (body: LinkChange) => accepted(await client.post('/v1/link', body)) as LinkAnswer;
-  const view = async () => accepted(await client.get(datacentersPath)) as DatacentersView;
+  const change = (body: BodyOf<'POST /v1/link'>) => call(client, 'POST /v1/link', { body });
+  const view = () => call(client, 'GET /v1/datacenters');
   const { join, leave, forget, dropOldKeys, off } = options;
   const before = await change({});
   const reachedBefore = reached(await view());
@@ -67,7 +66,7 @@ export async function link(session: Session, name: string | undefined, options: 
     return print({}, ['This cluster is not linked. To begin: stellwerk sites name NAME']);
   if (newKey !== undefined) return print({ key: newKey }, rotationLines(newKey));
   if (before.name === null && after.name !== null && join === undefined)
-    return print({ key: after.keys[0] }, firstLines(after, accepted(await client.get('/v1/overview')) as Overview));
+    return print({ key: after.keys[0] }, firstLines(after, await call(client, 'GET /v1/overview')));
   let now = await view();
   const awaitsSite = join !== undefined && (reachedBefore === 0 || after.targets.length > before.targets.length);
   const isDone = (): boolean => !awaitsSite || reached(now) > reachedBefore;
@@ -93,13 +92,13 @@ function reached({ sites }: DatacentersView): number {
   return sites.filter(({ state, figures }) => state === 'reachable' && figures !== null).length;
 }
 
-function settingsLine({ byOptions, name, targets, keys }: LinkAnswer): string {
+function settingsLine({ byOptions, name, targets, keys }: Answer<'POST /v1/link'>): string {
   if (byOptions !== null) return `The options of the agent name this data centre ${byOptions}.`;
   const dials = targets.length === 0 ? 'waits for others to connect' : `connects to ${targets.join(', ')}`;
   return `This data centre is ${name}. It ${dials}.${keys.length > 1 ? ` It accepts ${keys.length} keys.` : ''}`;
 }
 
-function firstLines({ name, keys, port }: LinkAnswer, { nodes }: Overview): readonly string[] {
+function firstLines({ name, keys, port }: Answer<'POST /v1/link'>, { nodes }: Overview): readonly string[] {
   const hosts = nodes.slice(0, 3).flatMap(({ addr }) => splitAddr(addr)?.host ?? []);
   return [
     `This data centre is ${name}. Allow TCP port ${port} from the others. On one host of each, run:`,

@@ -1,8 +1,8 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { type EventsAnswer, eventKinds, eventsPath, maxEvents, usualEvents } from '../../../agent/events/api.ts';
+import { eventKinds, maxEvents, usualEvents } from '../../../agent/events/api.ts';
 import { appNames } from '../../../apps/deployment/cluster/requests.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { plain, plainText } from '../../../terminal/plain.ts';
@@ -77,8 +77,9 @@ async function list(
   const own = isNarrowed ? await ownApp() : null;
   const app = own ?? (options.stage === undefined ? given : await appOr(given));
   checkPeriod(options);
-  const reply = await cluster.get(eventsPath({ app, host, since, until, kinds: kind, limit }));
-  const answer = accepted(reply) as EventsAnswer;
+  const answer = await call(cluster, 'GET /v1/events', {
+    query: { app, host, since, until, limit, kind: kind?.join(',') },
+  });
   if (options.json) {
     process.stdout.write(`${JSON.stringify(answer)}\n`);
     return exits.fine;

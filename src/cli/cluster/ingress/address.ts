@@ -1,14 +1,16 @@
 import { isIP } from 'node:net';
 import { holdersOf, hookDelay, type IngressView } from '../../../apps/ingress/api.ts';
+import { call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
 import { plainIp } from '../../../cluster/wire/ips.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
+import { changeMs } from '../../apps/orders.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
-import { changeIngress, ingressView, troubleLines } from './view.ts';
+import { ingressView, troubleLines } from './view.ts';
 
 export interface AddressOptions extends WaitOptions {
   readonly force: boolean;
@@ -26,7 +28,7 @@ export async function setAddress(
   if (isIP(given) === 0 || given.includes('%'))
     throw new UsageError(`${given} is no IP address; give one without a prefix`);
   const ip = plainIp(given);
-  await changeIngress(session, 'address', { ip, force, remove });
+  await call(session.cluster, 'POST /v1/ingress/address', { body: { ip, force, remove }, timeoutMs: changeMs });
   return inSteps('The change is stored. See: stellwerk ingress', () =>
     (remove ? awaitRelease : awaitHolder)(session, ip, deadline),
   );

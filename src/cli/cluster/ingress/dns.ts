@@ -1,15 +1,17 @@
 import type { DnsPlan, IngressView, NameStatus, ProviderCode } from '../../../apps/ingress/api.ts';
 import { sealCredentials } from '../../../apps/model/credentials.ts';
+import { call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { appsWildcard, readVariables } from '../../apps/dns-options.ts';
+import { changeMs } from '../../apps/orders.ts';
 import { inSteps } from '../../remote/interrupt.ts';
 import type { RemoteOptions, WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
-import { changeIngress, ingressView, nameText, troubleLines } from './view.ts';
+import { ingressView, nameText, troubleLines } from './view.ts';
 
 export interface DnsOptions extends WaitOptions {
   readonly credentials?: string;
@@ -32,7 +34,7 @@ export async function setProvider(
   const { cluster, print } = session;
   const { plan, remove, credentials, ttl } = options;
   if (remove) {
-    const { dropped } = (await changeIngress(session, 'dns', { code, remove })) as DnsPlan;
+    const { dropped } = await call(cluster, 'POST /v1/ingress/dns', { body: { code, remove }, timeoutMs: changeMs });
     print(
       { code, removed: true, dropped },
       `The provider ${code} and its credentials are deleted.`,
@@ -46,13 +48,8 @@ export async function setProvider(
   if (publicKey === null) throw new Error('this host is not set up for apps; run there: stellwerk setup');
   const variables = code === 'hook' && credentials === undefined ? '{}' : await readVariables(credentials);
   const sealed = sealCredentials('ingress', variables, publicKey);
-  const answer = (await changeIngress(session, 'dns', {
-    code,
-    names,
-    sealed,
-    plan,
-    ...(ttl !== undefined && { ttl: ttl / 1000 }),
-  })) as DnsPlan;
+  const body = { code, names, sealed, plan, ...(ttl !== undefined && { ttl: ttl / 1000 }) };
+  const answer = await call(cluster, 'POST /v1/ingress/dns', { body, timeoutMs: changeMs });
   process.stderr.write(plainText(answer.changes.filter(({ isUnserved }) => isUnserved).map(unservedText)));
   const dropped = answer.dropped.length === 0 ? [] : [droppedText(answer.dropped)];
   print({ code, ...answer }, ...answer.changes.map(changeText), ...dropped, ...(plan ? ['Nothing was changed.'] : []));
@@ -105,7 +102,7 @@ async function awaitNames({ cluster, print }: Session, code: ProviderCode, deadl
 }
 
 export async function setRouter(session: Session, host: string, ips: readonly string[]): Promise<number> {
-  await changeIngress(session, 'router', { host, addresses: ips });
+  await call(session.cluster, 'POST /v1/ingress/router', { body: { host, addresses: ips }, timeoutMs: changeMs });
   const { addresses = [] } =
     (await ingressView(session.cluster)).routers.find(({ hostname }) => hostname === host) ?? {};
   session.print(

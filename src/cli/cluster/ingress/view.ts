@@ -1,28 +1,18 @@
 // Asks for the state of ingress, and describes it.
 
 import { troublesOf } from '../../../agent/problems/ingress.ts';
-import {
-  holdersOf,
-  type IngressView,
-  ingressPath,
-  type NameStatus,
-  type RouterView,
-} from '../../../apps/ingress/api.ts';
+import { holdersOf, type IngressView, type NameStatus, type RouterView } from '../../../apps/ingress/api.ts';
 import { noKeeperText } from '../../../apps/ingress/leaving.ts';
 import { formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import { type AgentClient, accepted } from '../../../client/agent.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
-import { changeMs } from '../../apps/orders.ts';
 import type { Session } from '../../remote/session.ts';
 
 export async function ingressView(cluster: Pick<AgentClient, 'get'>): Promise<IngressView> {
-  return accepted(await cluster.get(ingressPath)) as IngressView;
-}
-
-export async function changeIngress({ cluster }: Session, name: string, body: object): Promise<unknown> {
-  return accepted(await cluster.post(`${ingressPath}/${name}`, body, { timeoutMs: changeMs }));
+  return call(cluster, 'GET /v1/ingress');
 }
 
 export function troubleLines(view: IngressView): readonly string[] {

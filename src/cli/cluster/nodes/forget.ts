@@ -1,12 +1,12 @@
 import { Command } from 'commander';
 import { keptAddressLines } from '../../../agent/drain/visitors.ts';
-import type { Danger, LastWork } from '../../../agent/removal/remove.ts';
+import type { Danger } from '../../../agent/removal/remove.ts';
 import { mayRun } from '../../../apps/model/presence.ts';
 import { doubledOn } from '../../../apps/storage/model/writers.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import type { ClientReply } from '../../../client/agent.ts';
-import { accepted } from '../../../client/agent.ts';
+import { ask } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
+import type { Answer } from '../../../http/endpoint.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import {
   failoverLines,
@@ -17,6 +17,7 @@ import {
   waysLines,
 } from '../../apps/lost-volumes.ts';
 import { nameOf } from '../../program/noun.ts';
+import { answerIn } from '../../remote/answer.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 import { lastWorkLines } from './last-work.ts';
@@ -25,26 +26,6 @@ interface ForgetOptions extends RemoteOptions {
   readonly force: boolean;
   readonly withoutMajority: boolean;
   readonly undo: boolean;
-}
-
-/** The response to POST /v1/forget. A refusal has `error` and `danger`. */
-interface Answer {
-  readonly removed?: { readonly id: string; readonly hostname: string };
-  /** The other hosts test the returned one, even if its agent is down. */
-  readonly isTested?: true;
-  readonly returned?: { readonly id: string; readonly hostname: string };
-  readonly before?: boolean;
-  readonly untold?: readonly string[];
-  readonly work?: LastWork;
-  readonly known?: number;
-  readonly needed?: number;
-  readonly expectedPeers?: number;
-  readonly error?: string;
-  readonly danger?: Danger;
-  /** The removed host has volumes, and is not known to be off. */
-  readonly isRunning?: true;
-  readonly silent?: boolean;
-  readonly isAgentDown?: true;
 }
 
 /** With the slowest timing, a stopped node is declared dead after 24 s (docs/concepts/verwalter-election.md). */
@@ -88,8 +69,7 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
     ...(options.force ? ['alive' as const] : []),
     ...(options.withoutMajority ? ['no-majority' as const] : []),
   ];
-  const ask = (): Promise<ClientReply> =>
-    cluster.post('/v1/forget', { node, accept, undo: options.undo }, { timeoutMs });
+  const send = () => ask(cluster, 'POST /v1/forget', { body: { node, accept, undo: options.undo }, timeoutMs });
   // Before the removal, because the agent then drops what the host has last reported about its copies.
   const state = options.undo ? null : await knownState(cluster);
   const held = state === null ? [] : volumesOfHost(state, node);
@@ -97,37 +77,32 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
   const ways = (leaving: 'lost' | 'removed'): readonly string[] =>
     holdings === null ? [] : waysLines(holdings, held, leaving);
   const endMs = performance.now() + longestSilenceMs;
-  let reply = await ask();
-  while (reply.status === 409 && (reply.value as Answer).silent === true && performance.now() < endMs) {
+  let reply = await send();
+  while (!reply.ok && reply.status === 409 && reply.refusal.silent === true && performance.now() < endMs) {
     await new Promise((resolve) => setTimeout(resolve, askAgainMs));
-    reply = await ask();
+    reply = await send();
   }
-  const answer = reply.value as Answer;
-  if (answer?.danger === undefined) {
-    const host = answer?.removed?.hostname ?? '';
-    const isOn = answer?.isRunning === true || mayRun(state?.hosts[host]);
+  if (reply.ok || reply.refusal.danger === undefined) {
+    const answer = answerIn(reply);
+    const host = answer.removed?.hostname ?? '';
+    const isOn = answer.isRunning === true || mayRun(state?.hosts[host]);
     const runsOn = [
       ...(isOn ? [runsOnText(doubledOn(state, host))] : []),
       ...(isOn || state?.hosts[host]?.router !== undefined ? await keptAddressLines({ cluster }, isOn) : []),
     ];
-    const failovers = answer?.before ? [] : failoverLines(held);
-    print(
-      answer,
-      ...doneText(node, accepted(reply) as Answer, held.length > 0),
-      ...runsOn,
-      ...failovers,
-      ...ways('removed'),
-    );
+    const failovers = answer.before ? [] : failoverLines(held);
+    print(answer, ...doneText(node, answer, held.length > 0), ...runsOn, ...failovers, ...ways('removed'));
     return exits.fine;
   }
-  const option = answer.danger === 'alive' ? '--force' : '--without-majority';
+  const { refusal } = reply;
+  const option = refusal.danger === 'alive' ? '--force' : '--without-majority';
   process.stderr.write(
-    `stellwerk hosts remove: ${answer.error}.\nNothing was changed. To ${options.undo ? 'take it back' : 'remove it'} nevertheless, add ${option}.\n`,
+    `stellwerk hosts remove: ${refusal.error}.\nNothing was changed. To ${options.undo ? 'take it back' : 'remove it'} nevertheless, add ${option}.\n`,
   );
   // A move needs the agent of that host.
-  const movable = answer.isAgentDown || answer.silent ? [] : held;
+  const movable = refusal.isAgentDown || refusal.silent ? [] : held;
   const alive = [...moveFirstLines(movable), ...failoverLines(held)];
-  process.stderr.write(plainText(answer.danger === 'alive' ? alive : ways('lost')));
+  process.stderr.write(plainText(refusal.danger === 'alive' ? alive : ways('lost')));
   return exits.notFine;
 }
 
@@ -137,7 +112,7 @@ function runsOnText(doubled: readonly string[]): string {
     : `It may still accept writes for ${doubled.join(', ')}, which continued on another host. Switch it off now: status no longer reports this.`;
 }
 
-function doneText(node: string, answer: Answer, listsVolumes: boolean): readonly string[] {
+function doneText(node: string, answer: Answer<'POST /v1/forget'>, listsVolumes: boolean): readonly string[] {
   const { removed, returned, untold = [], before, known, needed, expectedPeers, work } = answer;
   const later =
     untold.length === 0 ? [] : [`Not told yet: ${untold.join(', ')}. They learn it when they can be reached.`];

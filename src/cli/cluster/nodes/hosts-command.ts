@@ -1,7 +1,6 @@
 import { Command } from 'commander';
-import type { Overview } from '../../../agent/overview/api.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { exitStatus } from '../../apps/commands.ts';
 import { diskCommand } from '../../apps/disk/command.ts';
@@ -13,9 +12,9 @@ import { noun } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 import { inviteCommand } from '../access/invite.ts';
-import type { Drained } from '../status/text.ts';
 import { checkCommand } from './check/command.ts';
 import { drainCommand, undrainCommand } from './drain-command.ts';
+import { drainedHosts } from './drained.ts';
 import { forgetCommand } from './forget.ts';
 import { hostLines, hostsOf } from './list.ts';
 
@@ -40,8 +39,11 @@ function listCommand(): Command {
 }
 
 async function list({ cluster, print }: Session): Promise<number> {
-  const [overview, drains] = await Promise.all([cluster.get('/v1/overview?brief'), cluster.get('/v1/drained')]);
-  const hosts = hostsOf(accepted(overview) as Overview, accepted(drains) as Drained);
+  const [overview, drained] = await Promise.all([
+    call(cluster, 'GET /v1/overview', { query: { brief: true } }),
+    drainedHosts(cluster),
+  ]);
+  const hosts = hostsOf(overview, drained);
   print({ hosts }, ...hostLines(hosts));
   return exits.fine;
 }

@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '../../../base/text-file.ts';
 import { errorOf } from '../../../client/agent.ts';
+import { ask } from '../../../client/call.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { type AgentOptions, withAgent } from './connect.ts';
 
@@ -20,15 +21,17 @@ const unanswered =
 /** `verwalter action`. Returns the exit code. */
 export async function sendAction(text: string, options: ActionOptions): Promise<number> {
   const action = readAction(text);
-  const path = options.wait ? '/v1/wait_action' : '/v1/action';
+  const name = options.wait ? 'POST /v1/wait_action' : 'POST /v1/action';
   const reply = await withAgent(options, 'this-host', (agent) =>
-    agent.post(`${path}?deadline=${options.deadline}`, action, {
+    ask(agent, name, {
+      query: { deadline: options.deadline },
+      body: action,
       timeoutMs: options.deadline * 1000 + graceMs,
       headers: options.key === undefined ? {} : { 'idempotency-key': options.key },
     }),
   );
   if (reply.status === 307) throw new Error(`this host is not the leader; ask ${reply.headers.location}`);
-  if (reply.status >= 300) throw new Error(errorOf(reply));
+  if (!reply.ok) throw new Error(errorOf(reply));
   if (reply.status === 200 || options.json) process.stdout.write(`${JSON.stringify(reply.value)}\n`);
   if (reply.status !== 200) process.stderr.write(unanswered);
   return exits.fine;
@@ -36,7 +39,7 @@ export async function sendAction(text: string, options: ActionOptions): Promise<
 
 function readAction(text: string): unknown {
   try {
-    return JSON.parse(text === '-' ? readFileSync(0, 'utf8') : text);
+    return JSON.parse(text === '-' ? readTextFile(0) : text);
   } catch (error) {
     throw new UsageError(`the action is not JSON: ${(error as Error).message}`);
   }

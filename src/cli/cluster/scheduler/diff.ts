@@ -1,6 +1,8 @@
 import { isObject, type Json, type JsonObject, parseJson } from '../../../base/json.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { errorOf } from '../../../client/agent.ts';
+import type { Replied } from '../../../client/call.ts';
+import { ask } from '../../../client/call.ts';
 import type { Terminal } from '../../../verwalter/replay/replay-command.ts';
 import { diffSchedules, type Move } from '../../../verwalter/schedule/diff.ts';
 import { movesSummary, moveTable } from '../../../verwalter/schedule/move-table.ts';
@@ -33,19 +35,26 @@ export async function diffCommand(
 
 /** At least one of the schedules is a hash. */
 async function askedMoves(agent: Agent, a: string, b: string): Promise<readonly Move[]> {
+  // The --url of this command may have the path prefix of a reverse proxy.
+  const prefix = /^https?:/.test(agent.target) ? new URL(agent.target).pathname.replace(/\/$/, '') : '';
+  const client = { get: (path: string) => agent.get(prefix + path) };
   if (!isHash(a) || !isHash(b)) {
     const read = async (place: string): Promise<JsonObject> =>
-      scheduleIn(isHash(place) ? await ask(agent, `/v1/schedule/${place}`) : readJson(place), place);
+      scheduleIn(
+        isHash(place)
+          ? answerOf(agent, await ask(client, 'GET /v1/schedule/:hash', { params: { hash: place } }))
+          : readJson(place),
+        place,
+      );
     return diffSchedules(await read(a), await read(b));
   }
-  const answer = await ask(agent, `/v1/diff?from=${a}&to=${b}`);
-  if (!isObject(answer) || !Array.isArray(answer.moves))
-    throw new Error(`${agent.target}: the response is not a list of moves`);
-  return answer.moves as unknown as readonly Move[];
+  const answer = answerOf(agent, await ask(client, 'GET /v1/diff', { query: { from: a, to: b } }));
+  if (!Array.isArray(answer?.moves)) throw new Error(`${agent.target}: the response is not a list of moves`);
+  return answer.moves;
 }
 
 /** Accepts a stored schedule, a recorded round, or bare schedule data. */
-function scheduleIn(value: Json, place: string): JsonObject {
+function scheduleIn(value: unknown, place: string): JsonObject {
   if (isObject(value)) {
     if (isObject(value.data) && typeof value.hash === 'string') return value.data;
     if (isObject(value.output) && isObject(value.input)) return value.output;
@@ -63,11 +72,7 @@ function readJson(file: string): Json {
   }
 }
 
-async function ask(agent: Agent, path: string): Promise<Json> {
-  // The --url of this command may have the path prefix of a reverse proxy.
-  const reply = await agent.get(
-    /^https?:/.test(agent.target) ? new URL(agent.target).pathname.replace(/\/$/, '') + path : path,
-  );
-  if (reply.status !== 200) throw new Error(`${agent.target}: ${errorOf(reply)}`);
-  return reply.value as Json;
+function answerOf<A>(agent: Agent, reply: Replied<A>): A {
+  if (!reply.ok) throw new Error(`${agent.target}: ${errorOf(reply)}`);
+  return reply.value;
 }

@@ -1,5 +1,7 @@
+import * as v from 'valibot';
 import { readTextFile } from '../../../base/text-file.ts';
-import type { ClientReply } from '../../../client/agent.ts';
+import type { Replied } from '../../../client/call.ts';
+import { ask } from '../../../client/call.ts';
 import { UsageError } from '../../../client/exits.ts';
 import type { Explained } from '../../../verwalter/schedule/explain.ts';
 import { explainText } from '../../../verwalter/schedule/explain-text.ts';
@@ -22,22 +24,22 @@ export async function explain(
   options: ExplainWords,
   { print, complain, nowMs }: ExplainOut,
 ): Promise<0 | 1 | 2> {
-  let reply: ClientReply;
+  let reply: Replied<Explained>;
   try {
     reply = await withAgent({ ...options, ...bareSecret(options) }, 'announced-project', (agent) =>
-      agent.get(`/v1/explain/${encodeURIComponent(role)}`),
+      ask(agent, 'GET /v1/explain/:role', { params: { role } }),
     );
   } catch (error) {
     complain((error as Error).message);
     return error instanceof UsageError ? 2 : 1;
   }
-  const body = reply.value;
-  if (reply.status !== 200) {
-    const said = (body as { readonly error?: unknown } | null)?.error;
+  if (!reply.ok) {
+    const said = reply.refusal.error;
     const hint = reply.status === 401 ? ' (--token-file)' : '';
     complain(`${typeof said === 'string' ? said : `the agent answers ${reply.status}`}${hint}`);
     return 1;
   }
+  const body = reply.value;
   if (!isExplained(body)) {
     complain('the answer is not understood; is it an agent of this version?');
     return 1;
@@ -73,16 +75,17 @@ function bareSecret({ tokenFile, as: name }: ExplainWords): { readonly secret?: 
   }
 }
 
-function isExplained(value: unknown): value is Explained {
-  if (typeof value !== 'object' || value === null) return false;
-  const { role, hash, timestamp, nodes, changes, missing } = value as Readonly<Record<string, unknown>>;
-  return (
-    typeof role === 'string' &&
-    typeof hash === 'string' &&
-    typeof timestamp === 'number' &&
-    typeof nodes === 'object' &&
-    nodes !== null &&
-    Array.isArray(changes) &&
-    Array.isArray(missing)
+function isExplained(value: unknown): boolean {
+  const list = v.array(v.unknown());
+  return v.is(
+    v.object({
+      role: v.string(),
+      hash: v.string(),
+      timestamp: v.number(),
+      nodes: v.object({}),
+      changes: list,
+      missing: list,
+    }),
+    value,
   );
 }

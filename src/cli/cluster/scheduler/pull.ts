@@ -1,9 +1,12 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isObject, type JsonObject } from '../../../base/json.ts';
-import { type AgentClient, type ClientReply, errorOf } from '../../../client/agent.ts';
+import { type AgentClient, errorOf } from '../../../client/agent.ts';
+import type { Replied } from '../../../client/call.ts';
+import { ask } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { agentUrl, isSshTarget, urlOf } from '../../../client/target.ts';
+import type { Answer } from '../../../http/endpoint.ts';
 import { readMetadata } from '../../../verwalter/configuration/metadata.ts';
 import { type Agent, type AgentOptions, withAgent } from './connect.ts';
 
@@ -19,7 +22,8 @@ interface Pulled {
 }
 
 const timeoutMs = 60_000;
-const inputPath = '/v1/scheduler_input';
+
+type InputReply = Replied<Answer<'GET /v1/scheduler_input'>>;
 
 /** `verwalter pull`. Returns the exit code. */
 export async function pullCommand(host: string | undefined, dir: string, options: PullOptions): Promise<number> {
@@ -37,13 +41,15 @@ export async function pullCommand(host: string | undefined, dir: string, options
 }
 
 /** A token goes to the leader only with --token-file or --to. */
-async function inputOfLeader(asked: Agent, addr: string, options: PullOptions): Promise<ClientReply> {
+async function inputOfLeader(asked: Agent, addr: string, options: PullOptions): Promise<InputReply> {
   if (isSshTarget(asked.target))
     throw new Error(
       `only the leader has an input, and ${asked.target} is not the leader; use --to with the ssh login of the leader, which is ${addr}`,
     );
   const named = options.to === undefined ? { url: agentUrl(addr) } : { to: addr };
-  return withAgent({ ...options, ...named }, 'project', (leader) => leader.get(inputPath, timeoutMs));
+  return withAgent({ ...options, ...named }, 'project', (leader) =>
+    ask(leader, 'GET /v1/scheduler_input', { timeoutMs }),
+  );
 }
 
 /**
@@ -54,7 +60,7 @@ async function inputOfLeader(asked: Agent, addr: string, options: PullOptions): 
 async function pull(
   dir: string,
   client: AgentClient,
-  askLeader: (addr: string) => Promise<ClientReply>,
+  askLeader: (addr: string) => Promise<InputReply>,
   force: boolean,
 ): Promise<Pulled> {
   const places = ['schedule.json', 'input.json', 'runtime'].map((name) => join(dir, name));
@@ -62,8 +68,8 @@ async function pull(
   if (inTheWay.length > 0 && !force) {
     throw new Error(`${inTheWay.join(', ')}: already present; use --force to overwrite`);
   }
-  const schedule = await client.get('/v1/schedule', timeoutMs);
-  if (schedule.status !== 200) throw new Error(`/v1/schedule: ${errorOf(schedule)}`);
+  const schedule = await ask(client, 'GET /v1/schedule', { timeoutMs });
+  if (!schedule.ok) throw new Error(`/v1/schedule: ${errorOf(schedule)}`);
   const input = await inputOf(client, askLeader);
 
   mkdirSync(dir, { recursive: true });
@@ -87,17 +93,16 @@ async function pull(
   return { written: places, warnings };
 }
 
-async function inputOf(client: AgentClient, askLeader: (addr: string) => Promise<ClientReply>): Promise<JsonObject> {
-  let reply = await client.get(inputPath, timeoutMs);
+async function inputOf(client: AgentClient, askLeader: (addr: string) => Promise<InputReply>): Promise<JsonObject> {
+  let reply = await ask(client, 'GET /v1/scheduler_input', { timeoutMs });
   // The route answers 404 on a host that does not lead.
   if (reply.status === 404) {
-    const status = await client.get('/v1/status');
-    const { leader } = isObject(status.value) ? status.value : {};
-    const addr = isObject(leader) ? leader.addr : null;
+    const status = await ask(client, 'GET /v1/status');
+    const addr = status.ok ? status.value.leader?.addr : null;
     if (typeof addr !== 'string') throw new Error('no leader is known there, and only a leader has an input');
     reply = await askLeader(addr);
   }
-  if (reply.status !== 200) throw new Error(`${inputPath} of the leader: ${errorOf(reply)}`);
-  if (!isObject(reply.value)) throw new Error(`${inputPath} of the leader: no object`);
+  if (!reply.ok) throw new Error(`/v1/scheduler_input of the leader: ${errorOf(reply)}`);
+  if (!isObject(reply.value)) throw new Error(`/v1/scheduler_input of the leader: no object`);
   return reply.value;
 }

@@ -1,15 +1,15 @@
-import { type Json, objectOf } from '../../../base/json.ts';
+import { isObject, type Json, objectOf } from '../../../base/json.ts';
 
 /**
  * Formats GET /v1/status for `verwalter status`. `problems` comes from GET /v1/problems. `fine` is true if nothing
  * needs attention.
  */
 export function statusText(
-  status: Json,
+  status: unknown,
   nowMs: number,
-  problems: Json = [],
+  problems: unknown = [],
 ): { readonly text: string; readonly fine: boolean } {
-  const top = objectOf(status);
+  const top = isObject(status) ? status : {};
   const failed = listOf(top.failed_roles);
   const errors = Object.entries(objectOf(top.errors));
   const warnings = listOf(top.warnings).map(text);
@@ -48,7 +48,7 @@ export function statusText(
   };
 }
 
-function listOf(value: Json | undefined): readonly Json[] {
+function listOf(value: unknown): readonly Json[] {
   return Array.isArray(value) ? value : [];
 }
 function short(hash: Json | undefined): string {

@@ -6,10 +6,10 @@ import { type MeasuredApp, measuredApps } from '../../../apps/deployment/cluster
 import { writtenNotes, writtenOf } from '../../../apps/deployment/cluster/written.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { counted } from '../../../base/quantities.ts';
-import { accepted } from '../../../client/agent.ts';
+import { ask, call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
-import { type DatacentersView, datacentersPath, type SiteView } from '../../../datacenters/api.ts';
+import type { DatacentersView, SiteView } from '../../../datacenters/api.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { withStage } from '../../apps/stage-option.ts';
 import { appListLines } from '../../apps/status-list.ts';
@@ -18,6 +18,7 @@ import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 import { watch } from '../../remote/watch.ts';
 import { datacenterLines } from '../datacenters/text.ts';
+import { drainedHosts } from '../nodes/drained.ts';
 import { clusterText, type Drained, problemLines } from './text.ts';
 
 interface StatusOptions extends RemoteOptions {
@@ -64,18 +65,18 @@ async function statusOf(
   const measured = measuredApps(cluster, app, 60, !json);
   // The failure of the overview explains more.
   measured.catch(() => {});
-  const [reply, datacenters, drains, marks, written] = await Promise.all([
-    cluster.get('/v1/overview?brief'),
+
+  const [overview, datacenters, drained, reboots, written] = await Promise.all([
+    call(cluster, 'GET /v1/overview', { query: { brief: true } }),
     app === null ? datacentersOf(cluster) : null,
-    json || app === null ? cluster.get('/v1/drained') : null,
-    json ? cluster.get('/v1/drained?reboots') : null,
+    json || app === null ? drainedHosts(cluster) : undefined,
+    json ? call(cluster, 'GET /v1/drained', { query: { reboots: true } }) : null,
     app === null ? undefined : writtenOf(cluster, app, '?discarded'),
   ]);
-  const overview = accepted(reply) as Overview;
+
   const { view, apps } = await measured;
   const idleVolumes = (view.idleVolumes ?? []).filter((volume) => volume.app === (app ?? volume.app));
-  const drained = drains === null ? undefined : (accepted(drains) as Drained);
-  const reboots = marks && accepted(marks);
+
   const troubledSites = datacenters?.sites.filter(needsAttention).map(({ name }) => name) ?? [];
   const sorted = sortedFor(app ?? '', overview.problems, view.names ?? []);
   return {
@@ -93,9 +94,9 @@ async function statusOf(
 
 /** Null if the cluster is not linked. */
 async function datacentersOf(cluster: Cluster): Promise<DatacentersView | null> {
-  const { status, value } = await cluster.get(datacentersPath);
-  const view = value as DatacentersView | null;
-  return status === 200 && typeof view?.self === 'string' && Array.isArray(view.sites) ? view : null;
+  const reply = await ask(cluster, 'GET /v1/datacenters');
+  const view = reply.ok ? reply.value : null;
+  return typeof view?.self === 'string' && Array.isArray(view.sites) ? view : null;
 }
 
 /** The problems of this data centre are in the overview. */

@@ -1,16 +1,8 @@
 import { formatDuration } from '../../../base/durations.ts';
 import { formatBytes } from '../../../base/quantities.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
-import {
-  type CleanLine,
-  type ClusterImage,
-  type ImageView,
-  needsAttention,
-  type ShareView,
-  type SyncView,
-  stateText,
-} from '../../../sync/api.ts';
+import { type ImageView, needsAttention, type ShareView, stateText } from '../../../sync/api.ts';
 import { shareOf } from '../../../sync/image/path.ts';
 import { plain, plainText } from '../../../terminal/plain.ts';
 import { aligned } from '../../../terminal/table.ts';
@@ -21,7 +13,7 @@ export async function status(
   path: string | undefined,
   options: { readonly json: boolean },
 ): Promise<number> {
-  const view = accepted(await agent.get('/v1/sync')) as SyncView;
+  const view = await call(agent, 'GET /v1/sync');
   const shares = view.shares.filter(({ name }) => path === undefined || name === shareOf(path));
   if (path !== undefined && shares.length === 0) throw new Error(`this host has no share /${shareOf(path)}`);
   const images = shares.flatMap((share) => share.images);
@@ -32,7 +24,7 @@ export async function status(
   };
   const areFine = (all: readonly ImageView[]): boolean => !all.some(({ state }) => needsAttention(state));
   if (path !== undefined && (path !== `/${shareOf(path)}` || images.some((image) => image.path === path))) {
-    const image = accepted(await agent.get(`/v1/sync/image${path}`)) as ClusterImage;
+    const image = await call(agent, 'GET /v1/sync/image/*path', { params: { path: path.slice(1) } });
     return show(
       image,
       table(
@@ -82,10 +74,9 @@ function table(title: string, images: readonly (readonly [string, ImageView])[])
 }
 
 export async function clean({ cluster: agent, print }: Session, options: { readonly plan: boolean }): Promise<number> {
-  const reply = await (options.plan
-    ? agent.get('/v1/sync/clean')
-    : agent.post('/v1/sync/clean', {}, { timeoutMs: 600_000 }));
-  const { lines } = accepted(reply) as { readonly lines: readonly CleanLine[] };
+  const { lines } = await (options.plan
+    ? call(agent, 'GET /v1/sync/clean')
+    : call(agent, 'POST /v1/sync/clean', { timeoutMs: 600_000 }));
   print(
     { plan: options.plan, lines },
     ...(lines.length === 0

@@ -2,8 +2,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import type { Range } from '../../../cantal/top/answer.ts';
 import { type Resource, resources } from '../../../cantal/top/record.ts';
-import type { TopAnswer } from '../../../cantal/top/routes.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { attempt, exits } from '../../../client/exits.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
@@ -61,10 +60,7 @@ function count(text: string): number {
 }
 
 async function run(cluster: Cluster, { at: range, by, lines, json }: TopOptions): Promise<number> {
-  const query = new URLSearchParams({ by, limit: `${lines}` });
-  if (range !== undefined) for (const [name, time] of Object.entries(range)) query.set(name, `${time}`);
-  const reply = await cluster.get(`/v1/top?${query}`);
-  const answer = accepted(reply) as TopAnswer;
+  const answer = await call(cluster, 'GET /v1/top', { query: { by, limit: lines, ...range } });
   if (json) process.stdout.write(`${JSON.stringify(answer)}\n`);
   else {
     const { topText } = await import('./text.ts');

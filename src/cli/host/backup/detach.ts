@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { isMap, isScalar, parseDocument } from 'yaml';
 import { newRecord } from '../../../agent/records/merge.ts';
 import { entriesOfText, textOfEntries } from '../../../agent/records/stored.ts';
-import { removedKind } from '../../../agent/removal/follow.ts';
+import { removedRecords } from '../../../agent/removal/records.ts';
 import { drillKey } from '../../../apps/model/drill.ts';
 import { sandboxOf } from '../../../apps/model/names.ts';
 import { recordsFileName } from '../../../apps/model/records-files.ts';
@@ -36,7 +36,7 @@ export function detachFromLostHosts(base: string): void {
   // The record of a removal has the number and the addresses of the hosts that remained.
   edit(join(storageDirOf(base), recordsFileName), (text) =>
     textOfEntries(
-      entriesOfText(text).filter((entry) => !(isObject(entry) && String(entry.key).startsWith(`${removedKind}/`))),
+      entriesOfText(text).filter((entry) => !(isObject(entry) && String(entry.key).startsWith(removedRecords.key('')))),
     ),
   );
   removeInstances(base);

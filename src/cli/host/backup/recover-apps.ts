@@ -24,7 +24,7 @@ import { fetchBackup } from '../../../apps/storage/backup/volumes.ts';
 import type { Keeper } from '../../../apps/storage/pool/api.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { preciseUtcText, utcText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { poll } from '../../../client/poll.ts';
@@ -32,9 +32,9 @@ import { resolveTargets } from '../../../sync/push/gate.ts';
 import type { Signer } from '../../../sync/push/signer.ts';
 import { upload } from '../../../sync/push/upload.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
-import { post, sealedFor } from '../../apps/backups/change.ts';
+import { sealedFor } from '../../apps/backups/change.ts';
 import { downloadText, promote, stateOf } from '../../apps/backups/restore.ts';
-import { backupsView } from '../../apps/backups/show.ts';
+import { backupsView, repositoryMs } from '../../apps/backups/show.ts';
 import { isStandby, pairedText } from './recover-pairs.ts';
 
 export interface Recovering extends RecoveryPoint {
@@ -59,7 +59,8 @@ export async function useRepository(cluster: Cluster, restic: Restic, access: Ac
   const id = await repositoryId(restic);
   const knownHosts = restic.knownHosts();
   const sealed = await sealedFor(cluster, { ...access, ...(knownHosts && { knownHosts }) });
-  accepted(await post(cluster, 'source', { sealed, repositoryId: id, origin }));
+  const body = { sealed, repositoryId: id, origin };
+  await call(cluster, 'POST /v1/cluster-backups/source', { body, timeoutMs: repositoryMs });
 }
 
 /** Names the releases that `status` lists although the backup has no images of them. */

@@ -25,15 +25,17 @@ import { keeperOf } from '../../../apps/storage/pool/own-keeper.ts';
 import { isLoopback, splitAddr } from '../../../base/address.ts';
 import { removeFile, replaceFile } from '../../../base/replace-file.ts';
 import { utcText } from '../../../base/time-text.ts';
-import { accepted, errorOf } from '../../../client/agent.ts';
+import { errorOf } from '../../../client/agent.ts';
+import { ask, call } from '../../../client/call.ts';
 import { type Cluster, connectCluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
 import { findSigner } from '../../../sync/push/signer.ts';
 import { plainText } from '../../../terminal/plain.ts';
-import { post, sealedFor } from '../../apps/backups/change.ts';
+import { sealedFor } from '../../apps/backups/change.ts';
 import { type AccessOptions, askPassword, readAccess } from '../../apps/backups/credentials.ts';
 import { withoutCluster } from '../../apps/backups/direct.ts';
+import { repositoryMs } from '../../apps/backups/show.ts';
 import { localAddr, readAgentConfig } from '../setup/agent-config.ts';
 import { runSetup } from '../setup/run.ts';
 import { agentOwner, ensureService } from '../setup/service.ts';
@@ -234,12 +236,9 @@ async function restoreState(restic: Restic, { parts: [part] }: Backup): Promise<
 
 /** The recovered cluster gets a new id, so it never deletes a backup of the lost one. */
 async function continueBackups(cluster: Cluster, access: Access, origin: Origin): Promise<void> {
-  const reply = await post(cluster, 'repository', {
-    sealed: await sealedFor(cluster, access),
-    isNewCluster: true,
-    origin,
-  });
-  if (reply.status === 200) return say(`Backups continue in ${access.repository}. Those of the lost cluster stay.`);
-  accepted(await post(cluster, 'off', {}));
+  const body = { sealed: await sealedFor(cluster, access), isNewCluster: true, origin };
+  const reply = await ask(cluster, 'POST /v1/cluster-backups/repository', { body, timeoutMs: repositoryMs });
+  if (reply.ok) return say(`Backups continue in ${access.repository}. Those of the lost cluster stay.`);
+  await call(cluster, 'POST /v1/cluster-backups/off', { timeoutMs: repositoryMs });
   say(`Backups are off: ${errorOf(reply)}\nTo start them again:  stellwerk backups setup ${access.repository}`);
 }

@@ -5,7 +5,10 @@ import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import type { PeerTlsStatus } from '../../../agent/peers/link.ts';
 import { isObject } from '../../../base/json.ts';
+import type { AgentClient } from '../../../client/agent.ts';
 import { agentClient } from '../../../client/agent.ts';
+import type { Replied } from '../../../client/call.ts';
+import { ask } from '../../../client/call.ts';
 import { maximumIdMaps } from '../../../vagga/run/own-id-maps.ts';
 import type { Finding } from './finding.ts';
 
@@ -48,8 +51,8 @@ async function port(): Promise<Finding> {
 
 /** Empty if there is nothing to say: no cluster key, or no agent that lets us read its status. */
 async function tlsPort(): Promise<readonly Finding[]> {
-  const status = await answerOf('/status');
-  if (status !== null) return peerTls(status.peer_tls as PeerTlsStatus | undefined);
+  const reply = await ofAgent(ask(ownAgent(), 'GET /status', { timeoutMs }));
+  if (reply !== null) return peerTls(reply.ok ? reply.value.peer_tls : undefined);
   const number = agentPort + 2;
   if (await tcpIsFree(number)) return [];
   const detail = `another program uses ${number}; agents cannot encrypt requests to this host`;
@@ -92,17 +95,19 @@ function udpIsFree(number: number): Promise<boolean> {
 }
 
 export async function agentAnswers(): Promise<boolean> {
-  return (await answerOf('/v1/status')) !== null;
+  return (await ofAgent(ask(ownAgent(), 'GET /v1/status', { timeoutMs }))) !== null;
+}
+
+const timeoutMs = 1000;
+
+function ownAgent(): AgentClient {
+  return agentClient(`http://${loopback}:${agentPort}`, null);
 }
 
 /** Null: no agent answers. */
-async function answerOf(path: string): Promise<Readonly<Record<string, unknown>> | null> {
-  try {
-    const { value } = await agentClient(`http://${loopback}:${agentPort}`, null).get(path, 1000);
-    return isObject(value) ? value : null;
-  } catch {
-    return null;
-  }
+async function ofAgent<A>(request: Promise<Replied<A>>): Promise<Replied<A> | null> {
+  const reply = await request.catch(() => null);
+  return isObject(reply?.value) ? reply : null;
 }
 
 /** Folders to which the services write, with the space needed for a day of ordinary use. */

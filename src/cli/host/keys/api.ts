@@ -1,7 +1,8 @@
 // What `stellwerk keys replace` asks of `stellwerk _keys` on each host. Both are JSON, so no key appears on a command line.
-import type { Conversion } from '../../../agent/access/convert-keys.ts';
+
 import type { KeyChange, KeyName, Phase } from '../../../apps/setup/key-change.ts';
 import type { Retirement } from '../../../apps/storage/backup/api.ts';
+import type { Answer } from '../../../http/endpoint.ts';
 
 export interface HostKeys {
   /** The keys that this host has. */
@@ -22,7 +23,7 @@ export interface StepRequest {
 }
 
 export interface StepResult {
-  readonly conversion?: Conversion;
+  readonly conversion?: Answer<'POST /v1/keys/convert'>;
   readonly retirement?: Retirement;
   /** The backups had this password already. */
   readonly isUnchanged?: boolean;

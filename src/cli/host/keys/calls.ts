@@ -1,18 +1,20 @@
 // `stellwerk _keys CALL`: the part of `stellwerk keys replace` that runs as root on a host.
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+
+import { existsSync, rmSync } from 'node:fs';
 import type { AgentOptions } from '../../../agent/options/agent.ts';
 import { ensureText } from '../../../apps/setup/files.ts';
 import { type KeyChange, type KeyName, keyChangeFile, readKeyChange } from '../../../apps/setup/key-change.ts';
 import { keyFileOf, keyNames } from '../../../apps/setup/keys.ts';
-import { type BackupsView, backupsPath } from '../../../apps/storage/backup/api.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { parse } from '../../../base/schema.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { readTokens } from '../../../http/access/token.ts';
 import { tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { localAgent, readAgentConfig } from '../setup/agent-config.ts';
 import type { HostKeys, KeyCalls } from './api.ts';
 import { deployKeyObstacle } from './key-files.ts';
+import { keyRequests } from './messages.ts';
 import { isOfSetup, takeStep } from './steps.ts';
 
 type Handlers = {
@@ -42,14 +44,11 @@ const handlers: Handlers = {
   },
 };
 
-export async function answerKeyCall(call = ''): Promise<void> {
+export async function answerKeyCall(name = ''): Promise<void> {
   try {
-    if (!Object.hasOwn(handlers, call)) throw new Error('this command is a part of: stellwerk keys replace HOST…');
+    if (!isCall(name)) throw new Error('this command is a part of: stellwerk keys replace HOST…');
     process.umask(0o022);
-    const answer = await handlers[call as keyof KeyCalls](
-      JSON.parse(readFileSync(0, 'utf8')),
-      readAgentConfig().options,
-    );
+    const answer = await answerTo(name, JSON.parse(readTextFile(0)));
     process.stdout.write(`${JSON.stringify(answer)}\n`);
   } catch (error) {
     process.stderr.write(`${errorText(error)}\n`);
@@ -57,12 +56,20 @@ export async function answerKeyCall(call = ''): Promise<void> {
   }
 }
 
+function isCall(name: string): name is keyof KeyCalls {
+  return Object.hasOwn(handlers, name);
+}
+
+function answerTo<C extends keyof KeyCalls>(name: C, request: unknown): Promise<KeyCalls[C][1]> {
+  return handlers[name](parse(keyRequests[name], request) as KeyCalls[C][0], readAgentConfig().options);
+}
+
 async function inspect(options: AgentOptions): Promise<HostKeys> {
   const { configDir, clusterKeyFile, tokenFile, lithosMaster } = options;
   if (clusterKeyFile === undefined || tokenFile === undefined)
     throw new Error('stellwerk-agent has no cluster key or no tokens here, so "stellwerk setup" has not set it up');
   const ofApps = keyNames.filter((name) => existsSync(keyFileOf(configDir, name)));
-  const { repository, drill } = accepted(await localAgent(options).get(backupsPath)) as BackupsView;
+  const { repository, drill } = await call(localAgent(options), 'GET /v1/cluster-backups');
   const names: readonly KeyName[] = [
     ...(['cluster', 'tokens', ...ofApps] as const),
     ...(existsSync(tunnelKeyFile(lithosMaster)) ? (['tunnel'] as const) : []),

@@ -2,24 +2,22 @@
 
 import { chownSync, existsSync, renameSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type Conversion, convertPath } from '../../../agent/access/convert-keys.ts';
 import { readKeys } from '../../../agent/access/identity.ts';
 import type { AgentOptions } from '../../../agent/options/agent.ts';
 import { sealCredentials } from '../../../apps/model/credentials.ts';
 import { recordsFileName } from '../../../apps/model/records-files.ts';
 import { ensureText } from '../../../apps/setup/files.ts';
 import type { Phase } from '../../../apps/setup/key-change.ts';
-import { type BackupsView, backupsPath, type Retirement } from '../../../apps/storage/backup/api.ts';
-import { isObject } from '../../../base/json.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { accepted } from '../../../client/agent.ts';
+import type { Replied } from '../../../client/call.ts';
+import { ask, call } from '../../../client/call.ts';
 import { realTime } from '../../../client/clock.ts';
 import { poll } from '../../../client/poll.ts';
 import { readTokens, receiveKeyName, type Token } from '../../../http/access/token.ts';
 import { tunnelInterface } from '../../../lithos/tunnel/api.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
-import { post } from '../../apps/backups/change.ts';
-import { withListingMs } from '../../apps/backups/show.ts';
+import { repositoryMs, withListingMs } from '../../apps/backups/show.ts';
+import { answerIn } from '../../remote/answer.ts';
 import { treeAt } from '../doctor/apps.ts';
 import { localAgent } from '../setup/agent-config.ts';
 import { run } from '../setup/programs.ts';
@@ -31,10 +29,8 @@ import { changeDeployKey, changeSecretsKey, keysAfter, recordsOutlast } from './
 const limitMs = 60_000;
 
 export async function takeStep({ name, phase, key = '' }: StepRequest, options: AgentOptions): Promise<StepResult> {
-  if (phase === 'convert') {
-    const reply = await localAgent(options).post(convertPath, {}, { timeoutMs: limitMs });
-    return { conversion: accepted(reply) as Conversion };
-  }
+  if (phase === 'convert')
+    return { conversion: await call(localAgent(options), 'POST /v1/keys/convert', { timeoutMs: limitMs }) };
   if (name === 'backups') return changePassword(options, phase, key);
   if (name === 'tokens') await replaceTokens(options);
   else if (name === 'tunnel') await replaceTunnelKey(options);
@@ -74,7 +70,7 @@ async function replaceTokens(options: AgentOptions): Promise<void> {
   reloadAgent();
   await until(
     'the agent does not accept the new token',
-    async () => (await localAgent(options).get('/v1/people')).status === 200,
+    async () => (await ask(localAgent(options), 'GET /v1/people')).ok,
   );
 }
 
@@ -104,15 +100,16 @@ async function replaceTunnelKey({ lithosMaster }: AgentOptions): Promise<void> {
 
 async function changePassword(options: AgentOptions, phase: Phase, password: string): Promise<StepResult> {
   const agent = localAgent(options);
-  const { publicKey } = accepted(await agent.get(backupsPath)) as BackupsView;
-  const reply = await (phase === 'use'
-    ? post(agent, 'password', { sealed: sealCredentials('backups', password, publicKey ?? '') })
-    : post(agent, 'retire-passwords', {}, withListingMs));
-  if (isObject(reply.value) && reply.value.isLocked === true) return { waitsFor: 'the repository is in use' };
-  const answer = accepted(reply);
-  return phase === 'use'
-    ? { isUnchanged: isObject(answer) && answer.isChanged === false }
-    : { retirement: answer as Retirement };
+  const { publicKey } = await call(agent, 'GET /v1/cluster-backups');
+  const resultOf = <A>(reply: Replied<A>, result: (answer: A) => StepResult): StepResult =>
+    !reply.ok && reply.refusal.isLocked === true ? { waitsFor: 'the repository is in use' } : result(answerIn(reply));
+  if (phase !== 'use') {
+    const reply = await ask(agent, 'POST /v1/cluster-backups/retire-passwords', { timeoutMs: withListingMs });
+    return resultOf(reply, (retirement) => ({ retirement }));
+  }
+  const body = { sealed: sealCredentials('backups', password, publicKey ?? '') };
+  const reply = await ask(agent, 'POST /v1/cluster-backups/password', { body, timeoutMs: repositoryMs });
+  return resultOf(reply, ({ isChanged }) => ({ isUnchanged: isChanged === false }));
 }
 
 async function until(failure: string, isDone: () => Promise<boolean>): Promise<void> {

@@ -44,7 +44,7 @@ export function poolCommand(): Command {
     .action((options: PoolOptions & { readonly by: number }) =>
       attempt('pool grow', async () => (await run()).grow(options)),
     );
-  add('scrub', 'read the whole pool and name the damaged files; the storage service does this once a week').action(
+  add('scrub', 'read the whole pool and name the damaged files; the keeper does this once a week').action(
     (options: PoolOptions) => attempt('pool scrub', async () => (await import('./scrub.ts')).scrub(options)),
   );
   add('salvage', 'make a new snapshot of the readable files of a damaged one')

@@ -48,7 +48,7 @@ async function stopContainers({ runtimeDir, stateDir }: MasterConfig): Promise<v
 
 function startServices(): void {
   if (!hasSystemd) {
-    say('Start the supervisor and the storage service again.');
+    say('Start the supervisor and the keeper again.');
     return;
   }
   const { ok, output } = run('systemctl', 'start', 'lithos-tree.service', 'stellwerk-keeper.service');

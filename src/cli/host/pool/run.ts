@@ -51,7 +51,7 @@ export async function hostOf(
 export function becomeKeeper({ runtimeDir }: MasterConfig): number {
   mkdirSync(runtimeDir, { recursive: true, mode: 0o755 });
   const lock = containerAddon().tryLock(join(runtimeDir, 'keeper.lock'));
-  if (lock === null) throw new Error('another storage service, or "stellwerk pool convert", is running on this host');
+  if (lock === null) throw new Error('another keeper, or "stellwerk pool convert", is running on this host');
   if (isFailure(lock)) throw new Error(lock.message);
   return lock;
 }

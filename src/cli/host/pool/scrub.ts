@@ -14,7 +14,7 @@ export async function keeperFor(options: PoolOptions): Promise<Keeper> {
 
 export async function scrub(options: PoolOptions): Promise<number> {
   const keeper = await keeperFor(options);
-  say('The storage service reads the whole pool. It continues if this command is interrupted.');
+  say('The keeper reads the whole pool. It continues if this command is interrupted.');
   const list = await keeper.scrub();
   const errors = list.pool.health?.unexplained;
   const lines = damageOn(list).map(damageText);

@@ -3,7 +3,6 @@ import { removeFirstScheduler } from '../../../agent/apps/first-scheduler.ts';
 import type { AgentOptions } from '../../../agent/options/agent.ts';
 import { publicAuthority } from '../../../apps/certificates/authority.ts';
 import { sendAction } from '../../../apps/deployment/cluster/requests.ts';
-import type { AppsView } from '../../../apps/model/api.ts';
 import type { RouterSettings } from '../../../apps/model/host-settings.ts';
 import { type Choices, readChoices, writeChoices } from '../../../apps/setup/choices.ts';
 import { cloudflare, trustedNetworks } from '../../../apps/setup/cloudflare.ts';
@@ -13,6 +12,7 @@ import { readAppKeys } from '../../../apps/setup/keys.ts';
 import type { Grants } from '../../../apps/setup/pattern-file.ts';
 import { findProgram } from '../../../base/find-program.ts';
 import type { AgentClient } from '../../../client/agent.ts';
+import { ask } from '../../../client/call.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { routerObstacle, treeAt } from '../doctor/apps.ts';
 import { listKept } from '../doctor/pool.ts';
@@ -144,7 +144,8 @@ export async function setUpApps(options: AgentOptions, { given, pool, joined, as
 
 /** Returns whether it changed. */
 export async function setDomain(agent: AgentClient, name: string): Promise<boolean> {
-  if (((await agent.get('/v1/apps')).value as AppsView | null)?.domain === name) return false;
+  const reply = await ask(agent, 'GET /v1/apps');
+  if (reply.ok && reply.value.domain === name) return false;
   await sendAction({ ...agent, user: 'root' }, 'hosts', { action: 'domain', name }).catch((error: Error) => {
     throw new Error(
       `this host is set up, but the domain is not set: ${error.message}\nRun "stellwerk setup" on the other hosts, then the same command again`,

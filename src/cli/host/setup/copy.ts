@@ -1,15 +1,18 @@
 // Gives a machine that has a copy of another host's disk its own identity.
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync, rmSync, statSync } from 'node:fs';
 import { readKeys } from '../../../agent/access/identity.ts';
 import { peerLink } from '../../../agent/peers/link.ts';
-import { removedKind } from '../../../agent/removal/follow.ts';
+import { removalContract } from '../../../agent/removal/contract.ts';
+import { removedRecords } from '../../../agent/removal/records.ts';
 import { masterOf } from '../../../apps/setup/host-files.ts';
 import { volumesDirOf, volumesIn } from '../../../apps/storage/backup/state/volumes.ts';
 import { splitAddr } from '../../../base/address.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { shortHostname } from '../../../base/short-hostname.ts';
 import { readTextFile } from '../../../base/text-file.ts';
+import { askPeer } from '../../../http/peers/ask-peer.ts';
 import { answerAt } from '../../../lithos/machine/answers.ts';
 import { hasAddress, presentMachine } from '../../../lithos/machine/present.ts';
 import { differenceOf, type MachineRecord, machineFile, readMachineRecord } from '../../../lithos/machine/record.ts';
@@ -84,13 +87,10 @@ async function isRemoved(
   if (member === undefined || options.clusterKeyFile === undefined) return false;
   const [mode, keys] = [options.peerTls, readKeys(options.clusterKeyFile)];
   const link = peerLink({ mode, keys, cluster: { members: () => [] }, storageDir: null, log: () => {} });
-  const answer = await link.http.getJson(member, '/v1/forgotten', askMs, maxAnswerBytes).catch(() => null);
+  const request = { addr: member, timeoutMs: askMs, maxBytes: maxAnswerBytes };
+  const answer = await askPeer(link.http, removalContract, 'GET /v1/forgotten', request).catch(() => null);
   await link.stop();
-  return (
-    (answer as { readonly nodes?: readonly { readonly id: string }[] } | null)?.nodes?.some(
-      ({ id }) => id === host.id,
-    ) === true
-  );
+  return answer?.nodes.some(({ id }) => id === host.id) === true;
 }
 
 /** The record of the original stays, so the machine still does nothing, and an interrupted setup can take another role. */
@@ -131,7 +131,7 @@ export function releaseCopy({ role, record }: Copy, { options }: AgentConfig, ke
   if (role === 'replacement') {
     const [at, addresses] = [Date.now(), record.members.slice(0, 10)];
     const removal = { hostname, at, remaining: record.members.length + 1, addresses };
-    addRecord(options.storageDir, keys, `${removedKind}/${id}`, removal, at);
+    addRecord(options.storageDir, keys, removedRecords.key(id), removal, at);
   }
   // They have read the id at their start. The tree must also forget the instances of the original before it may act.
   run('systemctl', 'try-restart', 'lithos-tree.service', 'stellwerk-keeper.service');

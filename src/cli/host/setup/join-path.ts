@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { callBackPath } from '../../../agent/invitations/paths.ts';
+import { invitationsContract } from '../../../agent/invitations/contract.ts';
 import type { Welcome } from '../../../agent/invitations/welcome.ts';
 import { peerLink } from '../../../agent/peers/link.ts';
 import { hostOf } from '../../../base/address.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { isObject } from '../../../base/json.ts';
+import { askPeer } from '../../../http/peers/ask-peer.ts';
 import type { PeerTlsMode } from '../../../http/peers/peer-tls-mode.ts';
 import type { JoinPath } from './placement.ts';
 import { type Reached, reach } from './reach.ts';
@@ -55,9 +55,11 @@ export async function callBackProblem(
   const link = peerLink({ mode, keys, cluster: { members: () => [] }, storageDir: null, log: () => {} });
   try {
     for (let tried = 1; ; tried++) {
-      const problem = await link.http
-        .postJson(addr, callBackPath, { id }, timeoutMs, 16 * 1024)
-        .then((answer) => (isObject(answer) && typeof answer.error === 'string' ? answer.error : null), errorText);
+      const request = { addr, body: { id }, timeoutMs, maxBytes: 16 * 1024 };
+      const problem = await askPeer(link.http, invitationsContract, 'POST /v1/peer/call-back', request).then(
+        ({ error }) => error,
+        errorText,
+      );
       if (problem === null || tried === tries) return problem;
       // Gossip may not have told that host the new address yet.
       await sleep(1_000);

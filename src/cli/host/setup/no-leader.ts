@@ -1,4 +1,5 @@
-import { type AgentClient, accepted } from '../../../client/agent.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { callOrNull } from '../../../client/call.ts';
 
 /** The command has already failed, so it does not wait long for the details. */
 const answerMs = 10_000;
@@ -9,10 +10,7 @@ export async function noLeaderText(
   hosts: readonly string[],
   tokenFile: string | undefined | null,
 ): Promise<string> {
-  const error = await agent
-    .get('/v1/status', answerMs)
-    .then((reply) => (accepted(reply) as { readonly errors?: Readonly<Record<string, string>> }).errors?.scheduler_load)
-    .catch(() => undefined);
+  const error = (await callOrNull(agent, 'GET /v1/status', { timeoutMs: answerMs }))?.errors?.scheduler_load;
   const quote = error === undefined ? ' ' : `\nThe scheduler of this host does not load: ${error}\n`;
   return (
     `the cluster has no leader. These hosts are alive: ${hosts.join(', ')}. A leader needs a scheduler without errors, and more than half of all hosts.` +

@@ -1,11 +1,11 @@
 import { lookup } from 'node:dns/promises';
 import { connect, isIP } from 'node:net';
 import { askToJoin, type Joining } from '../../../agent/invitations/exchange.ts';
-import { joinPath } from '../../../agent/invitations/paths.ts';
 import type { Invitation } from '../../../agent/invitations/text.ts';
 import { readWelcome, type Welcome } from '../../../agent/invitations/welcome.ts';
 import { isLoopback, joinAddr } from '../../../base/address.ts';
 import { agentClient, errorOf } from '../../../client/agent.ts';
+import { ask } from '../../../client/call.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 
 /** A host of the cluster, as this host reaches it. */
@@ -84,9 +84,12 @@ export type Reply =
 /** Proves possession of the invitation to the host and returns its response. */
 export async function requestWelcome(addr: string, invitation: Invitation, joining: Joining): Promise<Reply> {
   const asking = askToJoin(invitation, joining);
-  const reply = await agentClient(`http://${addr}`, null).post(joinPath, asking.request, { timeoutMs: joinMs });
-  if (reply.status !== 200) {
-    const { error } = (reply.value ?? {}) as { readonly error?: unknown };
+  const reply = await ask(agentClient(`http://${addr}`, null), 'POST /v1/join', {
+    body: asking.request,
+    timeoutMs: joinMs,
+  });
+  if (!reply.ok) {
+    const { error } = reply.refusal;
     return { kind: 'refused', status: reply.status, error: typeof error === 'string' ? error : errorOf(reply) };
   }
   const welcome = readWelcome(asking.open(reply.value));

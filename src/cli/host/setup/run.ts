@@ -7,7 +7,6 @@ import { hasOwnScheduler } from '../../../agent/apps/first-scheduler.ts';
 import type { Joining } from '../../../agent/invitations/exchange.ts';
 import { memberInvitation } from '../../../agent/invitations/text.ts';
 import type { Welcome } from '../../../agent/invitations/welcome.ts';
-import { builderPath } from '../../../apps/builder/api.ts';
 import { type Choices, choicesIn, readChoices } from '../../../apps/setup/choices.ts';
 import { readHostSettings } from '../../../apps/setup/host-files.ts';
 import { isWildcard } from '../../../base/address.ts';
@@ -15,9 +14,11 @@ import { stellwerk } from '../../../base/advice.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { shortHostname } from '../../../base/short-hostname.ts';
 import { readTextFile } from '../../../base/text-file.ts';
-import { type AgentClient, accepted } from '../../../client/agent.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
+import type { Answer } from '../../../http/endpoint.ts';
 import { hasAddress } from '../../../lithos/machine/present.ts';
 import { appFindings, treeFaults } from '../doctor/apps.ts';
 import { tunnelObstacle } from '../doctor/tunnel.ts';
@@ -104,7 +105,7 @@ export async function runSetup({
   const state = await waitForCluster(agent, options, joined !== null);
   // An existing cluster runs builds only if its administrator wants that.
   if (readHostSettings(options.configDir) === null && joined === null && state.hosts.length === 1)
-    accepted(await agent.post(builderPath, { isEnabled: true }, { timeoutMs: answerMs }));
+    await call(agent, 'POST /v1/builder', { body: { isEnabled: true }, timeoutMs: answerMs });
   const changes = [
     isNew,
     await setUpApps(options, {
@@ -282,20 +283,17 @@ async function whyNot(
   return noLeaderText(agent, state.hosts, tokenFile);
 }
 
-type Member = Readonly<Record<'id' | 'hostname' | 'addr' | 'liveness', string>>;
+type Member = Pick<Answer<'GET /v1/peers'>['peers'][number], 'id' | 'hostname' | 'addr'>;
 
 /** This host comes first. */
 async function livingHosts(agent: AgentClient): Promise<readonly [Member, ...Member[]]> {
-  const { self, peers } = accepted(await agent.get('/v1/peers', answerMs)) as {
-    readonly self: Member;
-    readonly peers: readonly Member[];
-  };
+  const { self, peers } = await call(agent, 'GET /v1/peers', { timeoutMs: answerMs });
   return [self, ...peers.filter(({ liveness }) => liveness === 'alive')];
 }
 
 async function stateOf(agent: AgentClient): Promise<ClusterState> {
   const alive = await livingHosts(agent);
-  const { leaderId } = accepted(await agent.get('/v1/election', answerMs)) as { readonly leaderId: string | null };
+  const { leaderId } = await call(agent, 'GET /v1/election', { timeoutMs: answerMs });
   return {
     self: alive[0].hostname,
     hosts: alive.map(({ hostname }) => hostname).sort(),

@@ -1,16 +1,14 @@
 // Relays a git push to the builder, and its deployments back. This user can act for anybody, so it never runs git.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { followBuild } from '../../../apps/builder/client.ts';
-import {
-  type OpenedPush,
-  type PushView,
-  pushesPath,
-  pushPath,
-  type RefOutcome,
-} from '../../../apps/builder/git/api.ts';
+import type { RefOutcome } from '../../../apps/builder/git/api.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { type AgentClient, accepted, type ClientReply, errorOf } from '../../../client/agent.ts';
+import { type AgentClient, errorOf } from '../../../client/agent.ts';
+import type { Replied } from '../../../client/call.ts';
+import { ask, callOrNull } from '../../../client/call.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
+import { answerIn } from '../../remote/answer.ts';
 import type { GitRemote } from './git-request.ts';
 import type { GitWire, RefStatus } from './git-wire.ts';
 
@@ -25,16 +23,15 @@ const keepAliveMs = 5_000;
 const discardMs = 10_000;
 
 export async function relayPush(cluster: AgentClient, { app, folder }: GitRemote, wire: GitWire): Promise<void> {
-  const post = async (path: string, body: object) => answered(await cluster.post(path, body, { timeoutMs }));
-  const push = (await post(pushesPath(app), {})) as OpenedPush;
-  const path = pushPath(push);
+  const push = answered(await ask(cluster, 'POST /v1/git/:app/pushes', { params: { app }, timeoutMs }));
+  const target = { params: { app: push.app, host: push.host, id: push.id }, timeoutMs };
   let isOver = false;
   let keepAlive: NodeJS.Timeout | undefined;
 
   /** It also tells the host that the client is still there. */
   async function follow(): Promise<readonly RefOutcome[]> {
     while (!isOver) {
-      const { outcomes } = answered(await cluster.get(path, timeoutMs)) as PushView;
+      const { outcomes } = answered(await ask(cluster, 'GET /v1/git/:app/pushes/:host/:id', target));
       if (outcomes !== null) return outcomes;
     }
     return [];
@@ -42,7 +39,8 @@ export async function relayPush(cluster: AgentClient, { app, folder }: GitRemote
 
   async function sendPack(): Promise<void> {
     for (let piece = await wire.piece(); ; piece = await wire.piece()) {
-      if (!isOver) await post(`${path}/pack`, { data: piece?.toString('base64') ?? null });
+      const body = { data: piece?.toString('base64') ?? null };
+      if (!isOver) answered(await ask(cluster, 'POST /v1/git/:app/pushes/:host/:id/pack', { ...target, body }));
       if (piece === null) return;
     }
   }
@@ -51,7 +49,7 @@ export async function relayPush(cluster: AgentClient, { app, folder }: GitRemote
     if (isOver) return;
     isOver = true;
     // The host also ends a push that nobody follows.
-    await post(`${path}/close`, {}).catch(() => {});
+    await callOrNull(cluster, 'POST /v1/git/:app/pushes/:host/:id/close', target);
   }
 
   const followed = follow();
@@ -62,7 +60,10 @@ export async function relayPush(cluster: AgentClient, { app, folder }: GitRemote
     if (commands === null) return;
     keepAlive = setInterval(wire.keepAlive, keepAliveMs);
     const hasPack = commands.updates.some(({ commit }) => commit !== null);
-    const sent = post(`${path}/commands`, { ...commands, folder }).then(() => (hasPack ? sendPack() : undefined));
+    const body = { ...commands, ...(folder !== undefined && { folder }) };
+    const sent = ask(cluster, 'POST /v1/git/:app/pushes/:host/:id/commands', { ...target, body })
+      .then(answered)
+      .then(() => (hasPack ? sendPack() : undefined));
     const outcomes = await Promise.race([followed, sent.then(() => followed)]).catch((error: unknown) => {
       const kind = error instanceof AgentUnreachable ? 'unknown' : 'refused';
       return commands.updates.map(({ ref }): Outcome => ({ ref, kind, text: errorText(error) }));
@@ -79,9 +80,9 @@ export async function relayPush(cluster: AgentClient, { app, folder }: GitRemote
 }
 
 /** The status 502 means that the host of the builds has not answered this one. */
-function answered(reply: ClientReply): unknown {
+function answered<A>(reply: Replied<A>): A {
   if (reply.status === 502) throw new AgentUnreachable(errorOf(reply));
-  return accepted(reply);
+  return answerIn(reply);
 }
 
 async function statusesOf(

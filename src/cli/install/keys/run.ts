@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { type KeyChange, type KeyName, type Phase, phasesOf } from '../../../apps/setup/key-change.ts';
 import { passwordProblem } from '../../../apps/storage/backup/access.ts';
 import { errorText } from '../../../base/error-text.ts';
+import { parse } from '../../../base/schema.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { realTime } from '../../../client/clock.ts';
@@ -12,6 +13,7 @@ import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { generateKey, privateKeyText } from '../../../ssh/private-key.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { KeyCalls, StepRequest, StepResult } from '../../host/keys/api.ts';
+import { keyAnswers } from '../../host/keys/messages.ts';
 import { newKey } from '../../host/setup/secrets.ts';
 import { lookEveryMs } from '../health.ts';
 import { exclusively } from '../installer.ts';
@@ -164,7 +166,7 @@ async function takeStep(host: Host, request: StepRequest, deadlineMs: number, sa
 async function call<C extends keyof KeyCalls>(host: Host, name: C, request: KeyCalls[C][0]): Promise<KeyCalls[C][1]> {
   try {
     const output = await host.shell.must(exclusively(`stellwerk _keys ${name}`), { input: JSON.stringify(request) });
-    return jsonIn(output) as unknown as KeyCalls[C][1];
+    return parse(keyAnswers[name], jsonIn(output)) as KeyCalls[C][1];
   } catch (error) {
     // The turn of a step names its host.
     throw name === 'step' ? error : new Error(`${host.hostname}: ${errorText(error)}`);

@@ -1,7 +1,11 @@
 // The address and the key of releases: those of the options, or those that the release build has put into this program.
-import { existsSync, readFileSync } from 'node:fs';
+
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import * as v from 'valibot';
 import { isFile } from '../../../base/is-file.ts';
+import { parse } from '../../../base/schema.ts';
+import { readTextFile } from '../../../base/text-file.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { parseSigningKey } from '../../../ssh/signing-key.ts';
 import type { PackageOption } from '../package-option.ts';
@@ -15,15 +19,15 @@ export interface ReleaseSite {
   readonly isAskedFor: boolean;
 }
 
+const builtInSite = v.object({ url: v.optional(v.string()), key: v.optional(v.string()) });
+
 /** Null: this program knows no site, and the options ask for none. */
 export function chooseSite(
   { releaseUrl, releaseKey, releaseVersion }: PackageOption,
   root: string,
 ): ReleaseSite | null {
   const file = join(root, 'keys', 'release.json');
-  const builtIn: { readonly url?: string; readonly key?: string } = existsSync(file)
-    ? JSON.parse(readFileSync(file, 'utf8'))
-    : {};
+  const builtIn = existsSync(file) ? parse(builtInSite, JSON.parse(readTextFile(file))) : {};
   const isAskedFor = (releaseUrl ?? releaseKey ?? releaseVersion) !== undefined;
   const url = releaseUrl ?? builtIn.url;
   if (url === undefined && !isAskedFor) return null;
@@ -34,7 +38,7 @@ export function chooseSite(
     throw new UsageError(`--release-version ${releaseVersion}: expected three numbers, such as 1.2.0`);
   if (releaseKey !== undefined && !isFile(releaseKey))
     throw new UsageError(`--release-key ${releaseKey}: there is no such file`);
-  const line = releaseKey === undefined ? builtIn.key : readFileSync(releaseKey, 'utf8');
+  const line = releaseKey === undefined ? builtIn.key : readTextFile(releaseKey);
   if (line === undefined)
     throw new UsageError('this build of Stellwerk has no key to verify a download. Add --release-key FILE.pub');
   const key = parseSigningKey(line);

@@ -1,13 +1,12 @@
 import { join, resolve } from 'node:path';
-import type { Overview } from '../../../agent/overview/api.ts';
-import type { AppsView } from '../../../apps/model/api.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
-import type { VolumesView } from '../../../apps/storage/model/view.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { call, callOrNull } from '../../../client/call.ts';
 import { localAgent, urlOf } from '../../../client/target.ts';
 import type { Asked } from './complete.ts';
 
 /** The user is waiting for the list, so a slow agent is ignored. */
-const agentTimeoutMs = 400;
+const timeoutMs = 400;
 
 /** Names that only this host or its agent knows: sandboxes, commands of a sandbox, roles, nodes. */
 export async function namesOnHost(asked: Asked): Promise<readonly string[]> {
@@ -40,10 +39,12 @@ async function running(
   agent: string | undefined,
 ): Promise<Readonly<Record<'containers' | 'apps' | 'hosts', readonly string[]>>> {
   try {
-    const [{ nodes }, { apps = [] }] = (await Promise.all([
-      ask(agent, '/v1/overview'),
-      ask(agent, '/v1/apps').catch(() => ({})),
-    ])) as [Overview, Partial<AppsView>];
+    const client = await clientOf(agent);
+    const [{ nodes }, view] = await Promise.all([
+      call(client, 'GET /v1/overview', { timeoutMs }),
+      callOrNull(client, 'GET /v1/apps', { timeoutMs }),
+    ]);
+    const apps = view?.apps ?? [];
     const names = [
       ...nodes
         .flatMap(({ containers }) => containers.map(({ name }) => name))
@@ -67,7 +68,9 @@ async function running(
 
 /** The names of all volumes, or for an option the snapshots of those that are named. */
 async function stored({ name, words, options }: Asked): Promise<readonly string[]> {
-  const { volumes = [] } = (await ask(options.get('--to'), '/v1/volumes').catch(() => ({}))) as Partial<VolumesView>;
+  const volumes = await clientOf(options.get('--to'))
+    .then(async (client) => (await call(client, 'GET /v1/volumes', { timeoutMs })).volumes)
+    .catch(() => []);
   if (name === 'volume') return volumes.map((volume) => `${volume.app}/${volume.name}`);
   return volumes
     .filter((volume) => words.includes(`${volume.app}/${volume.name}`))
@@ -75,9 +78,9 @@ async function stored({ name, words, options }: Asked): Promise<readonly string[
 }
 
 /** Rejects a target with ssh, because a login takes too long and may ask for a passphrase. */
-async function ask(target: string | undefined, path: string): Promise<unknown> {
+async function clientOf(target: string | undefined): Promise<AgentClient> {
   const { singleAgent } = await import('../../../client/single-agent.ts');
-  return (await singleAgent(urlOf(target ?? localAgent)).get(path, agentTimeoutMs)).value;
+  return singleAgent(urlOf(target ?? localAgent));
 }
 
 async function masterOf(file = '/etc/lithos/master.yaml') {
@@ -108,10 +111,8 @@ async function commandsOf(file: string | undefined, sandbox: string): Promise<re
 async function scheduled(agent: string | undefined): Promise<Readonly<Record<'roles' | 'nodes', string[]>>> {
   const keys = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
   try {
-    const { data } = (await ask(agent, '/v1/schedule')) as {
-      readonly data?: { readonly roles?: unknown; readonly nodes?: unknown };
-    };
-    return { roles: keys(data?.roles), nodes: keys(data?.nodes) };
+    const { data } = await call(await clientOf(agent), 'GET /v1/schedule', { timeoutMs });
+    return { roles: keys(data.roles), nodes: keys(data.nodes) };
   } catch {
     return { roles: [], nodes: [] };
   }

@@ -2,7 +2,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import type { Overview } from '../../../agent/overview/api.ts';
 import { plainNamePattern } from '../../../apps/model/names.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { type ClusterOptions, connectCluster } from '../../../client/cluster.ts';
 import { attempt, exits, UsageError } from '../../../client/exits.ts';
 import { hasLocalAgent } from '../../../client/local-agent.ts';
@@ -144,7 +144,7 @@ async function overviewAt(to: string, options: ClusterOptions): Promise<Overview
   if (/^[^/]*@/.test(to)) throw new UsageError(`${to}: expected ssh://${to}`);
   const cluster = await connectCluster({ ...options, to }, []);
   try {
-    return accepted(await cluster.get('/v1/overview?brief')) as Overview;
+    return await call(cluster, 'GET /v1/overview', { query: { brief: true } });
   } finally {
     cluster.close();
   }

@@ -1,14 +1,13 @@
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { decodeText } from '../../../base/decode-text.ts';
 import { errorText } from '../../../base/error-text.ts';
-import { isObject } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
+import { readTextFile } from '../../../base/text-file.ts';
 import { UsageError } from '../../../client/exits.ts';
-import { storedList } from '../../../formats/stored-file.ts';
 import { formats, NewerFormat } from '../../../formats/table.ts';
-import { type Known, type KnownCluster, nothingKnown } from './known.ts';
+import { type Known, nothingKnown } from './known.ts';
+import { knownFile } from './stored.ts';
 
 export function clustersFile(): string {
   return process.env.STELLWERK_CLUSTERS_FILE || join(home(), '.config/stellwerk/clusters.json');
@@ -31,20 +30,11 @@ export function hasKnown(): boolean {
 export function readKnown(): Known {
   if (!hasKnown()) return nothingKnown;
   try {
-    const file = JSON.parse(decodeText(readFileSync(clustersFile()))) as { readonly current?: unknown };
-    const clusters = storedList('clusters', file, 'clusters').map(clusterIn);
-    return { current: typeof file.current === 'string' ? file.current : null, clusters };
+    return knownFile.parse(readTextFile(clustersFile()));
   } catch (error) {
     const fix = error instanceof NewerFormat ? 'Until then,' : 'Correct or delete this file, or';
     throw new UsageError(`${clustersFile()}: ${errorText(error)}\n${fix} use --to ssh://USER@HOST`);
   }
-}
-
-function clusterIn(value: unknown): KnownCluster {
-  const { name, hosts, members = [], allowsClearText } = isObject(value) ? value : {};
-  if (typeof name !== 'string' || !isTexts(hosts) || hosts.length === 0 || !isTexts(members))
-    throw new Error('each cluster needs a "name" and a list "hosts"');
-  return { name, hosts, members, ...(allowsClearText === true && { allowsClearText }) };
 }
 
 /** The targets that may get a token without encryption. A file that cannot be used allows none. */
@@ -54,10 +44,6 @@ export function clearTextTargets(): readonly string[] {
   } catch {
     return [];
   }
-}
-
-function isTexts(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.every((each) => typeof each === 'string');
 }
 
 /** Reads the file again, so that a command that has waited for a host does not undo the change of another. */

@@ -1,21 +1,11 @@
 // The clusters that this computer knows, and the rules for changing that list.
+
 import type { Overview } from '../../../agent/overview/api.ts';
+import type { Parsed } from '../../../base/schema.ts';
+import type { knownSchema } from './stored.ts';
 
-export interface KnownCluster {
-  readonly name: string;
-  /** As for --to. The one that has answered last comes first. */
-  readonly hosts: readonly string[];
-  /** The machine ids of all its hosts at the last contact. */
-  readonly members: readonly string[];
-  /** Its hosts without ssh:// get the token although the connection is not encrypted. */
-  readonly allowsClearText?: true;
-}
-
-export interface Known {
-  /** Used where neither --to nor a project names a cluster. */
-  readonly current: string | null;
-  readonly clusters: readonly KnownCluster[];
-}
+export type Known = Parsed<typeof knownSchema>;
+export type KnownCluster = Known['clusters'][number];
 
 export const nothingKnown: Known = { current: null, clusters: [] };
 

@@ -1,10 +1,10 @@
 import { Command } from 'commander';
-import { type OperationsView, operationsPath, stateOf } from '../../../agent/operations/api.ts';
+import { stateOf } from '../../../agent/operations/api.ts';
 import { allApps } from '../../../apps/deployment/cluster/requests.ts';
 import { standbyText } from '../../../apps/model/standby-view.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { exitStatus } from '../../apps/commands.ts';
@@ -43,7 +43,7 @@ export function operationsCommand(): Command {
 }
 
 async function list({ cluster, print }: Session): Promise<number> {
-  const { operations } = accepted(await cluster.get(operationsPath)) as OperationsView;
+  const { operations } = await call(cluster, 'GET /v1/operations');
   const rows = operations.map((each) => [
     ...[each.id, each.title, each.by, timeText(each.startedMs)],
     [stateOf(each), ...(each.exit === null ? each.steps.slice(-1) : [])].join(': '),

@@ -1,26 +1,20 @@
 // Starts a long operation and follows it.
+
 import { randomBytes } from 'node:crypto';
-import {
-  isOn,
-  nextLine,
-  noLeaderCode,
-  type OperationSummary,
-  type OperationView,
-  operationsPath,
-  type StartRefusal,
-  type StartRequest,
-  type Subject,
-} from '../../../agent/operations/api.ts';
-import { runningOperations } from '../../../agent/operations/client.ts';
+import { nextLine, noLeaderCode, type OperationSummary, type OperationView } from '../../../agent/operations/api.ts';
 import type { OperationKind } from '../../../agent/operations/kind.ts';
-import { patiently } from '../../../apps/deployment/cluster/requests.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { isObject } from '../../../base/json.ts';
 import { counted } from '../../../base/quantities.ts';
-import { accepted, type ClientReply, errorOf } from '../../../client/agent.ts';
+import { tryParse } from '../../../base/schema.ts';
+import { errorOf } from '../../../client/agent.ts';
+import type { Replied } from '../../../client/call.ts';
+import { ask, call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { ClusterApi } from '../../../client/cluster.ts';
 import { AgentUnreachable, errorWith } from '../../../client/exits.ts';
+import { patient, patiently } from '../../../client/patient.ts';
+import { answerIn } from '../answer.ts';
 import { sayOnInterrupt } from '../interrupt.ts';
 import type { Session } from '../session.ts';
 import { type Display, displayOf } from './display.ts';
@@ -58,19 +52,21 @@ export async function runOperation<Input, Checkpoint>(
   const id = randomBytes(6).toString('hex');
   sayOnInterrupt('The cluster may have started the operation. See:  stellwerk operations');
   for (;;) {
-    const reply = await toLeader(cluster, operationsPath, { id, kind: kind.name, input } satisfies StartRequest);
-    const refusal = reply.status === 409 ? (reply.value as StartRefusal) : null;
-    if (refusal?.code !== 'busy' || !options.replaces || refusal.running.kind !== kind.name) {
-      if (isObject(reply.value) && reply.value.unconfirmed === true) await options.onUnconfirmed?.();
+    const body = { id, kind: kind.name, input, by: cluster.user };
+    const reply = await toLeader(cluster, () => ask(cluster, 'POST /v1/operations', { body, timeoutMs: changeMs }));
+    const isBusy = !reply.ok && reply.status === 409 && reply.refusal.code === 'busy';
+    const running = isBusy && options.replaces ? await summaryIn(reply.refusal.running) : undefined;
+    if (running?.kind !== kind.name) {
+      if (!reply.ok && reply.refusal.unconfirmed === true) await options.onUnconfirmed?.();
       if (reply.status >= 400 && reply.status < 500) await options.onRefused?.(errorOf(reply));
-      const started = accepted(reply) as OperationSummary;
+      const started = answerIn(reply);
       if (started.id === id) return followOperation(session, id, options);
       // Ctrl-C must not cancel the work of somebody else.
       const { onInterrupt: _, ...watching } = options;
       warn(`Following "${started.title}", which ${started.by} has started.`);
       return followOperation(session, started.id, watching);
     }
-    const { running } = refusal;
+
     warn(`Replacing "${running.title}", which ${running.by} has started.`);
     await cancelOperation(cluster, running.id);
     await untilEnded(cluster, running.id);
@@ -107,10 +103,12 @@ export async function untilEnded(
       `${reason}\nThe operation continues when the cluster has a leader. See:  stellwerk operations follow ${id}`,
     );
   for (let [from, ledMs] = [0, clock.nowMs()]; ; await clock.sleep(askEveryMs)) {
-    const reply = await patiently(clock, () => cluster.get(`${pathOf(id)}?from=${from}`)).catch((error: Error) => {
-      throw error instanceof AgentUnreachable ? lost(error.message) : error;
-    });
-    const view = accepted(reply) as OperationView;
+    const view = await call(patient(cluster), 'GET /v1/operations/:id', { params: { id }, query: { from } }).catch(
+      (error: Error) => {
+        throw error instanceof AgentUnreachable ? lost(error.message) : error;
+      },
+    );
+
     if (view.from > from) display?.warn(`The cluster has not kept ${counted(view.from - from, 'line')} of the output.`);
     for (const { facts, text } of view.lines) {
       if (facts === undefined) display?.warn(text);
@@ -125,24 +123,23 @@ export async function untilEnded(
 }
 
 export async function cancelOperation(cluster: ClusterApi, id: string): Promise<OperationSummary> {
-  return accepted(await toLeader(cluster, `${pathOf(id)}/cancel`, {})) as OperationSummary;
+  const request = { params: { id }, body: { by: cluster.user }, timeoutMs: changeMs };
+  return answerIn(await toLeader(cluster, () => ask(cluster, 'POST /v1/operations/:id/cancel', request)));
 }
 
-export async function runningOperation(cluster: ClusterApi, subject: Subject): Promise<OperationSummary | null> {
-  return (await runningOperations(cluster)).find((each) => isOn(each, subject)) ?? null;
-}
-
-function pathOf(id: string): string {
-  return `${operationsPath}/${encodeURIComponent(id)}`;
+/** Few commands meet a running operation, so the others do not load the schema. */
+async function summaryIn(value: unknown): Promise<OperationSummary | undefined> {
+  const { summarySchema } = await import('../../../agent/operations/messages.ts');
+  return tryParse(summarySchema, value);
 }
 
 /** Waits for an election, but not for a majority. */
-function toLeader(cluster: ClusterApi, path: string, body: object): Promise<ClientReply> {
+function toLeader<A>(cluster: ClusterApi, send: () => Promise<Replied<A>>): Promise<Replied<A>> {
   let mayHaveArrived = false;
   return patiently(clockOf(cluster), async () => {
     const isFirst = !mayHaveArrived;
     mayHaveArrived = true;
-    const reply = await cluster.post(path, { ...body, by: cluster.user }, { timeoutMs: changeMs });
+    const reply = await send();
     if (reply.status !== 503 || !isObject(reply.value) || reply.value.code === noLeaderCode) return reply;
     const doubt = isFirst ? '' : '\nAn earlier attempt may have reached the leader. See:  stellwerk operations';
     throw new Error(errorOf(reply) + doubt);

@@ -1,7 +1,6 @@
 import { renderUnicodeCompact } from 'uqr';
-import { type LinkView, linksPath } from '../../../agent/access/sessions/api.ts';
 import { utcText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { writeRaw } from '../../../terminal/guard.ts';
 import type { Session } from '../session.ts';
@@ -15,7 +14,7 @@ export async function printLink(
   validMs: number,
   isJson: boolean,
 ): Promise<number> {
-  const link = accepted(await cluster.post(linksPath, { name, validMs })) as LinkView;
+  const link = await call(cluster, 'POST /v1/sessions/links', { body: { name, validMs } });
   for (const line of isJson ? [] : renderUnicodeCompact(link.url, { border: 4 }).split('\n'))
     writeRaw(process.stdout, process.stdout.isTTY ? `${whiteOnBlack}${line}${reset}\n` : `${line}\n`);
   print(link, `This link logs one browser in as ${link.name}, until ${utcText(link.expiresMs)}:`, link.url);

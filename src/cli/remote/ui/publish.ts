@@ -1,12 +1,12 @@
-import { type ProviderView, providerPath } from '../../../agent/access/provider/api.ts';
-import { type NotifyAnswer, notifyPath } from '../../../agent/alerts/api.ts';
-import { patiently, sendAction } from '../../../apps/deployment/cluster/requests.ts';
-import { type PublishedUi, type UiView, uiObstacle } from '../../../apps/model/published-ui.ts';
-import { accepted } from '../../../client/agent.ts';
+import { sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { type PublishedUi, uiObstacle } from '../../../apps/model/published-ui.ts';
+import { call, callOrNull } from '../../../client/call.ts';
 import { clockOf, type WaitClock } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { patient } from '../../../client/patient.ts';
 import { poll } from '../../../client/poll.ts';
+import { pathOf } from '../../../http/endpoint.ts';
 import { connectorTo, fetchFailure } from '../../../http/proxy/fetch.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
 import { warn } from '../../../terminal/tell.ts';
@@ -75,13 +75,13 @@ export async function publishUi(session: Session, named: string | undefined, opt
 }
 
 async function warnOfProvider(cluster: Cluster): Promise<void> {
-  const { provider, redirectUri } = ((await cluster.get(providerPath)).value ?? {}) as Partial<ProviderView>;
+  const { provider, redirectUri } = (await callOrNull(cluster, 'GET /v1/provider')) ?? {};
   if (provider && redirectUri)
     warn(`logins through ${provider.issuer} need the redirect URI ${redirectUri} now. Register it at the provider`);
 }
 
 async function publishedIn(cluster: Cluster): Promise<PublishedUi | null> {
-  return (accepted(await patiently(clockOf(cluster), () => cluster.get('/v1/ui'))) as UiView).published;
+  return (await call(patient(cluster), 'GET /v1/ui')).published;
 }
 
 /** Returns the last value, also at the deadline. */
@@ -123,7 +123,7 @@ async function show({ cluster, print }: Session, ui: PublishedUi | null, isNew =
   );
   if (failure !== null) warn(`this computer cannot open it: ${failure}`);
   if (ui.certificate?.problem) warn(`its certificate: ${ui.certificate.problem}`);
-  const { link } = (await cluster.get(notifyPath)).value as Partial<NotifyAnswer>;
+  const { link } = (await callOrNull(cluster, 'GET /v1/notify')) ?? {};
   if (link?.isChosen && link.base !== ui.url)
     warn(`notifications link to ${link.base}. To change that: stellwerk receivers link --remove`);
   return exits.fine;
@@ -131,7 +131,7 @@ async function show({ cluster, print }: Session, ui: PublishedUi | null, isNew =
 
 /** Null: an agent asks for a login there. */
 async function visit(url: string): Promise<string | null> {
-  const connector = connectorTo(`${url}/v1/session`);
+  const connector = connectorTo(url + pathOf('GET /v1/session'));
   try {
     const reply = await connector.fetch({
       method: 'GET',

@@ -4,10 +4,11 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { errorText } from '../../../base/error-text.ts';
-import { accepted } from '../../../client/agent.ts';
 import { type AgentProxy, agentProxy } from '../../../client/agent-proxy.ts';
+import { ask, call } from '../../../client/call.ts';
 import { type Cluster, liveLink } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
+import { pathOf } from '../../../http/endpoint.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { interrupted, listenLocally, loopback } from '../local-port.ts';
 import type { Session } from '../session.ts';
@@ -20,8 +21,7 @@ export interface UiOptions {
 }
 
 export async function serveUi({ cluster, print }: Session, options: UiOptions, page = '/'): Promise<number> {
-  const reply = await cluster.post('/v1/ui', {});
-  const { name, role } = accepted(reply) as { readonly name: string; readonly role: string };
+  const { name, role } = await call(cluster, 'POST /v1/ui');
   const server = createServer();
   const authority = `${loopback}:${await listenLocally(server, options.port)}`;
   // Other users can read the command line of the browser, so its key is valid only once.
@@ -40,7 +40,7 @@ export async function serveUi({ cluster, print }: Session, options: UiOptions, p
         if (verdict.key === browserKey) keys = [printedKey];
         const cookie = `${cookieName(authority)}=${session}; Path=/; HttpOnly; SameSite=Strict`;
         answer.writeHead(303, { location: page, 'set-cookie': cookie, 'cache-control': 'no-store' }).end();
-      } else if (asked.method === 'POST' && asked.url === '/v1/logout') answer.end('{}', logOut);
+      } else if (asked.method === 'POST' && asked.url === pathOf('POST /v1/logout')) answer.end('{}', logOut);
       else withProxy(asked, ({ pass }) => pass(asked, answer));
     });
   });
@@ -79,7 +79,7 @@ function proxies(cluster: Cluster): (asked: IncomingMessage, use: (proxy: AgentP
     last = text;
   };
   // The failure of a request makes the cluster try its other hosts.
-  const onError = (): void => void cluster.get('/v1/session').catch(report);
+  const onError = (): void => void ask(cluster, 'GET /v1/session').catch(report);
   return ({ socket }, use) =>
     void liveLink(cluster)
       .then((link) => socket.destroyed || use(agentProxy(link.send, onError)))

@@ -1,9 +1,11 @@
 // Runs a program in an instance through the socket of `exec`.
+
 import { text } from 'node:stream/consumers';
 import { NotStarted, programOver, type RemoteProgram } from '../../../../agent/exec/program.ts';
 import type { InstanceView } from '../../../../apps/model/api.ts';
 import { errorOf } from '../../../../client/agent.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
+import { targetText } from '../../../../http/endpoint.ts';
 
 export type Start = (argv: readonly string[]) => Promise<RemoteProgram>;
 
@@ -12,8 +14,8 @@ export async function startProgram(
   { container, host }: Pick<InstanceView, 'container' | 'host'>,
   argv: readonly string[],
 ): Promise<RemoteProgram> {
-  const path = container.split('/').map(encodeURIComponent).join('/');
-  const socket = await (await cluster.link()).socket(`/v1/exec/${path}?${new URLSearchParams({ host, bulk: '' })}`);
+  const path = targetText('GET /v1/exec/*name', { params: { name: container }, query: { host, bulk: true } });
+  const socket = await (await cluster.link()).socket(path);
   return programOver(({ opened, received, lost }) => {
     socket.on('open', opened);
     socket.on('message', (data: Buffer) => received(data));

@@ -1,19 +1,18 @@
 // `hosts check` and `hosts drain --plan`. Both only read.
+
 import { Command } from 'commander';
 import { overviewOf } from '../../../../agent/overview/client.ts';
 import { allApps } from '../../../../apps/deployment/cluster/requests.ts';
-import { type Forecast, forecastPath, forecastTimeoutMs, type Scenario } from '../../../../apps/forecast/api.ts';
+import { type Forecast, forecastTimeoutMs, type Scenario } from '../../../../apps/forecast/api.ts';
 import { empties, type Outlook, outlookOf, type Surroundings, survives } from '../../../../apps/forecast/outlook.ts';
 import { lossVerdict } from '../../../../apps/forecast/outlook-text.ts';
-import { type IngressView, ingressPath } from '../../../../apps/ingress/api.ts';
-import { type BackupsView, backupsPath } from '../../../../apps/storage/backup/api.ts';
 import { withNotes } from '../../../../base/command-notes.ts';
-import { accepted } from '../../../../client/agent.ts';
+import { ask, callOrNull } from '../../../../client/call.ts';
 import { clockOf } from '../../../../client/clock.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { exits } from '../../../../client/exits.ts';
 import { poll } from '../../../../client/poll.ts';
-import { optional } from '../../../apps/lost-volumes.ts';
+import { answerIn } from '../../../remote/answer.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../../remote/options.ts';
 import { onCluster, type Session } from '../../../remote/session.ts';
 import type { DrainOptions } from '../drain.ts';
@@ -104,10 +103,9 @@ export async function planDrain({ cluster, print }: Session, node: string, optio
 }
 
 async function outlookFor(cluster: Cluster, { host, event, keepsVolumes }: Scenario): Promise<Outlook> {
-  const query = new URLSearchParams({ host, event, ...(keepsVolumes && { 'keep-volumes': '' }) });
-  const ask = () => cluster.get(`${forecastPath}?${query}`, forecastTimeoutMs);
-  const reply = await poll(clockOf(cluster), leaderMs, ask, ({ status }) => status !== 503);
-  const forecast = accepted(reply) as Forecast;
+  const query = { host, event, 'keep-volumes': keepsVolumes };
+  const send = () => ask(cluster, 'GET /v1/forecast', { query, timeoutMs: forecastTimeoutMs });
+  const forecast = answerIn(await poll(clockOf(cluster), leaderMs, send, ({ status }) => status !== 503));
   return outlookOf(forecast, await surroundingsOf(cluster, forecast));
 }
 
@@ -115,8 +113,8 @@ async function outlookFor(cluster: Cluster, { host, event, keepsVolumes }: Scena
 async function surroundingsOf(cluster: Cluster, { volumes }: Forecast): Promise<Surroundings> {
   const [apps, backups, ingress] = await Promise.all([
     volumes.length === 0 ? [] : allApps(cluster),
-    volumes.length === 0 ? undefined : optional<BackupsView>(cluster, backupsPath),
-    optional<IngressView>(cluster, ingressPath),
+    volumes.length === 0 ? null : callOrNull(cluster, 'GET /v1/cluster-backups'),
+    callOrNull(cluster, 'GET /v1/ingress'),
   ]);
-  return { apps, backups, ingress };
+  return { apps, backups: backups ?? undefined, ingress: ingress ?? undefined };
 }
