@@ -88,8 +88,10 @@ export function table<S extends v.GenericSchema>(
 }
 
 /** Gives a schema with own code an equivalent that JSON Schema can express. Only the description of the API uses it. */
-export function describedAs<S extends v.GenericSchema>(schema: S, described: v.GenericSchema): S {
-  return Object.assign(schema, { described });
+export function describedAs<I, O>(schema: v.GenericSchema<I, O>, described: v.GenericSchema): v.GenericSchema<I, O> {
+  // The converter would take a pipe apart, and never see the whole.
+  const { pipe: _steps, ...whole } = schema as typeof schema & { readonly pipe?: unknown };
+  return Object.assign(whole, { described });
 }
 
 type Complete<T> = unknown extends T

@@ -23,25 +23,38 @@ export type Replied<A> = ClientReply &
   );
 
 /** For a caller that handles refusals itself. */
-export async function ask<N extends Name>(
-  client: Client<N>,
-  name: N,
-  ...[options]: Omissible<Options<N>>
-): Promise<Replied<Answer<N>>> {
-  const { params: _params, query: _query, body = {}, ...more } = (options ?? {}) as AnyInput & PostOptions;
-  const [agent, path] = [client as AgentClient, targetText(name, (options ?? {}) as AnyInput)];
-  const reply = await (name.startsWith('GET ') ? agent.get(path, more.timeoutMs) : agent.post(path, body, more));
-  const { status, value } = reply;
-  if (status >= 200 && status < 300) return { ...reply, ok: true, value: value as Answer<N> };
-  return { ...reply, ok: false, refusal: typeof value === 'object' && value !== null ? { ...value } : {} };
-}
-
-/** Returns the answer, and throws the error of a refusal. */
-export async function call<N extends Name>(
+export function ask<N extends Name>(
   client: Client<N>,
   name: N,
   ...options: Omissible<Options<N>>
-): Promise<Answer<N>> {
-  const reply = await ask(client, name, ...options);
-  return reply.ok ? reply.value : (accepted(reply) as never);
+): Promise<Replied<Answer<N>>>;
+export async function ask(client: object, name: string, options: object = {}): Promise<Replied<unknown>> {
+  return send(client as AgentClient, name, options);
+}
+
+/** Returns the answer, and throws the error of a refusal. */
+export function call<N extends Name>(client: Client<N>, name: N, ...options: Omissible<Options<N>>): Promise<Answer<N>>;
+export async function call(client: object, name: string, options: object = {}): Promise<unknown> {
+  const reply = await send(client as AgentClient, name, options);
+  return reply.ok ? reply.value : accepted(reply);
+}
+
+/** For a request whose failure must not change the result of a command. */
+export function callOrNull<N extends Name>(
+  client: Client<N>,
+  name: N,
+  ...options: Omissible<Options<N>>
+): Promise<Answer<N> | null>;
+export async function callOrNull(client: object, name: string, options: object = {}): Promise<unknown> {
+  const reply = await send(client as AgentClient, name, options).catch(() => null);
+  return reply?.ok ? reply.value : null;
+}
+
+async function send(agent: AgentClient, name: string, options: AnyInput & PostOptions): Promise<Replied<unknown>> {
+  const { params: _params, query: _query, body = {}, ...more } = options;
+  const path = targetText(name, options);
+  const reply = await (name.startsWith('GET ') ? agent.get(path, more.timeoutMs) : agent.post(path, body, more));
+  const { status, value } = reply;
+  if (status >= 200 && status < 300) return { ...reply, ok: true };
+  return { ...reply, ok: false, refusal: typeof value === 'object' && value !== null ? { ...value } : {} };
 }

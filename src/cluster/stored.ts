@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { splitAddr } from '../base/address.ts';
+import { orNull } from '../base/lenient.ts';
 import { whole } from '../base/schema.ts';
 import { isNodeId } from './wire/bounds.ts';
 
@@ -15,5 +16,5 @@ const addr = v.pipe(
 export const peersSchema = v.object({
   ip_addresses: v.pipe(v.array(addr), v.maxLength(maxPeers)),
   nodes: v.fallback(whole(), 0),
-  ids: v.fallback(v.nullable(v.array(v.pipe(v.string(), v.check(isNodeId)))), null),
+  ids: orNull(v.array(v.pipe(v.string(), v.check(isNodeId)))),
 });

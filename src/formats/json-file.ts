@@ -7,6 +7,7 @@ import { type FormatName, formats, knownFormat } from './table.ts';
 
 export interface JsonFile<T> {
   readonly format: FormatName;
+  readonly schema: v.GenericSchema;
   /** Throws `NewerFormat`, or another Error that says what is damaged. */
   parse(text: string | Buffer): T;
   /** As `readStoredFile`: a damaged file is moved aside and reported, and gives null like a missing one. */
@@ -32,6 +33,7 @@ export function jsonFile<S extends v.GenericSchema>(
   };
   return {
     format,
+    schema,
     parse: parseText,
     read: (path, report) => readStoredFile(path, parseText, report),
     text: (value) =>

@@ -4,6 +4,10 @@ import { BadInput, type Parsed, parse } from '../base/schema.ts';
 import { type AnswerOf, type Endpoint, type ParamNames, splitName, type ValuesOf } from './endpoint.ts';
 import { type HttpReply, type HttpRequest, problem, type Reply, RequestFailure, type Route } from './route.ts';
 
+/** A copy of a route keeps a symbol, and a message to another thread omits it. Such a message cannot hold schemas. */
+const declaration: unique symbol = Symbol('declaration');
+type DeclaredRoute = Route & { readonly [declaration]: Endpoint };
+
 type Declared<E, Part extends string> = E extends { readonly [K in Part]: infer S } ? S : Record<never, never>;
 
 /** A request whose parts have passed the schemas of their endpoint. */
@@ -32,9 +36,10 @@ export function route<C extends Readonly<Record<N, Endpoint>>, N extends keyof C
     body: body === undefined ? undefined : parseBody(body, raw.body),
     raw,
   });
-  return {
+  const declared: DeclaredRoute = {
     ...traits,
     ...splitName(name),
+    [declaration]: contract[name],
     handle(raw) {
       let request: RequestTo<C, N>;
       try {
@@ -52,6 +57,11 @@ export function route<C extends Readonly<Record<N, Endpoint>>, N extends keyof C
       }
     },
   };
+  return declared;
+}
+
+export function endpointOf(of: Route): Endpoint | undefined {
+  return (of as Partial<DeclaredRoute>)[declaration];
 }
 
 function replyOfFailure(error: unknown): HttpReply {

@@ -227,12 +227,3 @@ export class RequestFailure extends Error {
     this.reply = json({ error, ...more }, status);
   }
 }
-
-/** A handler that answers a RequestFailure with its reply. */
-export function failable(handle: (request: HttpRequest) => Promise<HttpReply>): Route['handle'] {
-  return (request) =>
-    handle(request).catch((error: unknown) => {
-      if (error instanceof RequestFailure) return error.reply;
-      throw error;
-    });
-}

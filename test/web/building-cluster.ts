@@ -1,6 +1,6 @@
 // Serves the built UI with the real routes of builds and apps. The apps are a model, and the test plays each build's program.
 import { onTestFinished } from 'vitest';
-import { guardedRoute } from '../../src/agent/access/reading/apply.ts';
+import { guardedRoutes } from '../../src/agent/access/reading/apply.ts';
 import { openBuilder, type RunningBuilder } from '../../src/agent/builder/builder.ts';
 import { openBuildStore } from '../../src/agent/builder/store.ts';
 import { type BuildSummary, builderRecord, defaultSettings } from '../../src/apps/builder/api.ts';
@@ -77,7 +77,10 @@ export async function buildingCluster({ hasBuilder = true } = {}) {
   const lines = Object.entries(people).map(([name, role]) => `${name} ${role} ${secretOf(name)}\n`);
   const server = await startHttp({
     ...{ host: '127.0.0.1', port: 0, staticDir: builtUi, tokens: readTokens(lines.join(''), 'tokens') },
-    routes: routes.map((route) => guardedRoute({ ...route, unshared: true }, () => Object.keys(model.state.apps))),
+    routes: guardedRoutes(
+      routes.map((route) => ({ ...route, unshared: true })),
+      () => Object.keys(model.state.apps),
+    ),
     streams: [liveStream(() => answerOf(ofApps, '/v1/overview'))],
   });
   onTestFinished(async () => {

@@ -1,10 +1,10 @@
 // The shared records of a person.
 import * as v from 'valibot';
+import { validItems } from '../../base/lenient.ts';
 import { type Parsed, text, whole } from '../../base/schema.ts';
 import { recordKind } from '../../formats/record-kind.ts';
 import { tokenRoles } from '../../http/access/rights.ts';
 import { schedulerRolePattern } from '../../http/access/token.ts';
-import { validItems } from '../records/valid-items.ts';
 import type { Logins, Rights } from './people-api.ts';
 
 const apps = v.array(text(schedulerRolePattern, 'the name of an app'), 'expected a list of apps');

@@ -1,12 +1,12 @@
 import * as v from 'valibot';
 import { appNamePattern } from '../../apps/model/names.ts';
+import { validItems } from '../../base/lenient.ts';
 import { text } from '../../base/schema.ts';
 import { severities } from '../../base/severity.ts';
 import { alertNamePattern } from '../../cantal/alerts/config.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
-import { validItems } from '../records/valid-items.ts';
 import {
   type AddedReceiver,
   type AlertsAnswer,

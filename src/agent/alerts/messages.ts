@@ -1,9 +1,9 @@
 // Alerts as agents exchange them.
 
 import * as v from 'valibot';
+import { validItems } from '../../base/lenient.ts';
 import { type Parsed, schemaOf, table } from '../../base/schema.ts';
 import { severities } from '../../base/severity.ts';
-import { validItems } from '../records/valid-items.ts';
 import type { Alert } from './alert.ts';
 
 const texts = v.array(v.string());

@@ -1,5 +1,6 @@
 // The silences and the receivers of the cluster, which all hosts hold as shared records.
 import * as v from 'valibot';
+import { orNull } from '../../base/lenient.ts';
 import { anyObject, type Parsed } from '../../base/schema.ts';
 import { severities } from '../../base/severity.ts';
 import { presentSilence } from '../../formats/reboot-marks.ts';
@@ -19,7 +20,7 @@ const silence = v.pipe(
     until: v.number(),
     reason: v.optional(v.string(), ''),
     by: v.optional(v.string(), ''),
-    reboot: v.fallback(v.nullable(v.picklist(rebootPhases)), null),
+    reboot: orNull(v.picklist(rebootPhases)),
   }),
 );
 

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
+import { validItems } from '../../base/lenient.ts';
 import { presentDelivery } from '../../formats/alert-deliveries.ts';
 import { jsonFile } from '../../formats/json-file.ts';
-import { validItems } from '../records/valid-items.ts';
 import { deliverySchema } from './messages.ts';
 
 export const ledgerFile = jsonFile(

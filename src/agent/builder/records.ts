@@ -3,6 +3,7 @@ import { type BuilderSettings, builderRecord, defaultSettings, leastLimits } fro
 import type { Preview } from '../../apps/builder/git/branches.ts';
 import type { Delivery } from '../../apps/builder/git/hook-api.ts';
 import { shortList } from '../../apps/builder/messages.ts';
+import { orNull } from '../../base/lenient.ts';
 import { type Parsed, schemaOf, table, text, whole } from '../../base/schema.ts';
 import { recordKind, sealedMaxBytes, singleRecord } from '../../formats/record-kind.ts';
 import { parseNetwork } from '../../lithos/doors/networks.ts';
@@ -42,11 +43,7 @@ const preview = schemaOf<Preview>()(
  * The previews of an app, by the name of the stage's app. One record has them all, because each removed record leaves a
  * tombstone. An entry that this version cannot read hides no other.
  */
-export const previewRecords = recordKind(
-  'git-previews',
-  table(v.string(), v.fallback(v.nullable(preview), null)),
-  24 * 1024,
-);
+export const previewRecords = recordKind('git-previews', table(v.string(), orNull(preview)), 24 * 1024);
 
 const hook = v.object({
   url: v.string(),

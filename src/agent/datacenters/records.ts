@@ -1,13 +1,13 @@
 import * as v from 'valibot';
+import { orNull, validItems } from '../../base/lenient.ts';
 import type { Parsed } from '../../base/schema.ts';
 import { singleRecord } from '../../formats/record-kind.ts';
-import { validItems } from '../records/valid-items.ts';
 
 const texts = v.fallback(validItems(v.string()), []);
 
 /** Each field stands alone, because the next change would otherwise replace the name and the keys. */
 const link = v.object({
-  name: v.fallback(v.nullable(v.string()), null),
+  name: orNull(v.string()),
   /** In hex. The first one dials. */
   keys: texts,
   /** HOST:PORT */

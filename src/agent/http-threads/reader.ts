@@ -7,7 +7,7 @@ import { cantalRoutes } from '../../cantal/routes.ts';
 import { startCantal } from '../../cantal/shell.ts';
 import { problem, type Route, type Stream } from '../../http/route.ts';
 import { openScanner } from '../../native/export.ts';
-import { guardedRoute } from '../access/reading/apply.ts';
+import { guardedRoutes } from '../access/reading/apply.ts';
 import { owner } from './owner.ts';
 import { poster } from './poster.ts';
 import type { ToOwner } from './protocol.ts';
@@ -31,9 +31,7 @@ const report = (what: string, error: unknown) =>
 const cantal = startCantal({ ...facts, scanner: openScanner(scanner), log: (line) => report('a query', line) });
 const cost = costLimit();
 // The cgroup of a process names its app, so this thread needs no list of apps.
-const known = [...cantalRoutes(cantal, null, node, cost), ...promqlRoutes(cantal, cost)].map((route) =>
-  guardedRoute(route, () => []),
-);
+const known = guardedRoutes([...cantalRoutes(cantal, null, node, cost), ...promqlRoutes(cantal, cost)], () => []);
 const pages = sharedMessages(queryStream({ onScan: cantal.onScan, follow: sharedFollow(cantal) }, cost));
 
 const elsewhere: Route = {

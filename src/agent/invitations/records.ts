@@ -1,7 +1,7 @@
 import * as v from 'valibot';
+import { validItems } from '../../base/lenient.ts';
 import type { Parsed } from '../../base/schema.ts';
 import { recordKind } from '../../formats/record-kind.ts';
-import { validItems } from '../records/valid-items.ts';
 
 /** The ids of all hosts must fit into one shared record. */
 export const maxHosts = 100;

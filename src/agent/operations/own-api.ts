@@ -9,7 +9,7 @@ import { demandOf } from '../../http/answers/streams.ts';
 import { withRefusalCode } from '../../http/refusal.ts';
 import { type HttpReply, problem, type Route, type Stream } from '../../http/route.ts';
 import { router } from '../../http/router.ts';
-import { type AppNames, guardedRoute } from '../access/reading/apply.ts';
+import { type AppNames, guardedRoutes } from '../access/reading/apply.ts';
 import { NotStarted, programOver } from '../exec/program.ts';
 import type { ExecSession } from '../exec/session.ts';
 import type { AgentApi } from './run.ts';
@@ -26,7 +26,12 @@ export function ownApi(
   { routes, streams, appNames, audit }: OwnApiOptions,
   { id, starter: { principal, grant } }: Pick<Operation, 'id' | 'starter'>,
 ): AgentApi {
-  const { match } = router(routes.filter(({ access }) => access !== 'cluster').map((it) => guardedRoute(it, appNames)));
+  const { match } = router(
+    guardedRoutes(
+      routes.filter(({ access }) => access !== 'cluster'),
+      appNames,
+    ),
+  );
   const sender = { principal, grant, remoteAddress: `operation ${id}` };
 
   async function handle(method: Route['method'], url: URL, body: unknown, options?: PostOptions): Promise<HttpReply> {

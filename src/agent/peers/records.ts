@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { isObject } from '../../base/json.ts';
+import { orNull } from '../../base/lenient.ts';
 import { schemaOf } from '../../base/schema.ts';
 import { presentDrain } from '../../formats/reboot-marks.ts';
 import { recordKind } from '../../formats/record-kind.ts';
@@ -14,11 +15,11 @@ export const drainedRecords = recordKind(
     v.unknown(),
     v.transform((value): unknown => presentDrain(isObject(value) ? value : {})),
     v.object({
-      hostname: v.fallback(v.nullable(v.string()), null),
+      hostname: orNull(v.string()),
       reason: v.fallback(v.string(), ''),
-      reboot: v.fallback(v.nullable(rebootMarkSchema), null),
-      at: v.fallback(v.nullable(v.number()), null),
-      by: v.fallback(v.nullable(v.string()), null),
+      reboot: orNull(rebootMarkSchema),
+      at: orNull(v.number()),
+      by: orNull(v.string()),
     }),
   ),
 );

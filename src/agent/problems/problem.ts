@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { redactCredentials } from '../../base/credentials.ts';
+import { orNull } from '../../base/lenient.ts';
 import { tryParse } from '../../base/schema.ts';
 import { bySeverity, type Severity, severities } from '../../base/severity.ts';
 import type { ProblemKind, ReportedKind, RuleName } from './kinds/all.ts';
@@ -79,7 +80,7 @@ function compare(a: string, b: string): number {
 }
 
 const texts = v.fallback(v.array(v.string()), []);
-const textOrNull = v.fallback(v.nullable(v.string()), null);
+const textOrNull = orNull(v.string());
 
 const reported = v.object({
   kind: v.string(),
@@ -94,7 +95,7 @@ const reported = v.object({
   role: textOrNull,
   file: textOrNull,
   app: textOrNull,
-  page: v.fallback(v.nullable(v.custom<string>(isPage)), null),
+  page: orNull(v.custom<string>(isPage)),
   since: v.number(),
   output: texts,
   advice: v.fallback(v.string(), ''),

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
+import { validItems } from '../../base/lenient.ts';
 import { recordKind } from '../../formats/record-kind.ts';
-import { validItems } from '../records/valid-items.ts';
 
 export const removalSchema = v.object({
   /** Empty, or 0 for `at`: not known. */

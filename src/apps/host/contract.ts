@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { isObject } from '../../base/json.ts';
+import { orNull } from '../../base/lenient.ts';
 import { describedAs, schemaOf, table, whole } from '../../base/schema.ts';
 import type { Contract } from '../../http/endpoint.ts';
 import { volumeCopies, volumeSizes } from '../../lithos/tree/messages.ts';
@@ -74,7 +75,7 @@ export const hostContract = {
     summary: 'The ports at which another host can test its paths to this one',
     body: v.object({ hostname: v.string(), cause: v.nullish(v.string(), null) }),
     /** An answer that is no offer counts as null, because it still shows that the path is open. */
-    answer: v.fallback(v.nullable(pathOffer), null),
+    answer: orNull(pathOffer),
   },
 } as const satisfies Contract;
 

@@ -1,5 +1,6 @@
 // What an agent tells the others about its router and its addresses.
 import * as v from 'valibot';
+import { orNull } from '../../base/lenient.ts';
 import { type Parsed, schemaOf, table } from '../../base/schema.ts';
 import { floatingStatus } from '../../lithos/floating/messages.ts';
 import type { Readiness } from '../router/readiness.ts';
@@ -35,7 +36,7 @@ export const routerReportSchema = v.object({
   holds: texts,
   hasDnsHook: v.boolean(),
   // DNS follows the fields above, so a tree of another version must not make the whole report invalid.
-  floating: v.fallback(v.nullable(floatingStatus), null),
+  floating: orNull(floatingStatus),
   dns: v.nullable(dnsStatus),
 });
 export type RouterReport = Parsed<typeof routerReportSchema>;

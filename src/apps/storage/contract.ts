@@ -1,9 +1,9 @@
 import * as v from 'valibot';
+import { figure, orAbsent } from '../../base/lenient.ts';
 import { schemaOf, text, whole } from '../../base/schema.ts';
 import { flag, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
 import { appNamePattern } from '../model/names.ts';
-import { figure, orAbsent } from './lenient.ts';
 import type { DisksView, HostDisk } from './model/disk.ts';
 import { type OperationAnswer, type OperationRequest, operationNames } from './model/operations.ts';
 import type { VolumesView } from './model/view.ts';

@@ -8,7 +8,7 @@ import { proxyOptions } from './options.ts';
 interface Request {
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
-  readonly body: Uint8Array | string | null;
+  readonly body: Uint8Array<ArrayBuffer> | string | null;
   readonly signal: AbortSignal;
 }
 

@@ -1,9 +1,10 @@
 import * as v from 'valibot';
+import type { JsonObject } from '../../base/json.ts';
+import { isTrue, orNull, outlined } from '../../base/lenient.ts';
 import { anyObject, type Parsed, type Schema, table } from '../../base/schema.ts';
 import { presentDoors } from '../../formats/doors.ts';
 import { jsonFile } from '../../formats/json-file.ts';
 import type { NameServer } from '../dns/servers.ts';
-import { isTrue, orNull, outlined } from '../tree/fields.ts';
 import type { DoorTable } from './api.ts';
 import type { Lease } from './lease.ts';
 import { doorTable } from './messages.ts';
@@ -30,7 +31,10 @@ const saved = v.object({
   nameServers: v.fallback(v.array(nameServer), []),
 });
 
-const present: Schema = v.pipe(anyObject, v.transform(presentDoors));
+const present: Schema = v.pipe(
+  outlined<JsonObject>(v.object({ leases: v.array(anyObject) }), 'a list of leases'),
+  v.transform(presentDoors),
+);
 
 export type SavedDoors = Parsed<typeof saved>;
 

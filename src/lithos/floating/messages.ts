@@ -1,9 +1,10 @@
 // The values of the requests are written into the configuration of keepalived.
 import { isIP, isIPv4 } from 'node:net';
 import * as v from 'valibot';
+import { isTrue } from '../../base/lenient.ts';
 import { type Schema, schemaOf, table, text, whole } from '../../base/schema.ts';
 import { containerNetwork, contains } from '../doors/networks.ts';
-import { isTrue, plainAddress, portNumber, textThat } from '../tree/fields.ts';
+import { plainAddress, portNumber, textThat } from '../tree/fields.ts';
 import { tunnelNetwork } from '../tunnel/api.ts';
 import {
   type FloatingStatus,

@@ -1,9 +1,9 @@
 // The files in the state dir of an instance. A knot outlives upgrades, so any earlier version may have written them.
 import { getSystemErrorMap } from 'node:util';
 import * as v from 'valibot';
+import { orNull, outlined } from '../../base/lenient.ts';
 import { anyObject, parse, whole } from '../../base/schema.ts';
 import { jsonFile } from '../../formats/json-file.ts';
-import { orNull, outlined } from '../tree/fields.ts';
 import type { StartFailure } from '../tree/status.ts';
 import type { DesiredInstance } from './desired.ts';
 

@@ -1,9 +1,10 @@
 // The status may come from another version of the tree, or from any program that a user runs on the socket, so
 // unrecognised parts are dropped.
 import * as v from 'valibot';
+import { isTrue, orNull } from '../../base/lenient.ts';
 import type { Parsed, Schema } from '../../base/schema.ts';
 import { formatProblem } from '../../config/problem.ts';
-import { isTrue, mark, orNull } from '../tree/fields.ts';
+import { mark } from '../tree/fields.ts';
 
 const containerName = /^([\w@-]+)\/([\w-]+)\.(\d{1,15})$/;
 const finite = v.pipe(v.number(), v.finite());

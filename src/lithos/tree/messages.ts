@@ -1,10 +1,11 @@
 // The requests and answers of tree.sock. Doors and floating addresses have theirs in their own folders.
 import * as v from 'valibot';
+import { isTrue, outlined } from '../../base/lenient.ts';
 import { type Parsed, schemaOf, table, text, whole } from '../../base/schema.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import type { LocalBlockage } from '../paths/api.ts';
 import { volumeIdPattern } from '../volumes/record.ts';
-import { isTrue, mark, outlined } from './fields.ts';
+import { mark } from './fields.ts';
 import { bootClockMs } from './leases.ts';
 import type { ContainerStatus, HostFault, RestartAnswer, TreeStatus, VolumeCopies, VolumeSizes } from './status.ts';
 

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
+import { isTrue, orNull } from '../../base/lenient.ts';
 import { type Schema, schemaOf, table, whole } from '../../base/schema.ts';
 import { presentEnd } from '../../formats/container-end.ts';
 import { jsonFile } from '../../formats/json-file.ts';
 import type { Failing } from '../supervise/failing.ts';
-import { isTrue, orNull } from './fields.ts';
 import { type ContainerEnd, failureCodes, type StartFailure } from './status.ts';
 
 const failure = v.pipe(

@@ -112,7 +112,7 @@ export function removeVolumes(master: MasterConfig, sandbox: string): Promise<un
     );
     if (mount !== undefined) throw new BadRequest(`${mount} is a mount point; unmount it first`);
     if (readdirSync(volumesDir).some((name) => /^\..+\.locked$/.test(name)))
-      throw new BadRequest(`the storage service is working on a volume in ${volumesDir}`, 409);
+      throw new BadRequest(`the keeper is working on a volume in ${volumesDir}`, 409);
   }
   if (handToKeeper(volumesDir, plain)) return Promise.resolve();
   if (existsSync(volumesDir)) renameSync(volumesDir, join(parent, `${removedPrefix}${randomUUID()}`));

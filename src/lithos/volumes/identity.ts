@@ -103,7 +103,7 @@ export function isLocked(path: string): boolean {
 }
 
 function lockProblem(path: string): string | null {
-  return isLocked(path) ? `the storage service is working on ${path}` : null;
+  return isLocked(path) ? `the keeper is working on ${path}` : null;
 }
 
 /** Why a container that expects this identity must not get the folder, or null. */

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { orNull } from '../../base/lenient.ts';
 import { anyObject, table } from '../../base/schema.ts';
 
 export const schedulerFilesSchema = table(v.string(), v.string('the scheduler is not a tree of texts'));
@@ -6,9 +7,9 @@ export const schedulerFilesSchema = table(v.string(), v.string('the scheduler is
 /** A saved answer of /v1/recordings/ID. A saved answer of /v1/scheduler_input is itself the input. */
 export const savedRoundSchema = v.object({
   id: v.fallback(v.number(), 0),
-  input: v.fallback(v.nullable(anyObject), null),
-  output: v.fallback(v.nullable(anyObject), null),
-  hash: v.fallback(v.nullable(v.string()), null),
+  input: orNull(anyObject),
+  output: orNull(anyObject),
+  hash: orNull(v.string()),
   scheduler_hash: v.fallback(v.string(), ''),
 });
 

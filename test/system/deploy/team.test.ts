@@ -4,7 +4,6 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest';
 import { parse } from 'yaml';
-import { disclosures } from '../../../src/agent/access/reading/table.ts';
 import type { Problem } from '../../../src/agent/problems/problem.ts';
 import type { SecretsView } from '../../../src/apps/model/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
@@ -260,13 +259,6 @@ describe.skipIf(skipped(obstacle === null, 'a team', obstacle ?? ''))('a team', 
       const { secrets } = await cluster.entry.get<SecretsView>('/v1/apps/shop/secrets');
       expect(secrets.TOKEN?.sealed).toMatch(/^v2:/);
       expect(secrets.TOKEN?.sealed).not.toContain(secretHashOf(marks.secret));
-    });
-
-    step('declares what each route tells its readers', () => {
-      const readable = index.routes.filter(({ access }) => access === 'read').map(({ path }) => path);
-      expect(readable.filter((path) => !disclosures.has(path))).toEqual([]);
-      const known = ['/v1', ...readable, ...index.streams.map(({ path }) => path)];
-      expect([...disclosures.keys()].filter((path) => !known.includes(path))).toEqual([]);
     });
 
     for (const [name, { grant }] of Object.entries(people))

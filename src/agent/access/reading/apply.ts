@@ -2,7 +2,10 @@
 import { stagePattern } from '../../../http/access/covered-roles.ts';
 import { type Grant, mayAct, maySee, sightRefusal } from '../../../http/access/rights.ts';
 import { subjectOf } from '../../../http/answers/streams.ts';
+import { indexContract } from '../../../http/contract.ts';
 import {
+  type AppFilter,
+  type Disclosure,
   type HttpReply,
   type HttpRequest,
   json,
@@ -11,39 +14,37 @@ import {
   type Route,
   type Stream,
 } from '../../../http/route.ts';
-import { router } from '../../../http/router.ts';
-import { relayPrefix } from '../../host-pages/paths.ts';
+import { type Router, router } from '../../../http/router.ts';
+import { isRelayed, relayPrefix } from '../../host-pages/paths.ts';
 import { hideValues, type Reader } from './hide-values.ts';
-import { type Disclosure, disclosures } from './table.ts';
+import * as own from './own-apps.ts';
 
 /** The names of the deployed and the removed apps. */
 export type AppNames = () => readonly string[];
 
 const needsAll = 'this may contain values of apps, and needs the right to act on all of them';
 
-const declared = router(
-  [...disclosures.keys()]
-    .filter((path) => !path.startsWith(relayPrefix))
-    .map((path): Route => ({ method: 'GET', path, access: 'read', summary: '', handle: () => json(null) })),
-);
+const filters: Readonly<Record<AppFilter, (answer: never, sees: own.Sees) => unknown>> = own;
 
 function isLimited(grant: Grant | undefined): grant is Grant {
   return !mayAct(grant, null);
 }
 
-/** `relayed` is the path on the other host, without its first slash. */
-function disclosureOf(path: string, relayed: string): Disclosure | undefined {
-  if (!path.startsWith(relayPrefix)) return disclosures.get(path);
-  const match = declared.match('GET', `/${relayed.split('/').map(encodeURIComponent).join('/')}`);
-  // The relay refuses a path that it does not know.
-  return match.kind === 'route' ? disclosures.get(match.route.path) : {};
+/** A route of this host tells what the same route of another one shows. */
+function relayedDisclosure(routes: Router, { method, params }: HttpRequest): Disclosure | undefined {
+  const path = `/${(params.path ?? '').split('/').map(encodeURIComponent).join('/')}`;
+  // The relay refuses these itself.
+  if (!isRelayed(method === 'GET' ? 'GET' : 'POST', path)) return {};
+  if (path === '/v1') return indexContract['GET /v1'].shows;
+  const match = routes.match(method, path);
+  return match.kind === 'route' ? match.route.shows : undefined;
 }
 
 function shown(answer: unknown, { confined, hasValues }: Disclosure, reader: Reader, app: string | null): unknown {
   const { grant } = reader;
-  const isReduced = grant.sees !== undefined && typeof confined === 'function';
-  const own = isReduced ? confined(answer as never, (name) => maySee(grant, name ?? null)) : answer;
-  return hasValues ? hideValues(own, reader, app) : own;
+  const isWhole = grant.sees === undefined || confined === undefined || confined === 'whole';
+  const seen = isWhole ? answer : filters[confined](answer as never, (name) => maySee(grant, name ?? null));
+  return hasValues ? hideValues(seen, reader, app) : seen;
 }
 
 function readerOf(grant: Grant, appNames: AppNames): Reader {
@@ -52,7 +53,26 @@ function readerOf(grant: Grant, appNames: AppNames): Reader {
   return { grant, isApp: (name) => names.has(name) || (names.size > 0 && stagePattern.test(name)) };
 }
 
-export function guardedRoute(route: Route, appNames: AppNames): Route {
+export function guardedRoutes(routes: readonly Route[], appNames: AppNames): readonly Route[] {
+  let known: Router | undefined;
+  const ofRelay = (request: HttpRequest): Disclosure | undefined => {
+    known ??= router(routes);
+    return relayedDisclosure(known, request);
+  };
+  return routes.map((route) =>
+    guardedRoute(route, appNames, route.path.startsWith(relayPrefix) ? ofRelay : () => route.shows),
+  );
+}
+
+export function guardedStreams(streams: readonly Stream[], appNames: AppNames): readonly Stream[] {
+  return streams.map((stream) => guardedStream(stream, appNames, streams));
+}
+
+function guardedRoute(
+  route: Route,
+  appNames: AppNames,
+  disclosureOf: (request: HttpRequest) => Disclosure | undefined,
+): Route {
   if (route.access !== 'read') return route;
 
   async function limitedReply(request: HttpRequest, grant: Grant, disclosure: Disclosure): Promise<HttpReply> {
@@ -74,11 +94,11 @@ export function guardedRoute(route: Route, appNames: AppNames): Route {
 
   return {
     ...route,
-    spansCluster: disclosures.get(route.path)?.confined === undefined,
+    spansCluster: route.shows?.confined === undefined,
     handle(request) {
       const { grant, params, query } = request;
       if (!isLimited(grant)) return route.handle(request);
-      const disclosure = disclosureOf(route.path, params.path ?? '');
+      const disclosure = disclosureOf(request);
       if (disclosure === undefined) return problem(403, needsAll);
       const named = params.app ?? query.get('app') ?? query.get('only');
       if (named && !maySee(grant, named)) return problem(403, sightRefusal(grant));
@@ -88,16 +108,17 @@ export function guardedRoute(route: Route, appNames: AppNames): Route {
   };
 }
 
-export function guardedStream(stream: Stream, appNames: AppNames): Stream {
+function guardedStream(stream: Stream, appNames: AppNames, all: readonly Stream[]): Stream {
   if ((stream.access ?? 'read') !== 'read') return stream;
   return {
     ...stream,
-    spansCluster: disclosures.get(stream.path)?.confined === undefined,
+    spansCluster: stream.shows?.confined === undefined,
     open(query, send, socket) {
       const { grant } = socket;
       if (!isLimited(grant)) return stream.open(query, send, socket);
-      const relayed = subjectOf(stream.path, socket.path, query).replace(/^[^/]*\//, '');
-      const disclosure = disclosureOf(stream.path, relayed);
+      const relayed = subjectOf(stream.path, socket.path, query).replace(/^[^/]*/, '');
+      const disclosure = (stream.path.startsWith(relayPrefix) ? all.find(({ path }) => path === relayed) : stream)
+        ?.shows;
       if (disclosure === undefined) {
         socket.close(policyViolation, needsAll);
         return () => {};

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
+import { validItems } from '../../../base/lenient.ts';
 import { schemaOf, whole } from '../../../base/schema.ts';
 import { jsonFile } from '../../../formats/json-file.ts';
 import type { Admission } from '../../../http/access/admissions.ts';
-import { validItems } from '../../records/valid-items.ts';
 
 const word = v.pipe(v.string(), v.nonEmpty());
 const admission = schemaOf<Admission>()(

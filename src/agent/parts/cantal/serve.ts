@@ -14,12 +14,13 @@ import type { Sinks } from '../../../cantal/sinks/sinks.ts';
 import { clusterRoutes, noClusterRoutes } from '../../../cluster/routes.ts';
 import type { Cluster } from '../../../cluster/shell.ts';
 import { route } from '../../../http/implement.ts';
+import { openApiRoute } from '../../../http/openapi/route.ts';
 import { json, type Route } from '../../../http/route.ts';
 import { shareScanner } from '../../../native/export.ts';
 import { packageRoot } from '../../../native/load.ts';
 import { threadProgram } from '../../../native/thread-program.ts';
 import type { Identity } from '../../access/identity.ts';
-import { guardedRoute, guardedStream } from '../../access/reading/apply.ts';
+import { guardedRoutes, guardedStreams } from '../../access/reading/apply.ts';
 import { tokenHolders } from '../../access/token-holders.ts';
 import type { Stops } from '../../daemon.ts';
 import { hostPageRoutes } from '../../host-pages/routes.ts';
@@ -73,15 +74,14 @@ export async function serve(
   const streams = [queryStream(cantal, cost), graphqlStream(graphql), ...more.streams];
   const relay = cluster === null ? [] : [relayStream(cluster, { keys, connector: link.connector })];
   const { appNames = () => [] } = more;
+  const counted = all.map((each) => (each.path === '/status' ? withCounts(each, () => server, link, status) : each));
   const server: Front = await startFront({
     host,
     advertise,
     port,
     alsoLocalhost: options.bindLocalhost,
-    routes: all
-      .map((route) => (route.path === '/status' ? withCounts(route, () => server, link, status) : route))
-      .map((route) => guardedRoute(route, appNames)),
-    streams: [...streams, ...relay].map((stream) => guardedStream(stream, appNames)),
+    routes: guardedRoutes([...counted, openApiRoute(all)], appNames),
+    streams: guardedStreams([...streams, ...relay], appNames),
     peerStreams: [...(remote === null ? [] : [remote.stream, relayedStream(streams)]), ...(more.peerStreams ?? [])],
     staticDir: join(packageRoot(), 'dist', 'web'),
     tokens: holders.now(),

@@ -1,5 +1,6 @@
 // What all hosts know about backups. It is in the shared records, so it outlasts a leader and stays out of the schedule.
 import * as v from 'valibot';
+import { figure, orAbsent, trueOrAbsent } from '../../../base/lenient.ts';
 import { type Parsed, schemaOf, table } from '../../../base/schema.ts';
 import {
   type Changes,
@@ -10,7 +11,6 @@ import {
 } from '../../../formats/record-kind.ts';
 import type { Records } from '../../certificates/catalog.ts';
 import { drillOf } from '../../model/drill.ts';
-import { figure, orAbsent, trueOrAbsent } from '../lenient.ts';
 import {
   type Failure,
   type LeftBackup,

@@ -1,8 +1,8 @@
 // What backups keep in a repository, which docs/internals/backup-format.md describes, and on the disk of a host.
 import * as v from 'valibot';
+import { figure, nullAsAbsent, orAbsent, trueOrAbsent } from '../../../base/lenient.ts';
 import { schemaOf, table, text, whole } from '../../../base/schema.ts';
 import { formats } from '../../../formats/table.ts';
-import { figure, nullAsAbsent, orAbsent, trueOrAbsent } from '../lenient.ts';
 import type { SnapshotMeta } from '../pool/api.ts';
 import { metaEntries } from '../pool/stored.ts';
 import type { LeftBackup, Origin } from './api.ts';

@@ -1,10 +1,10 @@
 // The calls on the socket of the keeper, and its answers. client.ts describes how they travel.
 import * as v from 'valibot';
+import { figure, orAbsent, orNull, trueOrAbsent } from '../../../base/lenient.ts';
 import { type Schema, schemaOf, table, text, whole } from '../../../base/schema.ts';
 import { volumeIdPattern } from '../../../lithos/volumes/record.ts';
 import { isSegmentSize } from '../../databases/wal/segments.ts';
 import { appIdCount } from '../../model/app-sandbox.ts';
-import { figure, orAbsent, trueOrAbsent } from '../lenient.ts';
 import {
   type ExportRequest,
   type ImportRequest,
@@ -179,12 +179,12 @@ const liveFolder = v.object({
   changed: v.boolean(),
   checkedAtMs: figure,
   // An absent log would mean that the volume keeps none.
-  log: v.exactOptional(v.fallback(v.nullable(liveLog), null)),
+  log: v.exactOptional(orNull(liveLog)),
 });
 
 /** One damaged description must not hide all volumes of the host. */
 const snapshots = v.pipe(
-  v.array(v.fallback(v.nullable(snapshotSchema), null)),
+  v.array(orNull(snapshotSchema)),
   v.transform((all) => all.filter((each) => each !== null)),
 );
 

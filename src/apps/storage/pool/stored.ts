@@ -1,10 +1,10 @@
 // The files of the keeper. A damaged one is never moved aside: data without its description would be swept away.
 // The schemas check types but no ranges, because a container controls some of the values.
 import * as v from 'valibot';
+import { figure, orAbsent, orNull, trueOrAbsent } from '../../../base/lenient.ts';
 import { type Schema, schemaOf, table } from '../../../base/schema.ts';
 import { jsonFile } from '../../../formats/json-file.ts';
 import type { VolumeRecord } from '../../../lithos/volumes/record.ts';
-import { figure, orAbsent, trueOrAbsent } from '../lenient.ts';
 import {
   type EarlyDeletion,
   type PoolState,
@@ -33,7 +33,7 @@ export const metaEntries = {
   atMs: v.number(),
   reason,
   release: orAbsent(v.string()),
-  volume: v.fallback(v.nullable(identitySchema), null),
+  volume: orNull(identitySchema),
   origin: v.fallback(v.string(), ''),
   usedAtMs: orAbsent(v.number()),
   content: v.fallback(schemaOf<VolumeContent>()(v.object(content)), {}),

@@ -1,7 +1,7 @@
 // The manifest in the backup of a host, and the journal of its restore.
 import * as v from 'valibot';
+import { figure, orNull } from '../../../../base/lenient.ts';
 import { table, whole } from '../../../../base/schema.ts';
-import { figure } from '../../lenient.ts';
 
 /** Absolute, without `.`, `..` and empty parts. */
 const plainPath = v.pipe(
@@ -9,7 +9,7 @@ const plainPath = v.pipe(
   v.check((path) => /^(\/[^/\0]+)+$/.test(path) && !/\/\.\.?(\/|$)/.test(path), 'is an invalid path'),
 );
 
-const nameOrNull = v.fallback(v.nullable(v.string()), null);
+const nameOrNull = orNull(v.string());
 
 const common = {
   path: plainPath,
