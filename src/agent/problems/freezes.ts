@@ -7,7 +7,7 @@ import type { Finding } from './problem.ts';
 const programs: Readonly<Record<DaemonName, string>> = {
   router: 'The router (nginx)',
   tunnel: 'The tunnel (wireguard-go)',
-  keeper: 'The storage service',
+  keeper: 'The keeper',
 };
 
 const reasons: Readonly<Record<FreezeKind, string>> = {

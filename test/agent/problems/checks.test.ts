@@ -106,7 +106,7 @@ describe('instances', () => {
       call: 'keeper',
       subject: '',
       errno: 0,
-      message: 'the storage service is working on /data',
+      message: 'the keeper is working on /data',
     };
     expect(ofContainers(container(0, { failing, phase: 'waiting', lastEnd: end({ failure }) }))).toEqual([]);
   });

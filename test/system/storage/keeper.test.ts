@@ -232,9 +232,7 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     );
     if (renames > 0) renameSync(path, away);
     if (renames > 1) renameSync(next, path);
-    expect(identityProblem(path, inspectVolume(path), { id: `cut${renames}`, generation: 1 })).toContain(
-      'storage service',
-    );
+    expect(identityProblem(path, inspectVolume(path), { id: `cut${renames}`, generation: 1 })).toContain('keeper');
     await a.restart();
     expect((await a.keeper.list()).volumes[volume]?.live?.identity?.generation).toBe(2);
     expect([read(join(path, 'file')), existsSync(lockPathOf(path)), existsSync(work)]).toEqual([

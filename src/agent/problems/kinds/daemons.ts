@@ -20,5 +20,5 @@ export const daemonKinds = {
     'app-errors',
     'app-slow',
   ]),
-  'keeper-frozen': frozen('the storage service', command('journalctl', '-u', 'stellwerk-keeper'), ['copy-behind']),
+  'keeper-frozen': frozen('the keeper', command('journalctl', '-u', 'stellwerk-keeper'), ['copy-behind']),
 };

@@ -74,7 +74,7 @@ local function obstacle(round, app, name)
   if identity.away then return ('is on %s, which %s'):format(identity.host, silence.text(round:host(identity.host))) end
   if identity.moving or identity.claim then return 'is being created, moved or restored. Try again when that has ended' end
   if run then return ('is in use by %s. Try again when that has ended'):format(instances.name(run)) end
-  return not stored.keeper(round:host(identity.host)) and ('is on %s, whose storage service is down. See stellwerk doctor there'):format(identity.host) or nil
+  return not stored.keeper(round:host(identity.host)) and ('is on %s, whose keeper is down. See stellwerk doctor there'):format(identity.host) or nil
 end
 
 ---@param host Host

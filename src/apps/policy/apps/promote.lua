@@ -37,7 +37,7 @@ end
 function promote.obstacle(app, program, host, found)
   return place.obstacle({ name = app.name, volumes = {}, identities = {} }, program, host, found)
     or not (host.facts and host.facts.volumes) and 'it does not report its volumes'
-    or not stored.keeper(host) and 'its storage service does not run: see stellwerk doctor there' or nil
+    or not stored.keeper(host) and 'its keeper does not run: see stellwerk doctor there' or nil
 end
 
 --- Whether the host could take these programs now, and is not about to leave.

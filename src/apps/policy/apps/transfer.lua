@@ -27,7 +27,7 @@ function transfer.obstacle(round, app, names)
       return ('the volume "%s" is not ready'):format(name)
     end
   end
-  return not stored.keeper(home) and ('the storage service does not run on %s'):format(home.name) or nil
+  return not stored.keeper(home) and ('the keeper does not run on %s'):format(home.name) or nil
 end
 
 ---@param round Round
@@ -108,7 +108,7 @@ end
 local function host_failure(round, moving, name)
   local host = round:host(name)
   if not host.alive then return name .. ' ' .. silence.text(host) end
-  if host.facts and not stored.keeper(host) then return ('the storage service of %s does not answer'):format(name) end
+  if host.facts and not stored.keeper(host) then return ('the keeper of %s does not answer'):format(name) end
   local is_silent = not (host.facts and host.facts.volumes) and moving.phase ~= 'copy'
   return is_silent and round:reached(moving.entered + silence_ms) and name .. ' does not report its volumes' or nil
 end
