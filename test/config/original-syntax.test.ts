@@ -116,16 +116,18 @@ describe('encodings', () => {
   const source = 'environ:\r\n  A: é\r\nwords: [ "x" ]\r\n';
   const utf16 = Buffer.from(`\ufeff${source}`, 'utf16le');
   it('UTF-8 with a byte order mark, UTF-16 in both orders and line ends of Windows are read', () => {
-    for (const bytes of [Buffer.from(`\ufeff${source}`), utf16, utf16.subarray(2), Buffer.from(utf16).swap16()]) {
+    for (const bytes of [Buffer.from(`\ufeff${source}`), utf16, Buffer.from(utf16).swap16()]) {
       expect(read(bytes)).toMatchObject({ environ: new Map([['A', 'é']]), words: ['x'] });
     }
     expect(read('steps:\r\n- !Sh |\r\n  a\r\n  b\r\n').steps).toEqual([{ tag: 'Sh', value: 'a\nb\n' }]);
   });
 
   it('others are refused by name', () => {
-    expect(problemsOf(Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]))).toEqual([
-      'f.yaml:1:1: UTF-32 or binary data; expected UTF-8 text',
-    ]);
+    for (const bytes of [Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]), utf16.subarray(2)]) {
+      expect(problemsOf(bytes)).toEqual([
+        'f.yaml:1:1: UTF-32, binary data, or UTF-16 without a byte order mark; expected UTF-8 text',
+      ]);
+    }
     expect(problemsOf(Buffer.from([0xff, 0xfe, 0x00, 0xdc]))).toEqual(['f.yaml:1:1: damaged UTF-16 text']);
   });
 });

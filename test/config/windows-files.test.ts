@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readIdentity } from '../../src/agent/access/identity.ts';
 import { appsLibrary } from '../../src/apps/policy/library.ts';
+import { readDevcontainer } from '../../src/vagga/config/devcontainer.ts';
+import { readDockerfile } from '../../src/vagga/dockerfile/read.ts';
 import { readEnvironFile } from '../../src/vagga/run/command.ts';
+import { jsonFile } from '../../src/vagga/version/json-file.ts';
 import { readMetadata } from '../../src/verwalter/configuration/metadata.ts';
 import { readTemplateTree } from '../../src/verwalter/render/template-tree.ts';
 import { readSources } from '../../src/verwalter/scheduler/sources.ts';
@@ -35,6 +38,16 @@ describe.each([
     const { templates, renderFiles } = readTemplateTree(join(root, folder, 't'));
     expect(renderFiles).toHaveLength(1);
     expect(templates.render('a.hbs', { port: 80 }, {})).toBe('port=80\r\n');
+  });
+
+  it('work as files of a build', () => {
+    const project = join(root, folder);
+    put(`${folder}/Dockerfile`, saved('FROM a'));
+    put(`${folder}/.dockerignore`, saved('b'));
+    expect(readDockerfile(project, null, null)).toMatchObject({ text: 'FROM a', ignore: 'b' });
+    put(`${folder}/a.json`, saved('{"image":"alpine"}'));
+    expect(jsonFile(project, 'a.json')).toEqual({ value: { image: 'alpine' } });
+    expect(readDevcontainer(project, 'a.json')).not.toHaveProperty('reason');
   });
 
   it('work as scheduler modules', () => {

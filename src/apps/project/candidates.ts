@@ -1,7 +1,7 @@
 // Decides between the Compose files of a folder and its other sources. The code for Compose is loaded on demand.
 
-import { readFileSync } from 'node:fs';
 import { join, resolve } from '../../base/local-path.ts';
+import { readTextFile } from '../../base/text-file.ts';
 import { composeFilesIn } from './compose/load/find.ts';
 import type { ComposeOptions } from './compose/options.ts';
 import type { Stack } from './compose/stack.ts';
@@ -27,7 +27,7 @@ export async function composeCandidate(from: string, options: ComposeOptions = {
   const isChosen =
     own.value.compose !== null ||
     [options.file, options.envFile, options.profile, options.without].some((values) => values?.length) ||
-    files.some((file) => /^\s*x-stellwerk:/m.test(readFileSync(join(folder, file), 'utf8')));
+    files.some((file) => /^\s*x-stellwerk:/m.test(readTextFile(join(folder, file))));
   const kind = isChosen || files.length === 0 ? null : kindOf(folder, null);
   if (!isChosen && (files.length === 0 || kind === 'vagga' || kind === 'lithos' || namesSource(own.value))) return null;
   const { readStack, hasOwnCode } = await import('./compose/stack.ts');

@@ -1,8 +1,10 @@
 // Finds the files which show that a folder is not a plain site, although it has index.html.
 import { posix } from 'node:path';
+import { isObject, objectOf } from '../../base/json.ts';
 import { kindRules, matchesIn } from './kind-rules.ts';
 import { programsOf } from './shell-commands.ts';
-import { below, type Files, sourcesIn } from './starter/files.ts';
+import { below, type Files, parseJsonOnce, sourcesIn } from './starter/files.ts';
+import { hasTable, stringsAt, tomlOf } from './starter/toml.ts';
 
 /** Larger scripts are bundles for the browser, which contain the names of many libraries. */
 const maxSourceLength = 200_000;
@@ -42,7 +44,8 @@ const serverSources: readonly (readonly [
   ],
   [/\.(?:rb|ru)$/, (text) => /^[ \t]*require\s+["'](?:sinatra|rack|roda|webrick|rails)\b|^run\s+\w/m.test(text)],
   [/\.(?:java|kt)$/, (text) => /\b(?:HttpServer|ServerSocket|embeddedServer)\b/.test(text)],
-  [/(?:^|\/)wrangler\.(?:toml|jsonc?)$/, (text) => /^[ \t]*(?:"?main"?\s*[=:]|\[vars\]|"vars")/m.test(text)],
+  [/(?:^|\/)wrangler\.toml$/, (_, path, files) => describesWorker(files, path)],
+  [/(?:^|\/)wrangler\.jsonc?$/, (text) => /^[ \t]*(?:"?main"?\s*:|"vars")/m.test(text)],
   [/\.go$/, (text) => /^package main\b/m.test(text)],
   [/\.pl$/, (text) => /^[ \t]*use (?:CGI|Mojolicious|Dancer2?|Plack)\b/m.test(text)],
   [
@@ -52,6 +55,16 @@ const serverSources: readonly (readonly [
   ],
   [/(?:^|\/)cgi-bin\//, (text, path) => text.startsWith('#!') || otherLanguages.test(path)],
 ];
+
+function describesWorker(files: Files, path: string): boolean {
+  try {
+    const config = tomlOf(files, path);
+    return stringsAt(config, 'main', 'env.*.main', 'build.upload.main').length > 0 || hasTable(config, 'vars');
+  } catch {
+    // A file with a mistake may have variables too, which a site would publish.
+    return true;
+  }
+}
 
 /** These start a server only on the developer's machine. */
 const toolSources = /(?:^|\/)(?:gulpfile|gruntfile|[^/]*\.(?:config|conf|min|bundle))\.[cm]?[jt]s$/i;
@@ -135,8 +148,14 @@ interface PackageFacts {
 /** Undefined if the file is missing or invalid. */
 export function packageOf(files: Files): PackageFacts | undefined {
   try {
-    const { scripts, dependencies, workspaces } = JSON.parse(files.text('package.json'));
-    return { scripts: { ...scripts }, dependencies: { ...dependencies }, hasWorkspaces: workspaces !== undefined };
+    const json = parseJsonOnce(files.text('package.json'));
+    if (!isObject(json)) return undefined;
+    const { scripts, dependencies, workspaces } = json;
+    return {
+      scripts: objectOf(scripts),
+      dependencies: objectOf(dependencies),
+      hasWorkspaces: workspaces !== undefined,
+    };
   } catch {
     return undefined;
   }

@@ -1,6 +1,8 @@
 // Finds the served folders that have private files. The user must agree to publish them.
+
 import { posix } from 'node:path';
 import { fromBytes } from '../../base/byte-text.ts';
+import { decodeText } from '../../base/decode-text.ts';
 import type { Release } from '../model/release.ts';
 import { someOf } from './image/incomplete.ts';
 import type { Tree } from './image/tree.ts';
@@ -49,6 +51,6 @@ function filesOf(tree: Tree, folder: string): Files {
     .part(folder)
     .flatMap(([path, { kind }]) => (path === '' || kind === 'link' ? [] : fromBytes(path)));
   return listedFiles(paths, (path) =>
-    `${tree.readHead(posix.join(folder, path), maxTextBytes) ?? ''}`.replace(/\r\n?/g, '\n'),
+    decodeText(tree.readHead(posix.join(folder, path), maxTextBytes) ?? new Uint8Array()).replace(/\r\n?/g, '\n'),
   );
 }

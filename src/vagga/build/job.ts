@@ -5,6 +5,7 @@ import type { Lock } from '../lock/lock-file.ts';
 import type { Distribution } from './distro/distribution.ts';
 import { initialLanguages, type LanguageState } from './languages/settings.ts';
 import type { LayerPlan } from './layers/plan.ts';
+import type { ProjectWrite } from './stored.ts';
 
 /** The builder's input. It must be plain data, because it is sent to another process. All paths are host paths. */
 export interface BuildJob {
@@ -56,13 +57,6 @@ export interface BuildState {
   readonly languages: LanguageState;
   /** Absent: there are none, or they are unknown. */
   readonly projectWrites?: readonly ProjectWrite[];
-}
-
-/** What a step has written below /work. */
-export interface ProjectWrite {
-  /** Its title. */
-  readonly step: string;
-  readonly paths: readonly string[];
 }
 
 export interface AtEnd {

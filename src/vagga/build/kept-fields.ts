@@ -1,6 +1,8 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readOptionalFile } from '../base/optional-file.ts';
 import type { Field } from '../version/field.ts';
+import { fieldsSchema } from './stored.ts';
 
 // Stores the version fields of a build next to its root, for comparison with later versions.
 
@@ -12,9 +14,5 @@ export function keepFields(folder: string, fields: readonly Field[]): void {
 
 /** Null: the build has no readable record. */
 export function fieldsOfBuild(folder: string): readonly Field[] | null {
-  try {
-    return JSON.parse(readFileSync(join(folder, fieldsFile), 'utf8')) as readonly Field[];
-  } catch {
-    return null;
-  }
+  return readOptionalFile(join(folder, fieldsFile), fieldsSchema);
 }

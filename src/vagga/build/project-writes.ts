@@ -1,9 +1,11 @@
 // Records what scripts write into the project. It is not part of the container, so it can become stale.
-import { lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { lstatSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { readOptionalFile } from '../base/optional-file.ts';
 import type { Step } from '../config/steps.ts';
-import type { BuildJob, BuildState, ProjectWrite } from './job.ts';
+import type { BuildJob, BuildState } from './job.ts';
 import { stepTitle } from './step-title.ts';
+import { type ProjectWrite, projectWritesSchema } from './stored.ts';
 
 /** Beside the root. */
 const writesFile = 'project-writes.json';
@@ -65,9 +67,5 @@ export function keepProjectWrites(job: BuildJob, { projectWrites }: BuildState):
 
 /** Also empty if the build has no readable record. */
 export function projectWritesOf(built: string): readonly ProjectWrite[] {
-  try {
-    return JSON.parse(readFileSync(join(built, writesFile), 'utf8')) as readonly ProjectWrite[];
-  } catch {
-    return [];
-  }
+  return readOptionalFile(join(built, writesFile), projectWritesSchema) ?? [];
 }

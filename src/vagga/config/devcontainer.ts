@@ -1,7 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import stripJsonComments from 'strip-json-comments';
 import { isObject } from '../../base/json.ts';
+import { readTextFile } from '../../base/text-file.ts';
 import { parseReference } from '../../oci/reference.ts';
 import { projectPath } from './project-file.ts';
 
@@ -37,7 +38,7 @@ export function readDevcontainer(project: string, path: string | null): Devconta
   if (file === null) return { kind: 'refused', reason: `${path} is outside of the project` };
   if (file === undefined) return { kind: 'absent', reason: `neither ${usualPlaces.join(' nor ')} is there` };
   if (!existsSync(join(project, file))) return { kind: 'absent', reason: `${file} does not exist` };
-  return parseDevcontainer(file, readFileSync(join(project, file), 'utf8'));
+  return parseDevcontainer(file, readTextFile(join(project, file)));
 }
 
 export function parseDevcontainer(file: string, text: string): Devcontainer {

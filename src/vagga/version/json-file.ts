@@ -1,3 +1,4 @@
+import { decodeText } from '../../base/decode-text.ts';
 import { errorText } from '../../base/error-text.ts';
 import { byBytes, readProjectFile } from '../config/project-file.ts';
 import { failed, type Stop } from './outcome.ts';
@@ -10,7 +11,7 @@ export function jsonFile(root: string, path: string): { readonly value: JsonObje
   if (read.kind === 'absent') return failed(`${path} does not exist`);
   if (read.kind === 'unreadable') return failed(read.message);
   try {
-    const value: unknown = JSON.parse(read.bytes.toString('utf8'));
+    const value: unknown = JSON.parse(decodeText(read.bytes));
     if (typeof value !== 'object' || value === null || Array.isArray(value))
       return failed(`${path} is not a JSON object`);
     return { value: value as JsonObject };

@@ -65,6 +65,8 @@ describe('a folder with index.html', () => {
     ['Program.cs', 'WebApplication.Create().Run();'],
     ['Server.java', 'HttpServer.create()'],
     ['wrangler.toml', '[vars]'],
+    ['wrangler.toml', 'vars = { KEY = "a" }'],
+    ['wrangler.toml', 'main = '],
     ['mix.exs', ''],
     ['Shop.csproj', ''],
     ['Procfile', 'web: ./shop'],

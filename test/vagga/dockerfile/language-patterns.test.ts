@@ -42,7 +42,7 @@ describe('.dockerignore', () => {
     ['*\n!src\nsrc/*.tmp', ['.git', 'src/a.tmp'], ['', 'src', 'src/a.ts']],
     ['docs\n!docs/keep.md', ['docs', 'docs/a.md'], ['docs/keep.md']],
     ['!a\na', ['a'], []],
-    ['\uFEFFa\r\n# b\r\n  c  \r\n #d\r\n.\r\n', ['a', 'c', '#d'], ['# b', 'b']],
+    ['a\r\n# b\r\n  c  \r\n #d\r\n.\r\n', ['a', 'c', '#d'], ['# b', 'b']],
   ])('%j', (text, excluded, included) => {
     const { isExcluded } = readIgnore(text);
     expect([...excluded, ...included].filter(isExcluded)).toEqual(excluded);

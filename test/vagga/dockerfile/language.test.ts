@@ -64,9 +64,7 @@ describe('the lines of a Dockerfile', () => {
   });
 
   it('have their numbers in the steps', async () => {
-    const { stages } = await plan(
-      '\uFEFF# syntax=docker/dockerfile:1 \n#escape = `\nfrom base\n\nrun a `\n b\nCOPY a b',
-    );
+    const { stages } = await plan('# syntax=docker/dockerfile:1 \n#escape = `\nfrom base\n\nrun a `\n b\nCOPY a b');
     expect(stages[0]?.steps).toMatchObject([
       { place: 'Dockerfile:5', title: 'RUN a b' },
       { place: 'Dockerfile:7', title: 'COPY a b' },

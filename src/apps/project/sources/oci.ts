@@ -3,6 +3,7 @@ import pLimit from 'p-limit';
 import { formatDuration } from '../../../base/durations.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { dirname, relative, resolve } from '../../../base/local-path.ts';
+import { tryParse } from '../../../base/schema.ts';
 import type { Image } from '../../../oci/layout.ts';
 import { machinePlatform, OtherPlatform } from '../../../oci/platform.ts';
 import { isRemote, parseReference } from '../../../oci/reference.ts';
@@ -13,6 +14,7 @@ import type { OpenImage } from '../../../vagga/build/oci/open-image.ts';
 import { appId } from '../../model/app-sandbox.ts';
 import { Tree } from '../image/tree.ts';
 import { localImagePrefix } from '../manifest/values.ts';
+import { type LastUse, lastUseSchema } from '../stored.ts';
 import { drivePathOf } from './image-place.ts';
 import { strictGuesses } from './oci-strict.ts';
 import { type Unpacked, unpack, unpackedFormat } from './oci-unpack.ts';
@@ -23,13 +25,6 @@ import type { BuildContext, Ids, Source } from './source.ts';
 type Pulled = Unpacked & { readonly digest?: string | undefined; readonly id?: string | undefined };
 
 type Open = (use: (opened: OpenImage, found: Image) => Promise<Pulled>) => Promise<Pulled>;
-
-interface LastUse {
-  readonly id: string;
-  /** Of the index or manifest. Absent: unknown. */
-  readonly digest?: string;
-  readonly atMs: number;
-}
 
 /** Images often share layers. Unpacked at the same time, they would poll each other's locks and mix their progress. */
 const inTurn = pLimit(1);
@@ -106,6 +101,10 @@ function lastUseKey({ hostArchitectures }: BuildContext, image: string): string 
   return `last used ${image} ${architecturesToTry(hostArchitectures, machinePlatform().architecture)}`;
 }
 
+function lastUseOf({ cache }: BuildContext, key: string): LastUse | null {
+  return tryParse(lastUseSchema, cache.read(key)) ?? null;
+}
+
 function cachedImage({ cache }: BuildContext, last: LastUse | null): Pulled | null {
   const cached = last && cache.read<Unpacked>(`oci ${unpackedFormat} ${last.id}`);
   return cached && { ...cached, digest: last?.digest, id: last?.id };
@@ -114,7 +113,7 @@ function cachedImage({ cache }: BuildContext, last: LastUse | null): Pulled | nu
 /** Asks the registry only if this machine lacks the image. */
 async function keptImage(context: BuildContext, image: string, digest: string): Promise<Pulled> {
   const pinned = `${image}@sha256:${digest}`;
-  const uses = [image, pinned].map((name) => context.cache.read<LastUse>(lastUseKey(context, name)));
+  const uses = [image, pinned].map((name) => lastUseOf(context, lastUseKey(context, name)));
   const cached = cachedImage(context, uses.find((use) => use?.digest === digest) ?? null);
   return (
     cached ??
@@ -177,7 +176,7 @@ async function openOrLastUsed(context: BuildContext, image: string, open: Open):
   } catch (error) {
     const { isUnavailable } = await import('../../../oci/registry/attempts.ts');
     // If the name is resolved and a layer fails, the cached image is known to be outdated.
-    const last = isResolved ? null : cache.read<LastUse>(key);
+    const last = isResolved ? null : lastUseOf(context, key);
     const cached = cachedImage(context, last);
     if (last === null || cached === null || !isUnavailable(error, last.digest)) throw error;
     const age = formatDuration(Date.now() - last.atMs);

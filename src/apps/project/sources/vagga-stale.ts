@@ -1,10 +1,12 @@
 // Finds build steps whose result can be older than the project's files.
+
 import { statSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { decodeText } from '../../../base/decode-text.ts';
 import { readRegularFile } from '../../../config/load.ts';
 import { isBelow } from '../../../config/paths.ts';
-import type { ProjectWrite } from '../../../vagga/build/job.ts';
 import { stepTitle } from '../../../vagga/build/step-title.ts';
+import type { ProjectWrite } from '../../../vagga/build/stored.ts';
 import type { Container } from '../../../vagga/config/container.ts';
 import { projectPath } from '../../../vagga/config/project-file.ts';
 import { containerOfStep } from '../../../vagga/config/references.ts';
@@ -29,7 +31,7 @@ export function projectView(folder: string): ProjectView {
     exists: (path) => sizeOf(path) !== null,
     scriptAt(path) {
       const bytes = (sizeOf(path) ?? 0) > maxScriptBytes ? '' : readRegularFile(join(folder, path));
-      const text = typeof bytes === 'string' ? '' : Buffer.from(bytes).toString();
+      const text = typeof bytes === 'string' ? '' : decodeText(bytes);
       return path.endsWith('.sh') || /^#!.*sh\b/.test(text) ? text : null;
     },
   };

@@ -1,7 +1,7 @@
 // Finds what a built stage would still have of production: addresses of outside servers, and env files in its images.
-import { readFileSync } from 'node:fs';
 import { fromBytes, toBytes } from '../../../base/byte-text.ts';
 import { relative } from '../../../base/local-path.ts';
+import { readTextFile } from '../../../base/text-file.ts';
 import { placeholdersIn } from '../compose/keep/placeholders.ts';
 import { readEnvFile } from '../compose/load/env-file.ts';
 import { Report } from '../compose/load/report.ts';
@@ -38,7 +38,7 @@ export function envFilesAmong({ folder, compose }: Project, inputs: readonly str
 function variablesIn(path: string, file: string): ReadonlyMap<string, string> {
   const values = new Map<string, Scalar>();
   try {
-    readEnvFile({ file, text: readFileSync(path, 'utf8'), isRaw: false }, values, () => undefined, new Report(true));
+    readEnvFile({ file, text: readTextFile(path), isRaw: false }, values, () => undefined, new Report(true));
   } catch (error) {
     // Python projects give this name to the folder of their packages.
     if ((error as NodeJS.ErrnoException).code !== 'EISDIR') throw error;

@@ -123,10 +123,25 @@ export function codeOf(files: Files, path: string): string {
   return files.text(path).replace(/^[ \t]*#.*\n?/gm, '');
 }
 
+/** A workspace has a manifest for each member. */
+const maxParsed = 256;
+
+/** Many rules and recipes read the same manifests. Callers share the result, so they must not change it. */
+export function parsingOnce(parse: (text: string) => unknown): (text: string) => unknown {
+  const known = new Map<string, unknown>();
+  return (text) => {
+    if (known.size > maxParsed) known.clear();
+    if (!known.has(text)) known.set(text, parse(text));
+    return known.get(text);
+  };
+}
+
+export const parseJsonOnce = parsingOnce(JSON.parse);
+
 /** An empty object if the file is missing. Throws a ManifestError. */
 export function jsonOf<T extends object>(files: Files, path: string): Partial<T> {
   try {
-    return { ...JSON.parse(files.text(path) || '{}') };
+    return { ...(parseJsonOnce(files.text(path) || '{}') as Partial<T>) };
   } catch (error) {
     throw new ManifestError(`${path} is not valid JSON: ${(error as Error).message}`);
   }

@@ -11,6 +11,7 @@ import {
   supportedRelease,
 } from './java-build.ts';
 import { cachedRun, present } from './recipe.ts';
+import { entriesAt, stringsAt, tomlOf } from './toml.ts';
 
 /** The releases of Java for which each major version of Gradle has images. */
 const images: Readonly<Record<number, readonly number[]>> = {
@@ -74,23 +75,32 @@ export function gradleBuild(files: Files): JavaBuild | null {
         : undefined,
     } as const;
   });
+  const catalogue = tomlOf(files, 'gradle/libs.versions.toml');
   const shared = [
     script('.', 'build'),
     ...conventions.map(withoutComments),
-    files.text('gradle/libs.versions.toml'),
+    ...stringsAt(catalogue, 'plugins.*', 'plugins.*.id', 'libraries.*', 'libraries.*.module', 'libraries.*.group'),
   ].join('\n');
+  const inCatalogue = (keys: string): string | undefined =>
+    entriesAt(catalogue, 'versions')
+      .flatMap(([key, version]) =>
+        typeof version === 'string' && new RegExp(`^(?:${keys})$`).test(key) ? version : [],
+      )
+      .at(0);
   const variables = `${shared}\n${files.text('gradle.properties')}`;
   const releaseAfter = (module: JavaModule, setting: string): number | undefined => {
     const written = new RegExp(
       String.raw`(?:${setting})\s*(?:=|\(|\s)\s*(?:JavaVersion\.(?:toVersion\()?|JvmTarget\.)?["']?(?:VERSION_|JVM_)?([\w.]+)`,
     );
     const value = written.exec(`${module.text}\n${shared}`)?.[1];
+    // Scripts pass an entry of the catalogue on in many ways, but it often has the name of the setting.
+    if (value === undefined) return releaseIn(inCatalogue(setting));
     const name = value
-      ?.replace(/^(?:libs\.versions|project|rootProject)\.|\.(?:get|toInt)\b.*/g, '')
-      .replaceAll('.', '[.-]');
-    const defined =
-      name && new RegExp(String.raw`\b${name}\s*=\s*["']?([\d.]+)`).exec(`${module.text}\n${variables}`)?.[1];
-    return releaseIn(value) ?? releaseIn(defined);
+      .replace(/^(?:libs\.versions|project|rootProject)\.|\.(?:get|toInt)\b.*/g, '')
+      .replaceAll('.', '[._-]');
+    const defined = new RegExp(String.raw`\b${name}\s*=\s*["']?([\d.]+)`).exec(`${module.text}\n${variables}`)?.[1];
+    const listed = inCatalogue(name);
+    return releaseIn(value) ?? releaseIn(value.startsWith('libs.') ? listed : (defined ?? listed));
   };
   const toolchainOf = (module: JavaModule) => releaseAfter(module, String.raw`JavaLanguageVersion\.of|jvmToolchain`);
   const wrapped = /gradle-(\d+)\.[^/\n]*\.zip/.exec(files.text('gradle/wrapper/gradle-wrapper.properties'))?.[1];

@@ -2,12 +2,14 @@
 import { parse, TomlError } from 'smol-toml';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import { ManifestError } from '../failure.ts';
-import type { Files } from './files.ts';
+import { type Files, parsingOnce } from './files.ts';
+
+const parseOnce = parsingOnce((text) => parse(text, { integersAsBigInt: 'asNeeded' }));
 
 /** An empty table if the file is missing. Throws a ManifestError. */
 export function tomlOf(files: Files, path: string): unknown {
   try {
-    return parse(files.text(path), { integersAsBigInt: 'asNeeded' });
+    return parseOnce(files.text(path));
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     // The other lines quote the file, which may have the password of a package index.

@@ -14,8 +14,10 @@ import { join } from 'node:path';
 import { KeyedQueue } from '../../../base/keyed-queue.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
+import { readOptionalFile } from '../../base/optional-file.ts';
 import { cacheFolder } from '../../store/cache-folder.ts';
 import { lockFile } from '../../store/lock.ts';
+import { type Layer, layerSchema } from '../stored.ts';
 
 /**
  * Layers are stored in `layers/UID` of the cache, which projects may share.
@@ -32,20 +34,6 @@ import { lockFile } from '../../store/lock.ts';
  */
 export interface LayerStore {
   readonly folder: string;
-}
-
-export interface Layer {
-  readonly key: string | null;
-  readonly below: string | null;
-  /** The number of layers below it. */
-  readonly depth: number;
-  /** The result of `packState`. */
-  readonly state: string;
-  readonly step: string;
-  readonly entries: number;
-  readonly bytes: number;
-  /** Detects damage: roots share files with the layer, so writing to a root changes the layer too. */
-  readonly fingerprint: string;
 }
 
 /** A running build. The layers that it uses are protected from removal. */
@@ -139,12 +127,7 @@ function newSession(store: LayerStore): LayerSession {
 /** Returns null if the layer is missing or invalid. */
 export function readLayer(store: LayerStore, name: string): Layer | null {
   if (!namePattern.test(name)) return null;
-  try {
-    const layer = JSON.parse(readFileSync(layerFile(store, name), 'utf8')) as Layer;
-    return existsSync(layerFiles(store, name)) ? layer : null;
-  } catch {
-    return null;
-  }
+  return existsSync(layerFiles(store, name)) ? readOptionalFile(layerFile(store, name), layerSchema) : null;
 }
 
 /** Whether the files of a layer are as they were made. */

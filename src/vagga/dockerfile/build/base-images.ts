@@ -1,17 +1,19 @@
 // Resolves base images in their registries, and turns them into layers.
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { partName } from '../../../base/part-name.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import type { Image, Layer } from '../../../oci/layout.ts';
 import { asInDockerfile, parseReference } from '../../../oci/reference.ts';
+import { readOptionalFile } from '../../base/optional-file.ts';
 import type { OpenImage } from '../../build/oci/open-image.ts';
 import { proxyVariables } from '../../run/environment.ts';
 import { lockFile } from '../../store/lock.ts';
 import type { BuildRequest, UsedBase } from '../request.ts';
 import { hashOf } from './digests.ts';
 import type { Layers, Top } from './layers.ts';
+import { baseImageSchema } from './stored.ts';
 
 export class BaseImages {
   readonly #cache: string;
@@ -41,7 +43,7 @@ export class BaseImages {
   }
 
   async #ask(name: string, platform: string, memory: string): Promise<Image> {
-    const last = lastResolved(memory);
+    const last = readOptionalFile(memory, baseImageSchema);
     if (last !== null && (name.includes('@sha256:') || this.#request.keepsTags)) return last;
     try {
       const image = await this.#open(
@@ -123,13 +125,5 @@ export class BaseImages {
       rmSync(file, { force: true });
       lock.release();
     }
-  }
-}
-
-function lastResolved(memory: string): Image | null {
-  try {
-    return JSON.parse(readFileSync(memory, 'utf8')) as Image;
-  } catch {
-    return null;
   }
 }

@@ -21,7 +21,6 @@ interface Rule {
 /** Reads one pattern per line. Throws a DockerfileError for a malformed one. */
 export function readIgnore(text: string, file = '.dockerignore'): Ignore {
   const rules = text
-    .replace(/^\uFEFF/, '')
     .split('\n')
     .flatMap((line, index) => (line.startsWith('#') || line.trim() === '' ? [] : ruleOf(line, `${file}:${index + 1}`)))
     .reverse();

@@ -47,7 +47,7 @@ export interface Dockerfile {
 
 /** `placeOf` names a line, counted from 1. */
 export function parseDockerfile(text: string, placeOf: (line: number) => string): Dockerfile {
-  const lines = text.replace(/^\uFEFF/, '').split('\n');
+  const lines = text.split('\n');
   const escapeCharacter = readDirectives(lines, placeOf);
   const instructions: Instruction[] = [];
   const outline = lines.map((line) => outlineOf(line, escapeCharacter));

@@ -195,7 +195,17 @@ describe('Gradle', () => {
     [{ ...wrapper('9.1.0'), 'build.gradle': 'jvmToolchain(11)' }, /gradle:9-jdk17 .*:11-jdk .*:11-jre/s],
     [{ 'build.gradle': 'JavaLanguageVersion.of(jdk)', 'gradle.properties': 'jdk=25' }, /gradle:9-jdk25 .*:25-jre/s],
     [
-      { 'build.gradle': 'jvmToolchain(libs.versions.java.get().toInt())', 'gradle/libs.versions.toml': 'java = "17"' },
+      {
+        'build.gradle': 'jvmToolchain(libs.versions.java.get().toInt())',
+        'gradle/libs.versions.toml': '[versions]\njava = "17"',
+      },
+      /8-jdk17 /,
+    ],
+    [
+      {
+        'build.gradle': 'jvmToolchain(libs.versions.java.sdk.get().toInt())',
+        'gradle/libs.versions.toml': '[versions]\n# java-sdk = "11"\nold-java-sdk = "8"\n"java-sdk" = "17"',
+      },
       /8-jdk17 /,
     ],
   ])('takes its versions from %j', (files, images) => {

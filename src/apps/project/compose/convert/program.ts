@@ -1,6 +1,8 @@
 // Converts the keys that say what a service runs, and with which variables.
+
 import { existsSync } from 'node:fs';
 import { posix } from 'node:path';
+import { decodeText } from '../../../../base/decode-text.ts';
 import type { Json } from '../../../../base/json.ts';
 import { relative, resolve } from '../../../../base/local-path.ts';
 import { readRegularFile } from '../../../../config/load.ts';
@@ -108,7 +110,7 @@ export function warnOfDevelopment({ process, model, conversion }: Service): void
   const { entrypoint, command, build, environment = {} } = model;
   const read = (path: string): string | undefined => {
     const bytes = build && !path.startsWith('/') ? readRegularFile(resolve(build.context, path)) : '';
-    return typeof bytes === 'object' ? Buffer.from(bytes).toString() : undefined;
+    return typeof bytes === 'object' ? decodeText(bytes) : undefined;
   };
   const words = [...(entrypoint ?? []), ...(command ?? [])];
   if (words.length > 0)
