@@ -1,9 +1,10 @@
 // Regexes in vagga.yaml have the syntax of Rust's regex crate, and RE2 matches them in linear time. A part that RE2 would
 // read differently is translated or refused, because it would silently select other files.
 import { RE2JS, RE2JSSyntaxException } from 're2js';
+import { VaggaRefusal } from '../base/refusal.ts';
 
 export interface RustRegex {
-  /** Whether it matches anywhere in a text. */
+  /** Whether it matches anywhere in a text. Throws if RE2 might differ from Rust for this text. */
   matches(text: string): boolean;
   /** True only if every longer text with this prefix matches. */
   matchesWhateverFollows(text: string): boolean;
@@ -20,10 +21,19 @@ export function compileRustRegex(pattern: string): Compiled {
     const anywhere = RE2JS.compile(source);
     // A match that ends before the last character has used neither that character nor the end of the text.
     const beforeEnd = RE2JS.compile(`(?:${source})(?s:.)`);
-    return {
-      kind: 'regex',
-      regex: { matches: (text) => anywhere.test(text), matchesWhateverFollows: (text) => beforeEnd.test(`${text}x`) },
+    // RE2 knows the boundaries of words only in ASCII.
+    const hasBoundary = source.match(/\\./gs)?.some((part) => part === '\\b' || part === '\\B') === true;
+    const isInDoubt = (text: string): boolean => hasBoundary && wordBeyondAscii.test(text);
+    const regex: RustRegex = {
+      matches(text) {
+        if (!isInDoubt(text)) return anywhere.test(text);
+        const advice = 'works only for names in ASCII; write (?:^|\\W) or (?:\\W|$)';
+        throw new VaggaRefusal('config', `regex ${JSON.stringify(pattern)}, for ${text}: a word boundary ${advice}`);
+      },
+      matchesWhateverFollows: (text) =>
+        !isInDoubt(text) && beforeEnd.test(`${text}x`) && (!hasBoundary || beforeEnd.test(`${text}.`)),
     };
+    return { kind: 'regex', regex };
   } catch (error) {
     if (!(error instanceof Refused || error instanceof RE2JSSyntaxException)) throw error;
     const reason = error.message.replace('error parsing regexp: ', '');
@@ -40,7 +50,9 @@ const unicodeClasses: Readonly<Record<string, string>> = {
   '\\w': String.raw`\p{Alphabetic}\p{M}\x{200C}\x{200D}\p{Nd}\p{Pc}`,
 };
 
-const escaped = String.raw`\\[pPx]\{[^}]*\}|\\.`;
+const wordBeyondAscii = /[[\p{Alphabetic}\p{M}\p{Join_Control}\p{Nd}\p{Pc}]--\p{ASCII}]/v;
+
+const escaped = String.raw`\\[pPxuU]\{[^}]*\}|\\u[\da-fA-F]{4}|\\U[\da-fA-F]{8}|\\.`;
 const namedClass = String.raw`\[:\^?[a-z]+:\]`;
 const repetition = String.raw`\{(?:0|[1-9]\d*)(?:,(?:0|[1-9]\d*)?)?\}`;
 const wholeClass = String.raw`\[\^?\]?(?:${namedClass}|\\.|[^\]\\[]|(?!${namedClass})\[)*\]`;
@@ -82,9 +94,9 @@ function translatedClass(text: string, isExtended: boolean): string {
 }
 
 function checkedEscape(text: string): string {
-  if (/^\\[bB<>]/.test(text)) throw new Refused(`${text}, a word boundary; write (?:^|\\W) or (?:\\W|$)`);
+  if (/^\\[<>]/.test(text)) throw new Refused(`${text}, a word boundary; write (?:^|\\W) or (?:\\W|$)`);
   if (/^\\\d/.test(text)) throw new Refused('a reference to a group, which these regexes do not have');
-  if (/^\\[uU]/.test(text)) throw new Refused(`${text}; write the character itself, or \\x{…}`);
+  if (/^\\[uU]./.test(text)) return `\\x{${text.slice(2).replace(/[{}]/g, '')}}`;
   if (/^\\[QE]/.test(text)) throw new Refused(`${text}; write \\ before each special character`);
   return text;
 }

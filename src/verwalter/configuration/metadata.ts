@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { canonicalJson } from '../../base/canonical-json.ts';
-import { decodeText } from '../../base/decode-text.ts';
+import { decodeText, encodingOf } from '../../base/decode-text.ts';
 import { errorText } from '../../base/error-text.ts';
 import { emptyRecord, isObject, type Json, type JsonObject, parseJson } from '../../base/json.ts';
 import { firstNonUtf8Line } from '../../base/text-file.ts';
@@ -114,9 +114,7 @@ function textOf(path: string, name: string, bytes: Buffer): string {
     throw new FileError({ file: path, line: text.position.line, text: text.message });
   }
   // The value is the text itself, so preserve its line endings.
-  const isUtf16 =
-    bytes.subarray(0, 2).equals(Buffer.of(0xff, 0xfe)) || bytes.subarray(0, 2).equals(Buffer.of(0xfe, 0xff));
-  if (isUtf16 || isUtf8(bytes)) return decodeText(bytes);
+  if (encodingOf(bytes) !== 'utf-8' || isUtf8(bytes)) return decodeText(bytes);
   throw new FileError({ file: path, line: firstNonUtf8Line(bytes), text: 'not UTF-8 text' });
 }
 

@@ -43,6 +43,8 @@ describe('regexes in the syntax of Rust', () => {
     ['^\\w\\W\\s\\S\\D$', 'ä-\u2003aa', 'ää\u2003aa'],
     ['(?ix) ^a\\ b[#] # [ {\n c$', 'A b#c', 'ab#c'],
     ['(~|.py[co])$', 'a.pyc', 'a.py'],
+    ['\\btest\\b', 'a/test.py', 'a/latest.py'],
+    ['^\\u00e4[\\u{f6}]\\U0001F600$', 'äö😀', 'u00e4'],
     ['', 'anything', null],
   ])('%s matches %j and not %j', (pattern, good, bad) => {
     expect(matches(pattern, good)).toBe(true);
@@ -63,7 +65,6 @@ describe('regexes in the syntax of Rust', () => {
     ['[z-a]', 'invalid character class range'],
     ['\\p{Nothing}', '\\p{Nothing}'],
     ['\\y', '\\y'],
-    ['\\u00e4', 'write the character itself'],
     ['\\Qa', 'before each special character'],
     ['[[:alpha:]_&&[^b]]', '"&&" in a class'],
     ['[a-z--[aeiou]]', '"--" in a class'],
@@ -71,8 +72,7 @@ describe('regexes in the syntax of Rust', () => {
     ['[a[b]]', '"[" in a class'],
     ['(?x)[a - z]', '" " in a class'],
     ['[\\W_]', '\\W in a class'],
-    ['\\bfoo', 'a word boundary'],
-    ['\\Bfoo', 'a word boundary'],
+    ['\\<foo', 'a word boundary'],
     ['a(?x: b)', 'only as (?x) at the start'],
     ['a**', 'invalid nested repetition'],
     ['(a{1000}){1000}', 'invalid repeat count'],
@@ -92,6 +92,11 @@ describe('regexes in the syntax of Rust', () => {
     expect(compiled.regex.matchesWhateverFollows('a')).toBe(false);
     expect(compiled.regex.matchesWhateverFollows('b/')).toBe(false);
     expect(compiled.regex.matchesWhateverFollows('.github/')).toBe(false);
+  });
+
+  it('refuse a text whose word boundaries RE2 would find elsewhere', () => {
+    expect(() => matches('\\btest', 'übertest')).toThrow('for übertest: a word boundary works only for names in ASCII');
+    expect(matches('\\\\btest', 'ü\\btest')).toBe(true);
   });
 
   it('match in linear time', () => {
@@ -151,7 +156,7 @@ describe('regexes in the syntax of Rust', () => {
       fc.property(pattern, text, text, (source, start, rest) => {
         const compiled = compileRustRegex(source);
         if (compiled.kind === 'invalid' || !compiled.regex.matchesWhateverFollows(start)) return;
-        expect(compiled.regex.matches(start + rest)).toBe(true);
+        expect(compiled.regex.matches(start + (source.includes('\\b') ? rest.replaceAll('ä', 'a') : rest))).toBe(true);
       }),
       { numRuns: runs },
     );
