@@ -15,7 +15,7 @@ describe('a command that follows an order', () => {
   it('warns about a silent host, and does not wait for it', async () => {
     const warn = vi.fn();
     expect(await follow(withHost({ name: 'web2', silent: true }), warn)).toEqual([]);
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('web2 or its storage service does not answer'));
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('web2 or its keeper does not answer'));
   });
 
   it('returns the refusal of a keeper', async () => {

@@ -1,9 +1,9 @@
 // `stellwerk releases promote`: a release of one app becomes a release of another, with the same images.
 
 import { inflateSync } from 'node:zlib';
-import { accepted } from '../../client/agent.ts';
-import { clockOf } from '../../client/clock.ts';
+import { call } from '../../client/call.ts';
 import { UsageError } from '../../client/exits.ts';
+import { patient } from '../../client/patient.ts';
 import { scanOfIndex } from '../../sync/push/index-scan.ts';
 import { keptImagesOf } from '../changes/contents.ts';
 import type { ReleaseView } from '../model/api.ts';
@@ -19,7 +19,7 @@ import { promoted, variantFor } from '../project/stages/variants.ts';
 import { requireSecrets, withPasswords } from './build/release-secrets.ts';
 import type { Checked } from './candidate.ts';
 import { checkIntent, checkRelease } from './check/check.ts';
-import { appNamed, appsView, patiently } from './cluster/requests.ts';
+import { appNamed, appsView } from './cluster/requests.ts';
 import { keptVolumes } from './cluster/volumes.ts';
 import { deliver } from './deliver.ts';
 import { signerOf } from './send/send.ts';
@@ -120,13 +120,12 @@ async function checkPromotion(
 }
 
 async function imageOf({ app, cluster }: Session, id: string): Promise<PackedImage> {
-  async function part(query: string): Promise<Buffer> {
-    const reply = await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${app}/images/${id}${query}`, 45_000));
-    return Buffer.from((accepted(reply) as { readonly data: string }).data, 'base64');
+  async function part(piece?: number): Promise<Buffer> {
+    const options = { params: { app, image: id }, query: { piece }, timeoutMs: 45_000 };
+    const { data } = await call(patient(cluster), 'GET /v1/apps/:app/images/:image', options);
+    return Buffer.from(data, 'base64');
   }
-  const scan = scanOfIndex(`the image ${id} of ${app}`, inflateSync(await part('')), (piece) =>
-    part(`?piece=${piece}`),
-  );
+  const scan = scanOfIndex(`the image ${id} of ${app}`, inflateSync(await part()), part);
   if (!scan.id.startsWith(id)) throw new Error(`the index of the image ${id} of ${app} is not the one that was built`);
   return { id, scan };
 }

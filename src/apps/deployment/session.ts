@@ -1,13 +1,15 @@
 // What the caller of a deployment provides.
 
+import { call } from '../../client/call.ts';
 import type { Cluster, ClusterOptions } from '../../client/cluster.ts';
+import { patient } from '../../client/patient.ts';
 import type { Signers } from '../../sync/push/signer.ts';
 import type { UploadOptions } from '../../sync/push/upload.ts';
 import type { AppView, SecretsView } from '../model/api.ts';
 import type { AppSites } from '../model/app-sites.ts';
 import type { Release } from '../model/release.ts';
 import { keptRelease } from './cluster/kept-release.ts';
-import { appView, fetched } from './cluster/requests.ts';
+import { appView } from './cluster/requests.ts';
 import type { Report } from './report.ts';
 import type { WarningsFor } from './start/update-printer.ts';
 
@@ -68,7 +70,7 @@ export interface Connections extends Workspace {
 }
 
 export function secretsOf({ cluster, app }: Session): Promise<SecretsView> {
-  return fetched(cluster, `/v1/apps/${app}/secrets`);
+  return call(patient(cluster), 'GET /v1/apps/:app/secrets', { params: { app } });
 }
 
 export function storedRelease({ cluster, app }: Session, number: number): Promise<Release> {

@@ -1,11 +1,12 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
+import type { AcmeView, OrderView } from '../../apps/certificates/acme-api.ts';
 import { sealCredentials } from '../../apps/model/credentials.ts';
 import { joinAddr, splitAddr } from '../../base/address.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { accepted } from '../../client/agent.ts';
+import { call } from '../../client/call.ts';
 import { exits, UsageError } from '../../client/exits.ts';
+import type { BodyOf } from '../../http/endpoint.ts';
 import { askLine, canAsk } from '../../terminal/ask.ts';
 import { duration } from '../remote/duration-option.ts';
 import { type RemoteOptions, type WaitOptions, withRemoteOptions } from '../remote/options.ts';
@@ -117,7 +118,7 @@ async function setProvider(
   options: DnsOptions,
 ): Promise<number> {
   const { cluster, print } = session;
-  const post = async (body: object) => accepted(await cluster.post(`${acmePath}/dns`, body, { timeoutMs: changeMs }));
+  const post = (body: BodyOf<'POST /v1/acme/dns'>) => call(cluster, 'POST /v1/acme/dns', { body, timeoutMs: changeMs });
   if (options.remove) {
     await post({ code, remove: true });
     print({ code, removed: true }, `The provider ${code} and its credentials are deleted.`);
@@ -131,7 +132,7 @@ async function setProvider(
   const read = async () => (isHook && credentials === undefined ? '{}' : readVariables(credentials));
   const access = fromIngress ? { fromIngress } : { sealed: await sealedFor(session, read), lego };
   const view = await post({ code, names, zones, resolvers: resolver, propagationMs: propagation, ...access });
-  const stored = (view as AcmeView).providers.find((each) => each.code === code);
+  const stored = view.providers.find((each) => each.code === code);
   print({ code, names: stored?.names ?? names, zones }, `The provider ${code} is set${stored ? wayText(stored) : ''}.`);
   const orders = await awaitOrders(cluster, options.deadline, ({ provider }) => provider === code);
   for (const order of orders) print(order, orderText(order));
@@ -140,10 +141,8 @@ async function setProvider(
 }
 
 async function setBinding(session: Session, keyId: string | undefined): Promise<number> {
-  const body = keyId === undefined ? { remove: true } : { keyId, sealed: await sealedFor(session, readKey) };
-  const { binding } = accepted(
-    await session.cluster.post(`${acmePath}/binding`, body, { timeoutMs: changeMs }),
-  ) as AcmeView;
+  const body = keyId === undefined ? { remove: true as const } : { keyId, sealed: await sealedFor(session, readKey) };
+  const { binding } = await call(session.cluster, 'POST /v1/acme/binding', { body, timeoutMs: changeMs });
   session.print(
     { binding },
     binding ? `The cluster has an account at ${binding.authority}` : 'The binding is deleted.',

@@ -1,9 +1,7 @@
 import { Command } from 'commander';
-import { acmePath, type RenewAnswer } from '../../apps/certificates/acme-api.ts';
-import type { CertificateView } from '../../apps/model/api.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { accepted } from '../../client/agent.ts';
+import { call } from '../../client/call.ts';
 import { exits, PartlyDone, unconfirmedExit } from '../../client/exits.ts';
 import { noun } from '../program/noun.ts';
 import { type RemoteOptions, type WaitOptions, withRemoteOptions } from '../remote/options.ts';
@@ -12,7 +10,6 @@ import { exitStatus } from './commands.ts';
 import { awaitOrders, orderText, withOrderDeadline } from './orders.ts';
 import { certificateText } from './status-text.ts';
 
-const path = '/v1/certificates';
 /** The agent tells the other hosts before it answers. */
 const timeoutMs = 30_000;
 
@@ -59,9 +56,7 @@ export function certificatesCommand(): Command {
 }
 
 async function renewCertificate({ cluster, print }: Session, asked: string, withinMs: number): Promise<number> {
-  const { domain, request } = accepted(
-    await cluster.post(`${acmePath}/renew`, { domain: asked }, { timeoutMs }),
-  ) as RenewAnswer;
+  const { domain, request } = await call(cluster, 'POST /v1/acme/renew', { body: { domain: asked }, timeoutMs });
   const [order] = await awaitOrders(cluster, withinMs, (each) => each.domain === domain);
   if (order === undefined) throw new Error(`${domain} is no longer ordered`);
   // An order that was already running may have met a limit, which now holds the request back.
@@ -74,7 +69,7 @@ async function renewCertificate({ cluster, print }: Session, asked: string, with
 }
 
 async function listCertificates({ cluster, print }: Session, domain: string | undefined): Promise<number> {
-  const all = accepted(await cluster.get(path)) as readonly CertificateView[];
+  const all = await call(cluster, 'GET /v1/certificates');
   const found = all.filter((each) => domain === undefined || each.domain === domain);
   if (found.length === 0 && domain !== undefined) throw new Error(`there is no certificate for ${domain}`);
   if (found.length === 0) process.stderr.write('There are no certificates.\n');
@@ -89,13 +84,14 @@ async function installCertificate(
   keyFile: string,
 ): Promise<number> {
   const body = { domain, certificate: readTextFile(certificateFile), key: readTextFile(keyFile) };
-  const view = accepted(await cluster.post(path, body, { timeoutMs })) as CertificateView;
+  const view = await call(cluster, 'POST /v1/certificates', { body, timeoutMs });
+  if ('removed' in view) throw new Error(`the agent has not stored the certificate for ${domain}`);
   print(view, certificateText(view), 'The routers load it within about 10 s.');
   return exits.fine;
 }
 
 async function removeCertificate({ cluster, print }: Session, domain: string): Promise<number> {
-  accepted(await cluster.post(path, { domain, remove: true }, { timeoutMs }));
+  await call(cluster, 'POST /v1/certificates', { body: { domain, remove: true }, timeoutMs });
   print({ domain, removed: true }, `Your certificate for ${domain} is removed.`);
   return exits.fine;
 }

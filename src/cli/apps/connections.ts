@@ -1,9 +1,9 @@
 import { isIPv4 } from 'node:net';
 import { Command } from 'commander';
 import { allApps, sendAction } from '../../apps/deployment/cluster/requests.ts';
-import { type ConnectionsView, connectionsPath, targetAppOf } from '../../apps/model/connections.ts';
+import { type ConnectionsView, targetAppOf } from '../../apps/model/connections.ts';
 import { withNotes } from '../../base/command-notes.ts';
-import { accepted } from '../../client/agent.ts';
+import { call } from '../../client/call.ts';
 import { exits } from '../../client/exits.ts';
 import { suggestion } from '../../config/suggest.ts';
 import { aligned } from '../../terminal/table.ts';
@@ -52,7 +52,7 @@ function deciding(name: 'allow' | 'revoke', description: string): Command {
 }
 
 async function connectionsOf({ cluster }: Session): Promise<ConnectionsView['connections']> {
-  return (accepted(await cluster.get(connectionsPath)) as ConnectionsView).connections;
+  return (await call(cluster, 'GET /v1/connections')).connections;
 }
 
 async function list(session: Session, only: string | undefined): Promise<number> {

@@ -1,8 +1,9 @@
 // What `move` and `remove` say before they give data up.
 
 import type { AppView } from '../../apps/model/api.ts';
-import { type VolumesView, type VolumeView, volumesPath } from '../../apps/storage/model/view.ts';
+import type { VolumeView } from '../../apps/storage/model/view.ts';
 import { formatBytes } from '../../base/quantities.ts';
+import { ask } from '../../client/call.ts';
 import { confirm } from '../../terminal/ask.ts';
 import { tell } from '../../terminal/tell.ts';
 import type { Session } from '../remote/session.ts';
@@ -59,8 +60,8 @@ export function moveLoss(
 
 /** Also has the volumes of a removed app. */
 export async function listedVolumes(cluster: Session['cluster'], app: string): Promise<readonly Listed[]> {
-  const reply = await cluster.get(`${volumesPath}?${new URLSearchParams({ app })}`);
-  return reply.status === 200 ? (reply.value as VolumesView).volumes : [];
+  const reply = await ask(cluster, 'GET /v1/volumes', { query: { app } });
+  return reply.ok ? reply.value.volumes : [];
 }
 
 /** Never empty, because a host that does not answer may have volumes that nobody lists. */

@@ -1,14 +1,13 @@
 // The names and the credentials of `acme dns` and `ingress dns`.
 import { checkedVariables } from '../../apps/certificates/credentials.ts';
-import type { AppsView } from '../../apps/model/api.ts';
 import { readTextFile } from '../../base/text-file.ts';
-import { accepted } from '../../client/agent.ts';
+import { call } from '../../client/call.ts';
 import { UsageError } from '../../client/exits.ts';
 import { askLine, canAsk } from '../../terminal/ask.ts';
 import type { Session } from '../remote/session.ts';
 
 export async function appsWildcard({ cluster }: Session): Promise<string> {
-  const { domain } = accepted(await cluster.get('/v1/apps')) as AppsView;
+  const { domain } = await call(cluster, 'GET /v1/apps');
   if (!domain) throw new UsageError("the cluster has no domain for apps; give a name, such as '*.example.com'");
   return `*.${domain}`;
 }

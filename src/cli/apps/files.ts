@@ -43,7 +43,7 @@ function lineOf({ id, host, discardedAt, folders }: DiscardedFiles): string {
 async function files({ cluster, print }: Session, app: string, { fetch, json }: FilesOptions): Promise<number> {
   if (fetch !== undefined && (json || process.stdout.isTTY))
     throw new UsageError('--fetch writes a tar archive; redirect the output, and leave out --json');
-  const { discarded, silent } = await writtenOf(cluster, app, '?discarded=all');
+  const { discarded, silent } = await writtenOf(cluster, app, { discarded: 'all' });
   if (discarded === undefined && (await appView(cluster, app)) === null) throw new Error(`there is no app ${app}`);
   warn(...Object.entries(silent).map(([host, reason]) => `${host} has not listed its files: ${reason}.`));
   if (fetch === undefined) {

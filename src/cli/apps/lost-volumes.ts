@@ -1,12 +1,12 @@
 // What `forget` and `move` say about volumes that are lost, or are about to be.
 import type { AppsView } from '../../apps/model/api.ts';
 import { type AppState, type AppsState, appsStateOf, identityOf, storageOf } from '../../apps/model/state.ts';
-import { type BackupsView, backupsPath } from '../../apps/storage/backup/api.ts';
-import { type VolumesView, volumesPath } from '../../apps/storage/model/view.ts';
+import type { BackupsView } from '../../apps/storage/backup/api.ts';
+import type { VolumesView } from '../../apps/storage/model/view.ts';
 import { completeVolumes, groupOf, leadVolume, waysOut } from '../../apps/storage/model/ways-out.ts';
 import { waysAdvice } from '../../apps/storage/model/ways-text.ts';
 import { adviceText, stellwerk } from '../../base/advice.ts';
-import type { JsonObject } from '../../base/json.ts';
+import { callOrNull } from '../../client/call.ts';
 import type { Cluster } from '../../client/cluster.ts';
 
 export interface Holdings {
@@ -21,23 +21,18 @@ export interface Held {
   readonly volume: string;
 }
 
-/** Advice must not keep the command from working, also without a leader. */
-export async function optional<T>(cluster: Pick<Cluster, 'get'>, path: string): Promise<T | undefined> {
-  const reply = await cluster.get(path).catch(() => null);
-  return reply?.status === 200 ? (reply.value as T) : undefined;
-}
-
 export async function knownState(cluster: Pick<Cluster, 'get'>): Promise<AppsState | null> {
-  return appsStateOf((await optional<{ readonly data?: JsonObject } | null>(cluster, '/v1/schedule'))?.data);
+  return appsStateOf((await callOrNull(cluster, 'GET /v1/schedule'))?.data);
 }
 
+/** Advice must not keep the command from working, also without a leader. */
 export async function holdingsOf(cluster: Pick<Cluster, 'get'>, state: AppsState): Promise<Holdings> {
   const [apps, volumes, backups] = await Promise.all([
-    optional<AppsView>(cluster, '/v1/apps'),
-    optional<VolumesView>(cluster, volumesPath),
-    optional<BackupsView>(cluster, backupsPath),
+    callOrNull(cluster, 'GET /v1/apps'),
+    callOrNull(cluster, 'GET /v1/volumes'),
+    callOrNull(cluster, 'GET /v1/cluster-backups'),
   ]);
-  return { state, apps, volumes, backups };
+  return { state, apps: apps ?? undefined, volumes: volumes ?? undefined, backups: backups ?? undefined };
 }
 
 /** `node` is a host name or a machine id. Includes unused volumes, and those of removed apps. */

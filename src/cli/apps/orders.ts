@@ -1,9 +1,10 @@
 // Follows and describes the orders of certificates.
 
 import type { Command } from 'commander';
-import { type AcmeView, acmePath, type OrderView } from '../../apps/certificates/acme-api.ts';
+import type { AcmeView, OrderView } from '../../apps/certificates/acme-api.ts';
 import { timeText } from '../../base/time-text.ts';
-import { type AgentClient, accepted } from '../../client/agent.ts';
+import type { AgentClient } from '../../client/agent.ts';
+import { call } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import { poll } from '../../client/poll.ts';
 import { progressLine } from '../../terminal/progress-line.ts';
@@ -23,7 +24,7 @@ export function withOrderDeadline(command: Command): Command {
 }
 
 export async function acmeView(cluster: AgentClient): Promise<AcmeView> {
-  return accepted(await cluster.get(acmePath)) as AcmeView;
+  return call(cluster, 'GET /v1/acme');
 }
 
 /** Returns the chosen orders when each has a result, or cannot have one within the time. */

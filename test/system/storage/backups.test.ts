@@ -30,8 +30,8 @@ import { noServices } from '../../../src/apps/storage/backup/state/services.ts';
 import { mountPool, poolFileOf } from '../../../src/apps/storage/pool/pool.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
 import { isObject } from '../../../src/base/json.ts';
-import { post } from '../../../src/cli/apps/backups/change.ts';
 import { stateOf } from '../../../src/cli/apps/backups/restore.ts';
+import { repositoryMs } from '../../../src/cli/apps/backups/show.ts';
 import { chooseState } from '../../../src/cli/host/backup/choose-state.ts';
 import { markAsDrill } from '../../../src/cli/host/backup/detach.ts';
 import { awaitApps, restoreData, useRepository } from '../../../src/cli/host/backup/recover-apps.ts';
@@ -116,7 +116,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
     const sealed = sealCredentials('backups', password, (await view()).publicKey ?? '');
     const ask = (name: string, body: object) =>
       cluster.until('an unlocked repository', async () => {
-        const reply = await post(client, name, body);
+        const reply = await client.post(`/v1/cluster-backups/${name}`, body, { timeoutMs: repositoryMs });
         return isObject(reply.value) && reply.value.isLocked ? null : reply;
       });
     accepted(await ask('password', { sealed }));

@@ -1,5 +1,6 @@
 // Turns an opened project into the release that the checks judge.
 
+import { callOrNull } from '../../../client/call.ts';
 import type { ProjectSource } from '../../project/deploy-request.ts';
 import { packRelease } from '../../project/image/pack-release.ts';
 import { Settings } from '../../project/settings.ts';
@@ -7,7 +8,7 @@ import { filesIn } from '../../project/starter/files.ts';
 import type { ProjectBuild, ReleaseDraft } from '../candidate.ts';
 import { servingIn } from '../candidate.ts';
 import { historyClaim } from '../check/history.ts';
-import { appView, fetchedOrNull } from '../cluster/requests.ts';
+import { appView } from '../cluster/requests.ts';
 import type { OpenedProject } from '../read/open-project.ts';
 import type { Session } from '../session.ts';
 import { readableRelease } from '../session.ts';
@@ -31,7 +32,7 @@ export async function buildDraft(
   const { app, cluster, options } = session;
   const { plan: isPlan = false, dataFrom } = options;
   const settings = firstSettings(opened, named);
-  const wakePlacers = (): void => void (isPlan || fetchedOrNull(cluster, '/v1/sync/ticket'));
+  const wakePlacers = (): void => void (isPlan || callOrNull(cluster, 'GET /v1/sync/ticket'));
   const startMs = performance.now();
   wakePlacers();
   const reuse = earlier && { source: { ...source, force: false }, buildOutput: earlier.built.buildOutput };

@@ -1,8 +1,8 @@
+import { callOrNull } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { type BuilderView, builderPath } from '../../builder/api.ts';
 import type { Release } from '../../model/release.ts';
 import type { BuildContext } from '../../project/sources/source.ts';
-import { appsView, appView, fetchedOrNull } from '../cluster/requests.ts';
+import { appsView, appView } from '../cluster/requests.ts';
 import { type Session, servingRelease } from '../session.ts';
 
 /** What a build must know about the hosts for apps, and about the release that serves. */
@@ -33,6 +33,6 @@ function hasImageMode({ processes, jobs }: Release): boolean {
 }
 
 export async function hasBuilder(cluster: Pick<Cluster, 'get'>): Promise<boolean> {
-  const view = await fetchedOrNull<BuilderView>(cluster, builderPath);
+  const view = await callOrNull(cluster, 'GET /v1/builder');
   return view?.settings?.isEnabled === true && view.hosts.some(({ obstacle }) => obstacle === null);
 }

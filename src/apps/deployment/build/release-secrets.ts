@@ -1,6 +1,8 @@
 // Selects the secrets of a new release.
 
 import { randomBytes } from 'node:crypto';
+import { call } from '../../../client/call.ts';
+import { patient } from '../../../client/patient.ts';
 import { sealSecret } from '../../../lithos/secrets/secret.ts';
 import type { SecretsView } from '../../model/api.ts';
 import type { DatabaseFacts, Release } from '../../model/release.ts';
@@ -11,7 +13,6 @@ import { referredNames } from '../../project/program/references.ts';
 import type { Settings } from '../../project/settings.ts';
 import { decide } from '../check/decide.ts';
 import { findings } from '../check/finding.ts';
-import { posted } from '../cluster/requests.ts';
 import type { Session } from '../session.ts';
 
 /** The databases of `project` must be processes already. */
@@ -115,7 +116,8 @@ export function seal(
 export type Changes = ReadonlyMap<string, string | null>;
 
 export async function storeSecrets({ app, cluster }: Session, changes: Changes): Promise<void> {
-  if (changes.size > 0) await posted(cluster, `/v1/apps/${app}/secrets`, { secrets: Object.fromEntries(changes) });
+  const body = { secrets: Object.fromEntries(changes) };
+  if (changes.size > 0) await call(patient(cluster), 'POST /v1/apps/:app/secrets', { params: { app }, body });
 }
 
 export interface Passwords {

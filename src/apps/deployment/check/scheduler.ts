@@ -1,13 +1,14 @@
 // Checks that ask the scheduler.
 
+import { call, callOrNull } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
+import { patient } from '../../../client/patient.ts';
 import { poll } from '../../../client/poll.ts';
 import { releaseToStore } from '../../../formats/release.ts';
 import type { PlanAnswer, PlanRequest } from '../../model/api.ts';
-import type { ConnectionsView } from '../../model/connections.ts';
-import { connectionsPath, endedText } from '../../model/connections.ts';
+import { endedText } from '../../model/connections.ts';
+import type { Release } from '../../model/release.ts';
 import type { Candidate, Intent } from '../candidate.ts';
-import { fetchedOrNull, posted } from '../cluster/requests.ts';
 import type { Session } from '../session.ts';
 import { readableRelease } from '../session.ts';
 import type { Findings } from './finding.ts';
@@ -17,8 +18,8 @@ import { findings } from './finding.ts';
 const reportsMs = 15_000;
 
 export async function planOf({ app, cluster, options }: Session, request: PlanRequest): Promise<PlanAnswer> {
-  const body = { ...request, release: releaseToStore(request.release), takeFrom: options.takeFrom };
-  const ask = () => posted<PlanAnswer>(cluster, `/v1/apps/${app}/plan`, body);
+  const body = { ...request, release: releaseToStore(request.release) as Release, takeFrom: options.takeFrom };
+  const ask = () => call(patient(cluster), 'POST /v1/apps/:app/plan', { params: { app }, body });
   return poll(clockOf(cluster), reportsMs, ask, ({ retry }) => !retry);
 }
 
@@ -46,7 +47,7 @@ export function schedulerObjections({ kind, session, view, kept, plan }: Candida
 
 /** The plan omits the ended connections that a deployment would open, but an unchanged one sends no action. */
 export async function endedConnections({ session: { app, cluster }, plan, isUnchanged }: Candidate): Promise<Findings> {
-  const view = isUnchanged ? await fetchedOrNull<ConnectionsView>(cluster, connectionsPath) : null;
+  const view = isUnchanged ? await callOrNull(cluster, 'GET /v1/connections') : null;
   const texts = view?.connections.flatMap(({ app: caller, target, state }) => {
     const isTold = plan?.ended?.includes(target);
     return caller === app && state === 'ended' && !isTold ? endedText(app, target) : [];

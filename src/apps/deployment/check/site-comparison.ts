@@ -1,6 +1,6 @@
 // Compares what the sites of an app get. No site knows that of another.
 
-import { type AcmeView, acmePath } from '../../certificates/acme-api.ts';
+import { ask } from '../../../client/call.ts';
 import { keptImagesOf } from '../../changes/contents.ts';
 import type { Release } from '../../model/release.ts';
 import type { Candidate } from '../candidate.ts';
@@ -51,8 +51,8 @@ export function unequalVariables(all: readonly Candidate[]): Findings {
 export async function certificateWarnings(all: readonly Candidate[]): Promise<readonly string[]> {
   const found = await Promise.all(
     all.map(async ({ session: { app, cluster, sites } }) => {
-      const [view, reply] = await Promise.all([appView(cluster, app, ''), cluster.get(acmePath)]);
-      const acme = reply.status === 200 ? (reply.value as AcmeView) : null;
+      const [view, reply] = await Promise.all([appView(cluster, app, ''), ask(cluster, 'GET /v1/acme')]);
+      const acme = reply.ok ? reply.value : null;
       const byHttp = acme?.authority ? acme.certificates.filter(({ provider }) => provider === null) : [];
       return { site: sites?.here, domains: view?.certificates.map(({ domain }) => domain) ?? [], byHttp };
     }),

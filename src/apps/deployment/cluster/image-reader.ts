@@ -1,8 +1,8 @@
 import { inflateSync } from 'node:zlib';
 import type { AgentClient } from '../../../client/agent.ts';
+import { ask } from '../../../client/call.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
 import type { ImageReader } from '../../changes/contents.ts';
-import type { ContentsView } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
 import type { PackedImage } from '../../project/image/pack.ts';
 
@@ -14,10 +14,12 @@ export async function imageReader(
   indexed: readonly string[] = [],
 ): Promise<ImageReader> {
   const scanOf = (image: string) => built.find(({ id }) => id === image)?.scan;
-  const query = new URLSearchParams(indexed.flatMap((id): [string, string][] => (scanOf(id) ? [] : [['index', id]])));
-  const reply = await client.get(`/v1/apps/${serving.release.app}/releases/${serving.number}/contents?${query}`);
+  const reply = await ask(client, 'GET /v1/apps/:app/releases/:number/contents', {
+    params: { app: serving.release.app, number: serving.number },
+    query: { index: indexed.filter((id) => !scanOf(id)) },
+  });
   // After a failure, the comparison says what it lacks.
-  const { configs = {}, indexes = {} } = reply.status === 200 ? (reply.value as Partial<ContentsView>) : {};
+  const { configs = {}, indexes = {} } = reply.ok ? reply.value : {};
   return {
     async config(image, path) {
       const scan = scanOf(image);

@@ -1,12 +1,13 @@
 // Reads the releases that the cluster has kept.
 
 import type { AgentClient } from '../../../client/agent.ts';
+import { call, callOrNull } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { patient } from '../../../client/patient.ts';
 import { presentRelease } from '../../../formats/release.ts';
 import type { Comparison } from '../../changes/compare.ts';
 import type { AppView, KeptPlan, KeptWish, ReleaseView } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
-import { fetched, fetchedOrNull, posted } from './requests.ts';
 
 /** Without a number, the one that serves. Throws if there is none. */
 export function releaseIn({ name, release, releases }: AppView, number: number | null = release): ReleaseView {
@@ -21,13 +22,15 @@ export async function keptRelease(
   app: string,
   number: number,
 ): Promise<Release> {
-  return presentRelease(await fetched<Release>(cluster, `/v1/apps/${app}/releases/${number}`));
+  return presentRelease(
+    await call(patient(cluster), 'GET /v1/apps/:app/releases/:number', { params: { app, number } }),
+  );
 }
 
 /** What the cluster would run for a kept release. Null: it has none, which the action reports. */
 export async function keptPlanOf(cluster: Cluster, app: string, wish: KeptWish): Promise<KeptPlan | null> {
-  const plan = await posted<Partial<KeptPlan>>(cluster, `/v1/apps/${app}/rollback-release`, wish);
-  return plan.changes ? (plan as KeptPlan) : null;
+  const plan = await call(patient(cluster), 'POST /v1/apps/:app/rollback-release', { params: { app }, body: wish });
+  return plan.changes ? plan : null;
 }
 
 /** The release that served before the one that serves. After a rollback, it has a higher number. */
@@ -48,6 +51,6 @@ export async function keptComparison(
   from: number,
   to: number,
 ): Promise<Comparison | null> {
-  const found = await fetchedOrNull<Comparison>(client, `/v1/apps/${app}/changes?from=${from}&to=${to}`);
+  const found = await callOrNull(client, 'GET /v1/apps/:app/changes', { params: { app }, query: { from, to } });
   return found?.changes ? found : null;
 }

@@ -35,6 +35,6 @@ export async function followOrder(
   const slow = hosts.filter(isAtWork).map(({ name, failure = 'it has not finished yet' }) => `${name}: ${failure}`);
   if (slow.length > 0) throw new PartlyDone(`${slow.join('\n')}\nThe hosts continue without this command.`);
   for (const { name, silent } of hosts)
-    if (silent) warn(`${name} or its storage service does not answer; it catches up when it returns`);
+    if (silent) warn(`${name} or its keeper does not answer; it catches up when it returns`);
   return hosts.flatMap(({ name, failure, silent }) => (silent ? [] : `${name}: ${failure}`));
 }

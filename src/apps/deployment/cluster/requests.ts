@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { workOn } from '../../../base/at-once.ts';
-import { backoffMs } from '../../../base/backoff.ts';
 import type { RefusalCode } from '../../../base/codes.ts';
-import { accepted, type ClientReply, errorOf } from '../../../client/agent.ts';
+import type { ClientReply } from '../../../client/agent.ts';
+import { ask, call, callOrNull } from '../../../client/call.ts';
 import { clockOf, type WaitClock } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
+import { patient, patiently as sendPatiently, usualPatienceMs } from '../../../client/patient.ts';
 import { suggestion } from '../../../config/suggest.ts';
-import type { Grant } from '../../../http/access/rights.ts';
 import type {
   ActionAnswer,
   AllUsageView,
@@ -21,7 +21,7 @@ import type {
 import { oneSiteText, removedSiteText } from '../../model/app-sites.ts';
 import type { PlacedImages } from '../../model/missing-images.ts';
 import { elsewhereText } from '../../model/standby-view.ts';
-import type { OverviewSubset } from './overview.ts';
+import { answerOf } from './answer.ts';
 
 export type Reader = Pick<Cluster, 'get' | 'clock'>;
 export type Actor = Pick<Cluster, 'get' | 'post' | 'user' | 'clock' | 'observer'>;
@@ -46,8 +46,6 @@ export class ActionRefused extends Error {
   }
 }
 
-/** Long enough for an election or the restart of an agent. */
-const usualPatienceMs = 45_000;
 const roundSeconds = 15;
 
 /**
@@ -119,16 +117,16 @@ async function answerTo(
   for (;;) {
     // The leader remembers its answer to a key, so `retry` needs a new one.
     const options = { timeoutMs: (roundSeconds + 10) * 1000, headers: { 'idempotency-key': randomUUID() } };
-    const send = async (): Promise<ClientReply> => {
-      const reply = await cluster.post(`/v1/wait_action?deadline=${roundSeconds}`, body, options);
+    const send = async () => {
+      const reply = await ask(cluster, 'POST /v1/wait_action', { query: { deadline: roundSeconds }, body, ...options });
       if (reply.status === 504) failure = (await schedulerFailure(cluster)) || failure;
       return reply;
     };
-    const reply = await patiently(clock, send, endMs - clock.nowMs()).catch((error: unknown) => {
+    const reply = await sendPatiently(clock, send, endMs - clock.nowMs()).catch((error: unknown) => {
       throw error instanceof AgentUnreachable && failure !== '' ? new AgentUnreachable(error.message + failure) : error;
     });
-    const answer = (reply.status === 204 ? null : accepted(reply)) as ActionAnswer | null;
-    if (typeof answer !== 'object' || answer === null)
+    const answer: unknown = answerOf(reply);
+    if (!isActionAnswer(answer))
       throw new Error(
         `the scheduler has ignored "${action.action}" for ${role}; does it use the module stellwerk/apps?`,
       );
@@ -140,9 +138,15 @@ async function answerTo(
   }
 }
 
+/** The route passes on the answer of any scheduler. Ours answers each action that it knows with an object. */
+function isActionAnswer(answer: unknown): answer is ActionAnswer {
+  return typeof answer === 'object' && answer !== null;
+}
+
 /** Further lines for an error. Empty if the scheduler works, or if that is unknown. */
 async function schedulerFailure(cluster: Reader): Promise<string> {
-  const { problems = [], nodes = [] } = (await fetchedOrNull<OverviewSubset>(cluster, '/v1/overview?brief')) ?? {};
+  const { problems = [], nodes = [] } =
+    (await callOrNull(cluster, 'GET /v1/overview', { query: { brief: true } })) ?? {};
   const leader = nodes.find((node) => node.leader)?.hostname;
   const found = problems.find(({ kind, host }) => kind === 'scheduler-error' && host === leader);
   return found === undefined
@@ -150,59 +154,29 @@ async function schedulerFailure(cluster: Reader): Promise<string> {
     : `\nThe leader reports an error of the scheduler: ${found.message}\nSee:  stellwerk status --all`;
 }
 
-/** Repeats a request while no agent or no leader answers. */
-export async function patiently(
+export function patiently(
   clock: WaitClock,
   send: () => Promise<ClientReply>,
-  patienceMs = usualPatienceMs,
+  patienceMs?: number,
 ): Promise<ClientReply> {
-  const endMs = clock.nowMs() + patienceMs;
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      const reply = await send();
-      if (![502, 503, 504].includes(reply.status)) return reply;
-      throw new AgentUnreachable(errorOf(reply));
-    } catch (error) {
-      if (!(error instanceof AgentUnreachable) || clock.nowMs() >= endMs) throw error;
-    }
-    await clock.sleep(backoffMs({ firstMs: 100, maxMs: 2_000 }, attempt));
-  }
-}
-
-/** The value of a route. Waits for an agent and a leader, and throws any other failure. */
-export async function fetched<T>(cluster: Reader, path: string): Promise<T> {
-  return accepted(await patiently(clockOf(cluster), () => cluster.get(path))) as T;
-}
-
-/** Like `fetched`, for a request that can be repeated. */
-export async function posted<T>(cluster: Pick<Cluster, 'post' | 'clock'>, path: string, body: unknown): Promise<T> {
-  return accepted(await patiently(clockOf(cluster), () => cluster.post(path, body, { timeoutMs: 30_000 }))) as T;
-}
-
-/** For a request whose failure must not change the result of a command. */
-export async function fetchedOrNull<T>(cluster: Pick<Cluster, 'get'>, path: string): Promise<T | null> {
-  const reply = await cluster.get(path).catch(() => null);
-  return reply?.status === 200 ? (reply.value as T) : null;
+  return sendPatiently(clock, send, patienceMs);
 }
 
 /** Null: there is no such app. With `unless`, see `AppView.tag`; the empty text never waits. */
 export async function appView(cluster: Reader, app: string, unless?: string): Promise<AppView | null> {
-  const query = unless === undefined ? '' : `?unless=${unless}`;
-  const reply = await patiently(clockOf(cluster), () => cluster.get(`/v1/apps/${encodeURIComponent(app)}${query}`));
-  return reply.status === 404 ? null : (accepted(reply) as AppView);
+  const reply = await ask(patient(cluster), 'GET /v1/apps/:app', { params: { app }, query: { unless } });
+  return reply.status === 404 ? null : answerOf(reply);
 }
 
 export async function placedImagesOf(cluster: Reader): Promise<PlacedImages> {
-  return fetched(cluster, '/v1/sync/ready');
+  return call(patient(cluster), 'GET /v1/sync/ready');
 }
 
 /** With `only`, the answer may leave out all other apps. */
 export async function appsView(cluster: Reader, only: string | null = null): Promise<Partial<AppsView>> {
-  const reply = await patiently(clockOf(cluster), () =>
-    cluster.get(`/v1/apps${only === null ? '' : `?only=${encodeURIComponent(only)}`}`),
-  );
+  const reply = await ask(patient(cluster), 'GET /v1/apps', { query: { only: only ?? undefined } });
   // Commands such as `logs` and `drain` also work with an agent that has no apps.
-  return reply.status === 404 ? {} : (accepted(reply) as AppsView);
+  return reply.status === 404 ? {} : answerOf(reply);
 }
 
 export async function allApps(cluster: Reader): Promise<readonly AppView[]> {
@@ -239,8 +213,8 @@ export function appNamed(view: Partial<AppsView>, name: string): AppView {
 
 /** Means over the last `seconds`. Null: the agent has no measurements. */
 export async function usageOf(cluster: Reader, app: string, seconds: number): Promise<UsageView | null> {
-  const { status, value } = await cluster.get(`/v1/apps/${app}/usage?seconds=${seconds}&points=1`);
-  return status === 200 ? (value as UsageView) : null;
+  const reply = await ask(cluster, 'GET /v1/apps/:app/usage', { params: { app }, query: { seconds, points: 1 } });
+  return reply.ok ? reply.value : null;
 }
 
 export interface MeasuredApp extends AppView {
@@ -255,8 +229,9 @@ export async function measuredApps(
   isTrafficOnly = false,
 ): Promise<{ readonly view: Partial<AppsView>; readonly apps: readonly MeasuredApp[] }> {
   const ofAll = async (traffic: boolean): Promise<AllUsageView['apps'] | null> => {
-    const { status, value } = await cluster.get(`/v1/usage?seconds=${seconds}${traffic ? '&traffic' : ''}`);
-    return status === 200 ? ((value as Partial<AllUsageView> | null)?.apps ?? null) : null;
+    const reply = await ask(cluster, 'GET /v1/usage', { query: { seconds, traffic } });
+    // Only `trend` selects the other answer.
+    return reply.ok ? ((reply.value?.apps as AllUsageView['apps'] | undefined) ?? null) : null;
   };
   const [view, first] = await Promise.all([appsView(cluster, only), only === null ? ofAll(isTrafficOnly) : null]);
   const apps = only === null ? (view.apps ?? []) : [appNamed(view, only)];
@@ -271,7 +246,6 @@ export async function measuredApps(
 
 /** The rights of the person who is logged in. */
 export async function ownRights(cluster: Reader) {
-  type Answer = { readonly role: Grant['role'] | null; readonly scheduler_roles: Grant['schedulerRoles'] };
-  const { role, scheduler_roles: schedulerRoles } = await fetched<Answer>(cluster, '/v1/session');
+  const { role, scheduler_roles: schedulerRoles } = await call(patient(cluster), 'GET /v1/session');
   return { role, schedulerRoles };
 }

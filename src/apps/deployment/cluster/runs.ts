@@ -1,13 +1,13 @@
 // Finds the container in which a program is to run, or waits for it.
 
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { patient } from '../../../client/patient.ts';
 import { poll } from '../../../client/poll.ts';
-import type { ContainerStatus } from '../../../lithos/tree/status.ts';
 import type { AppView, InstanceView } from '../../model/api.ts';
 import { elsewhereText } from '../../model/standby-view.ts';
-import { appView, patiently } from './requests.ts';
+import { appView } from './requests.ts';
 
 /** `part` is PROCESS or PROCESS.N; without it, `web` or the first process. Ready instances come first. */
 export function instanceOf(app: AppView, part: string | undefined, host: string | undefined): InstanceView {
@@ -44,10 +44,11 @@ export async function untilRunning(
 ): Promise<void> {
   /** Null if the container runs. */
   const obstacle = async (): Promise<string | null> => {
-    const reply = await patiently(clockOf(cluster), () =>
-      cluster.get(`/v1/restart/${container}?${new URLSearchParams({ host })}`),
-    );
-    if ((accepted(reply) as { readonly container: ContainerStatus | null }).container?.phase === 'running') return null;
+    const found = await call(patient(cluster), 'GET /v1/restart/*name', {
+      params: { name: container },
+      query: { host },
+    });
+    if (found.container?.phase === 'running') return null;
     const view = await appView(cluster, app);
     const run = view?.runs.find((each) => each.container === container);
     const isOver = (view?.revision ?? revision) >= revision && run?.state !== 'starting' && run?.state !== 'ready';

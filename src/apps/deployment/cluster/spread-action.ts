@@ -1,12 +1,13 @@
 // An action is safe from the loss of the leader only once the other hosts have its schedule.
 
+import { call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster, ClusterApi } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
+import { patient } from '../../../client/patient.ts';
 import { poll } from '../../../client/poll.ts';
 import type { AppAction, AppView } from '../../model/api.ts';
-import type { OverviewSubset } from './overview.ts';
-import { type ActionResult, appView, fetched, sendAction } from './requests.ts';
+import { type ActionResult, appView, sendAction } from './requests.ts';
 
 export interface Spread {
   /** The first one. */
@@ -53,7 +54,7 @@ function ignoreUnreachable(error: unknown): null {
 export function lateHosts(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<readonly string[]> {
   const confirmed = new Set<string>();
   const look = async (): Promise<readonly string[]> => {
-    const { nodes, schedule } = await fetched<OverviewSubset>(cluster, '/v1/overview');
+    const { nodes, schedule } = await call(patient(cluster), 'GET /v1/overview');
     for (const { hostname, renderedHash, failedRoles } of nodes)
       if (renderedHash === schedule?.hash && !failedRoles.includes('router')) confirmed.add(hostname);
     return nodes.flatMap(({ hostname, liveness }) => (liveness === 'dead' || confirmed.has(hostname) ? [] : hostname));

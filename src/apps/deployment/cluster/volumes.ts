@@ -1,18 +1,16 @@
 // What a client asks an agent about volumes.
 
 import { randomUUID } from 'node:crypto';
-import type { JsonObject } from '../../../base/json.ts';
-import type { ClientReply } from '../../../client/agent.ts';
-import { accepted } from '../../../client/agent.ts';
+import { ask, call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
+import { patient } from '../../../client/patient.ts';
 import { poll } from '../../../client/poll.ts';
 import { appsStateOf } from '../../model/state.ts';
 import type { OperationAnswer, OperationName, OperationRequest } from '../../storage/model/operations.ts';
 import { operationMs } from '../../storage/model/operations.ts';
 import type { VolumesView, VolumeView } from '../../storage/model/view.ts';
-import { volumesPath } from '../../storage/model/view.ts';
-import { patiently } from './requests.ts';
+import { answerOf } from './answer.ts';
 
 export interface KeptVolumes {
   readonly volumes: readonly string[];
@@ -22,8 +20,8 @@ export interface KeptVolumes {
 
 /** Reads the schedule, because a removed app has no view, and the reports of the hosts may still have a former name. */
 export async function keptVolumes(cluster: Pick<Cluster, 'get' | 'clock'>, app: string): Promise<KeptVolumes> {
-  const { status, value } = await patiently(clockOf(cluster), () => cluster.get('/v1/schedule'));
-  const schedule = status === 200 ? (value as { readonly data?: JsonObject } | null) : null;
+  const reply = await ask(patient(cluster), 'GET /v1/schedule');
+  const schedule = reply.ok ? reply.value : null;
   const state = appsStateOf(schedule?.data)?.apps[app];
   if (state === undefined || state.wipe) return { volumes: [], names: {} };
   return { volumes: Object.keys(state.volumes), names: state.source_volumes ?? {} };
@@ -32,9 +30,7 @@ export async function keptVolumes(cluster: Pick<Cluster, 'get' | 'clock'>, app: 
 /** `app` is null for all apps. */
 export async function volumesOn(cluster: Pick<Cluster, 'get' | 'clock'>, app: string | null): Promise<VolumesView> {
   // Equal requests would share an answer.
-  const query = new URLSearchParams({ ...(app !== null && { app }), fresh: randomUUID() });
-  const reply = await patiently(clockOf(cluster), () => cluster.get(`${volumesPath}?${query}`));
-  return accepted(reply) as VolumesView;
+  return call(patient(cluster), 'GET /v1/volumes', { query: { app: app ?? undefined, fresh: randomUUID() } });
 }
 
 /** Asks the keeper of a host, and repeats that for `patienceMs` while the volume is in use. */
@@ -44,16 +40,15 @@ export async function operate(
   request: OperationRequest,
   patienceMs = 0,
 ): Promise<OperationAnswer> {
-  const path = [volumesPath, ...[app, volume].map(encodeURIComponent), operation].join('/');
-  const answerOf = ({ value }: ClientReply): OperationAnswer => value ?? {};
+  const options = { params: { app, volume, operation }, body: request, timeoutMs: operationMs + 10_000 };
   const reply = await poll(
     clockOf(cluster),
     patienceMs,
-    () => patiently(clockOf(cluster), () => cluster.post(path, request, { timeoutMs: operationMs + 10_000 })),
-    (each) => answerOf(each).retry !== true,
+    () => ask(patient(cluster), 'POST /v1/volumes/:app/:volume/:operation', options),
+    (each) => (each.ok ? each.value : each.refusal).retry !== true,
   );
-  if (reply.status === 409) throw new Error(answerOf(reply).error);
-  return accepted(reply) as OperationAnswer;
+  if (!reply.ok && reply.status === 409) throw new Error(reply.refusal.error);
+  return answerOf(reply);
 }
 
 /** For the agent of the host to restart. */

@@ -1,5 +1,6 @@
 // What commands say about data that instances have written outside their volumes.
 
+import { ask } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { AppView } from '../../model/api.ts';
 import type { WrittenData, WrittenView } from '../../storage/model/written.ts';
@@ -9,10 +10,13 @@ import { writtenText } from '../../storage/model/written-text.ts';
 export async function writtenOf(
   cluster: Pick<Cluster, 'get'>,
   app: string,
-  query: '' | '?discarded' | '?discarded=all' = '',
+  query: { readonly discarded?: '' | 'all' } | '?discarded' = {},
 ): Promise<WrittenView> {
-  const { status, value } = await cluster.get(`/v1/apps/${encodeURIComponent(app)}/written${query}`);
-  return { instances: [], silent: {}, ...(status === 200 && (value as Partial<WrittenView>)) };
+  const reply = await ask(cluster, 'GET /v1/apps/:app/written', {
+    params: { app },
+    query: query === '?discarded' ? { discarded: '' } : query,
+  });
+  return { instances: [], silent: {}, ...(reply.ok && reply.value) };
 }
 
 /** A new volume takes over the written files. One over code would hide later releases. */

@@ -1,17 +1,23 @@
 // Has the hosts verify the images that a command is about to rely on.
 
+import { callOrNull } from '../../../client/call.ts';
+import type { BodyOf } from '../../../http/endpoint.ts';
 import type { ImageDamages } from '../../model/missing-images.ts';
 import type { Intent } from '../candidate.ts';
 import type { Findings } from '../check/finding.ts';
 import { findings } from '../check/finding.ts';
 import type { Session } from '../session.ts';
 
-type Subject = { readonly images: readonly string[] } | { readonly release: number | 'previous' };
+type Subject = BodyOf<'POST /v1/apps/:app/verify-images'>;
 
 /** The hosts verify again before a start, so a failure counts as no damage. */
 export async function verifyStored({ app, cluster, report }: Session, subject: Subject): Promise<ImageDamages> {
-  const reply = await cluster.post(`/v1/apps/${app}/verify-images`, subject, { timeoutMs: 30_000 }).catch(() => null);
-  const { damaged = [], lost = [] } = reply?.status === 200 ? (reply.value as Partial<ImageDamages>) : {};
+  const found = await callOrNull(cluster, 'POST /v1/apps/:app/verify-images', {
+    params: { app },
+    body: subject,
+    timeoutMs: 30_000,
+  });
+  const { damaged = [], lost = [] } = found ?? {};
   for (const { host, damage } of damaged) report.warn(`A stored image of ${app} is damaged on ${host}: ${damage}.`);
   return { damaged, lost };
 }

@@ -1,11 +1,11 @@
 // Connects to the sites of a project, and changes them one after the other.
 
+import { call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable, exits, PartlyDone, UsageError } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
-import { type DatacentersView, datacentersPath } from '../../../datacenters/api.ts';
+import { patient } from '../../../client/patient.ts';
 import { type AppSites, otherSites, siteOfJobs, toEach } from '../../model/app-sites.ts';
-import { fetched } from '../cluster/requests.ts';
 import type { Connect, Connections } from '../session.ts';
 
 export interface Site {
@@ -15,7 +15,7 @@ export interface Site {
 }
 
 async function siteNameOf(cluster: Cluster): Promise<string | null> {
-  return (await fetched<DatacentersView>(cluster, datacentersPath)).self;
+  return (await call(patient(cluster), 'GET /v1/datacenters')).self;
 }
 
 /** Commands without --to reach the first site. */

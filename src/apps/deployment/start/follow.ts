@@ -1,20 +1,15 @@
 import { formatDuration } from '../../../base/durations.ts';
+import { ask, callOrNull } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
-import type { AppAction, AppView, UpdateView } from '../../model/api.ts';
+import { patient } from '../../../client/patient.ts';
+import type { AppAction, UpdateView } from '../../model/api.ts';
 import { type Expected, updateIn } from '../../model/progress.ts';
 import { requireConsent } from '../check/decide.ts';
 import { keptComparison } from '../cluster/kept-release.ts';
 import type { Actor } from '../cluster/requests.ts';
-import {
-  ActionRefused,
-  type ActionResult,
-  appView,
-  fetchedOrNull,
-  patiently,
-  sendAction,
-} from '../cluster/requests.ts';
+import { ActionRefused, type ActionResult, appView, sendAction } from '../cluster/requests.ts';
 import type { Report } from '../report.ts';
 import { KillWatch } from './kill-watch.ts';
 import { UpdatePrinter, type WarningsFor } from './update-printer.ts';
@@ -92,7 +87,8 @@ async function sendConfirmed({ client, app, action, report }: RollOut): Promise<
 
 /** A host that does not lead gets the update a moment after the answer of the leader. Null: it has not. */
 async function awaitUpdate({ client, app }: RollOut, expected: Expected): Promise<UpdateView | null> {
-  const viewAfter = (tag: string) => fetchedOrNull<AppView>(client, `/v1/apps/${app}?unless=${tag}`);
+  const viewAfter = (tag: string) =>
+    callOrNull(client, 'GET /v1/apps/:app', { params: { app }, query: { unless: tag } });
   const first = await viewAfter('');
   const view = first?.tag !== undefined && first.revision < expected.revision ? await viewAfter(first.tag) : first;
   return view && updateIn(view, expected);
@@ -139,7 +135,7 @@ export async function follow(wish: Following, expected: Expected): Promise<numbe
     }
     if (nowMs - last.checkedMs > doubtMs) {
       // After this answer, the node has the schedule of the current leader.
-      await patiently(clockOf(client), () => client.get('/v1/ready'));
+      await ask(patient(client), 'GET /v1/ready');
       last = { ...last, checkedMs: clock.nowMs(), isConfirmed: true };
     }
     if (!isNews) await clock.sleep(pollMs);

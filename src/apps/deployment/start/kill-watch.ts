@@ -1,8 +1,7 @@
+import { callOrNull } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import type { AppView } from '../../model/api.ts';
 import { ungrouped } from '../../model/ungrouped-problems.ts';
-import type { OverviewSubset } from '../cluster/overview.ts';
-import { fetchedOrNull } from '../cluster/requests.ts';
 
 /** Finds out which instances had to be killed while a command watched their app. */
 export class KillWatch {
@@ -21,7 +20,7 @@ export class KillWatch {
   async warnings(cluster: Pick<Cluster, 'get'>): Promise<readonly string[]> {
     const ended = [...this.#seen].flatMap(([key, instance]) => (this.#current.has(key) ? [] : [instance]));
     if (ended.length === 0) return [];
-    const answer = await fetchedOrNull<Pick<OverviewSubset, 'problems'>>(cluster, '/v1/problems');
+    const answer = await callOrNull(cluster, 'GET /v1/problems');
     return ungrouped(answer?.problems ?? [])
       .filter(({ kind }) => kind === 'instance-killed')
       .filter(({ host, instance }) => ended.some((each) => each.host === host && each.container === instance))

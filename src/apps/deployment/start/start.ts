@@ -1,13 +1,12 @@
 import { timeText } from '../../../base/time-text.ts';
+import { callOrNull } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import type { HistoryClaim } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
 import type { StageWishes } from '../../model/stages.ts';
 import type { StandbyWish } from '../../model/standby.ts';
-import type { VolumesView } from '../../storage/model/view.ts';
-import { volumesPath } from '../../storage/model/view.ts';
 import type { CheckVerdict } from '../check/decide.ts';
-import { appView, fetchedOrNull } from '../cluster/requests.ts';
+import { appView } from '../cluster/requests.ts';
 import type { Report } from '../report.ts';
 import type { Session } from '../session.ts';
 import { rollOut } from './follow.ts';
@@ -49,7 +48,7 @@ export async function start(
 
 /** Names the way back if a migration has run on the data of the serving release. A failed request here is no error. */
 export async function hintAtData(cluster: Session['cluster'], app: string, report: Report): Promise<void> {
-  const { landmarks = [] } = (await fetchedOrNull<VolumesView>(cluster, `${volumesPath}?app=${app}`)) ?? {};
+  const { landmarks = [] } = (await callOrNull(cluster, 'GET /v1/volumes', { query: { app } })) ?? {};
   const serving = landmarks.length === 0 ? null : (await appView(cluster, app).catch(() => null))?.release;
   const found = landmarks.find(({ release, isMigrated }) => isMigrated && release === serving);
   if (found !== undefined)

@@ -2,9 +2,10 @@ import type { Cause } from '../../../base/codes.ts';
 import { isMisfit } from '../../../base/codes.ts';
 import { formatSeconds } from '../../../base/durations.ts';
 import type { AgentClient } from '../../../client/agent.ts';
-import { accepted } from '../../../client/agent.ts';
+import { ask, callOrNull } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
+import { patiently } from '../../../client/patient.ts';
 import { engineNamed, factsOf } from '../../databases/engines.ts';
 import { unfinishedStart } from '../../databases/unfinished-start.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../model/api.ts';
@@ -16,7 +17,7 @@ import { programIn } from '../../model/programs.ts';
 import { failedVerdict } from '../../model/progress.ts';
 import type { Release } from '../../model/release.ts';
 import { isRepeated } from '../../model/steps.ts';
-import { fetchedOrNull, patiently } from '../cluster/requests.ts';
+import { answerOf } from '../cluster/answer.ts';
 import type { Report } from '../report.ts';
 
 /** What the project's files say against the app as it serves. */
@@ -81,14 +82,10 @@ export class UpdatePrinter {
 
   /** A missing log must not hide the result. */
   async #logOf({ container, host }: Container, lines: number, patienceMs: number): Promise<Log> {
-    const query = new URLSearchParams({ lines: `${lines}`, ...(host === undefined ? {} : { host }) });
+    const request = { params: { name: container }, query: { lines, host } };
     try {
-      const reply = await patiently(
-        clockOf(this.#client),
-        () => this.#client.get(`/v1/logs/${container}?${query}`),
-        patienceMs,
-      );
-      const answer = accepted(reply) as LogAnswer;
+      const send = () => ask(this.#client, 'GET /v1/logs/*name', request);
+      const answer = answerOf(await patiently(clockOf(this.#client), send, patienceMs));
       return { notes: answer.notes, runs: runsIn(answer.lines, container) };
     } catch (error) {
       return { runs: [], notes: [{ host: host ?? '', text: (error as Error).message }] };
@@ -116,7 +113,7 @@ export class UpdatePrinter {
   }
 
   #releaseOf(number: number): Promise<Release | null> {
-    return fetchedOrNull<Release>(this.#client, `/v1/apps/${this.#app}/releases/${number}`);
+    return callOrNull(this.#client, 'GET /v1/apps/:app/releases/:number', { params: { app: this.#app, number } });
   }
 
   /** Returns the exit code. */

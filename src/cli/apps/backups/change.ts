@@ -1,20 +1,12 @@
 // The commands that configure backups, or start their tasks.
 
 import { randomBytes } from 'node:crypto';
+import { answerOf } from '../../../apps/deployment/cluster/answer.ts';
 import { type Access, sealAccess } from '../../../apps/storage/backup/access.ts';
-import type { TaskView } from '../../../apps/storage/backup/api.ts';
-import {
-  type BackupsView,
-  type BackupView,
-  backupsPath,
-  type LeftBackup,
-  type Policy,
-  type RequestKind,
-  type SetupAnswer,
-  type SetupRequest,
-} from '../../../apps/storage/backup/api.ts';
+import type { Policy, RequestKind, SetupAnswer, SetupRequest, TaskView } from '../../../apps/storage/backup/api.ts';
 import { utcText } from '../../../base/time-text.ts';
-import { type AgentClient, accepted, type ClientReply } from '../../../client/agent.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { ask, call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
@@ -37,10 +29,6 @@ import {
 
 export interface PolicyOptions extends Partial<Omit<Policy, 'everyMs'>> {
   readonly every?: number;
-}
-
-export function post(cluster: AgentClient, name: string, body: object, timeoutMs = repositoryMs): Promise<ClientReply> {
-  return cluster.post(`${backupsPath}/${name}`, body, { timeoutMs });
 }
 
 export function policyOf({ every, keepLast, keepDaily, keepWeekly, keepMonthly }: PolicyOptions): Partial<Policy> {
@@ -75,12 +63,15 @@ export async function setUp(
     policy,
     isAppendOnly: options.appendOnly,
   };
-  const reply = await post(cluster, 'repository', request).catch((error: unknown) => {
+  const reply = await ask(cluster, 'POST /v1/cluster-backups/repository', {
+    body: request,
+    timeoutMs: repositoryMs,
+  }).catch((error: unknown) => {
     showPassword('The answer was lost. If the repository was created, it');
     throw error;
   });
-  if ((reply.value as Partial<SetupAnswer> | null)?.isCreated) showPassword('The new repository');
-  const answer = accepted(reply) as SetupAnswer;
+  if ((reply.ok ? reply.value : reply.refusal).isCreated) showPassword('The new repository');
+  const answer = answerOf(reply);
   const unable = Object.entries(answer.unable).map(([host, reason]) => `  ${host} cannot use it: ${reason}`);
   const doubt = options.appendOnly ? appendOnlyDoubt(answer) : null;
   const consequence =
@@ -113,14 +104,14 @@ export async function changePolicy({ cluster, print }: Session, options: PolicyO
   const view =
     Object.keys(changes).length === 0
       ? await backupsView(cluster)
-      : (accepted(await post(cluster, 'policy', changes)) as BackupsView);
+      : await call(cluster, 'POST /v1/cluster-backups/policy', { body: changes, timeoutMs: repositoryMs });
   print(view.policy, policyText(view));
   return exits.fine;
 }
 
 export async function switchOff({ cluster, print }: Session): Promise<number> {
   const { repository } = await backupsView(cluster);
-  accepted(await post(cluster, 'off', {}));
+  await call(cluster, 'POST /v1/cluster-backups/off', { timeoutMs: repositoryMs });
   const rest =
     repository === null ? [] : [`The existing ones stay in ${repository}. You need its password to use them.`];
   print({ repository: null }, 'Backups are off.', ...rest);
@@ -131,7 +122,7 @@ export async function switchOff({ cluster, print }: Session): Promise<number> {
 const reminderMs = 20_000;
 
 export async function runTasks({ cluster, print }: Session, kind: RequestKind, wait: boolean): Promise<number> {
-  accepted(await post(cluster, 'run', { kind }));
+  await call(cluster, 'POST /v1/cluster-backups/run', { body: { kind }, timeoutMs: repositoryMs });
   if (!wait) {
     print({ kind }, 'It is starting. To follow it:  stellwerk backups status');
     return exits.fine;
@@ -167,8 +158,7 @@ export async function runTasks({ cluster, print }: Session, kind: RequestKind, w
 }
 
 export async function acceptPresent({ cluster, print }: Session, subject: string): Promise<number> {
-  const reply = await post(cluster, 'accept', { subject });
-  const given = accepted(reply) as Readonly<Record<string, readonly LeftBackup[]>>;
+  const given = await call(cluster, 'POST /v1/cluster-backups/accept', { body: { subject }, timeoutMs: repositoryMs });
   const lines = Object.entries(given).flatMap(([name, left]) =>
     left.map(({ id, atMs }) => `${name} continues without the changes in the backup ${id} of ${utcText(atMs)}.`),
   );
@@ -182,7 +172,7 @@ export async function forgetBackup(
   { yes }: { readonly yes: boolean },
 ): Promise<number> {
   if (!yes) await confirm(`Delete ${id} for good?`);
-  const forgotten = accepted(await post(cluster, 'forget', { id }, withListingMs)) as readonly BackupView[];
+  const forgotten = await call(cluster, 'POST /v1/cluster-backups/forget', { body: { id }, timeoutMs: withListingMs });
   print({ forgotten }, ...backupLines(forgotten, true), 'These are deleted. The next pruning frees their space.');
   return exits.fine;
 }

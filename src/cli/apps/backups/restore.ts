@@ -1,21 +1,20 @@
 // Restores volumes from their backups into a running cluster.
 
 import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
-import { appView, fetched, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { type AppsState, appsStateOf, identityOf, specOf } from '../../../apps/model/state.ts';
-import type { FetchAnswer } from '../../../apps/storage/backup/api.ts';
 import { chooseBackups, lastSaved, replayWarnings, requireSameVersions } from '../../../apps/storage/backup/choose.ts';
 import { setRulesOf } from '../../../apps/storage/backup/plan.ts';
 import { endedRunsLines } from '../../../apps/storage/model/restore-effects.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import type { JsonObject } from '../../../base/json.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { preciseUtcText, utcText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { patient } from '../../../client/patient.ts';
 import { poll } from '../../../client/poll.ts';
 import { confirm } from '../../../terminal/ask.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
@@ -24,8 +23,7 @@ import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
 import { undoCommand } from '../volume/restore.ts';
-import { post } from './change.ts';
-import { backupLines, backupsIn, backupsView } from './show.ts';
+import { backupLines, backupsIn, backupsView, repositoryMs } from './show.ts';
 
 export interface RestoreOptions extends WaitOptions {
   readonly backup?: string;
@@ -37,7 +35,7 @@ export interface RestoreOptions extends WaitOptions {
 }
 
 export async function stateOf(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<AppsState | null> {
-  const schedule = await fetched<{ readonly data?: JsonObject } | null>(cluster, '/v1/schedule');
+  const schedule = await call(patient(cluster), 'GET /v1/schedule');
   return appsStateOf(schedule?.data);
 }
 
@@ -139,7 +137,7 @@ export async function restoreVolumes(
     const host = hostOf(volume);
     const log = logged.includes(volume) && { log: untilMs === undefined ? {} : { untilMs } };
     const request = { backup: backup.id, volume, host, ...log };
-    const ask = async () => accepted(await post(cluster, 'fetch', request)) as FetchAnswer;
+    const ask = () => call(cluster, 'POST /v1/cluster-backups/fetch', { body: request, timeoutMs: repositoryMs });
     const { snapshot = '', reached } = await poll(clockOf(cluster), Number.POSITIVE_INFINITY, ask, (answer) => {
       progress.show(downloadText(volume, answer.bytes, backup.bytes));
       return answer.snapshot !== undefined;

@@ -1,15 +1,15 @@
-import { patiently } from '../../../apps/deployment/cluster/requests.ts';
 import { drillText } from '../../../apps/model/drill.ts';
-import { type BackupsView, type BackupView, backupsPath, type TaskView } from '../../../apps/storage/backup/api.ts';
+import type { BackupsView, BackupView, TaskView } from '../../../apps/storage/backup/api.ts';
 import { logKeptMs } from '../../../apps/storage/backup/log/parts.ts';
 import { gapsText, gapText } from '../../../apps/storage/backup/log/path.ts';
 import { listingMs } from '../../../apps/storage/backup/repository.ts';
 import { formatDuration } from '../../../base/durations.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { utcText } from '../../../base/time-text.ts';
-import { type AgentClient, accepted } from '../../../client/agent.ts';
-import { clockOf } from '../../../client/clock.ts';
+import type { AgentClient } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
+import { patient } from '../../../client/patient.ts';
 import { aligned } from '../../../terminal/table.ts';
 import type { Session } from '../../remote/session.ts';
 
@@ -26,12 +26,11 @@ const titles: Readonly<Record<string, string>> = {
 export const leftText = 'from before a reset; has changes that later backups lack';
 
 export async function backupsView(cluster: Pick<AgentClient, 'get' | 'clock'>): Promise<BackupsView> {
-  const reply = await patiently(clockOf(cluster), () => cluster.get(backupsPath));
-  return accepted(reply) as BackupsView;
+  return call(patient(cluster), 'GET /v1/cluster-backups');
 }
 
 export async function backupsIn(cluster: Pick<AgentClient, 'get' | 'clock'>): Promise<readonly BackupView[]> {
-  return accepted(await cluster.get(`${backupsPath}/list`, withListingMs)) as readonly BackupView[];
+  return call(cluster, 'GET /v1/cluster-backups/list', { timeoutMs: withListingMs });
 }
 
 /** Empty unless it is the state of a recovered cluster. */

@@ -1,12 +1,13 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { type BuilderSettings, type BuilderView, builderPath, leastLimits } from '../../../apps/builder/api.ts';
+import { type BuilderView, leastLimits } from '../../../apps/builder/api.ts';
 import { parseBytes } from '../../../apps/project/manifest/values.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { formatDuration } from '../../../base/durations.ts';
 import { counted, formatBytes } from '../../../base/quantities.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { parseHumanDuration } from '../../../config/duration.ts';
+import type { BodyOf } from '../../../http/endpoint.ts';
 import { contains, parseNetwork } from '../../../lithos/doors/networks.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { noun } from '../../program/noun.ts';
@@ -102,11 +103,11 @@ function duration(text: string): number {
 }
 
 async function viewOf({ cluster }: Session): Promise<BuilderView> {
-  return accepted(await cluster.get(builderPath)) as BuilderView;
+  return call(cluster, 'GET /v1/builder');
 }
 
-async function change({ cluster }: Session, changes: Partial<BuilderSettings>): Promise<BuilderView> {
-  return accepted(await cluster.post(builderPath, changes, { timeoutMs: 30_000 })) as BuilderView;
+async function change({ cluster }: Session, changes: BodyOf<'POST /v1/builder'>): Promise<BuilderView> {
+  return call(cluster, 'POST /v1/builder', { body: changes, timeoutMs: 30_000 });
 }
 
 async function enable(session: Session, { hosts, exclude, reach, memory, disk, time }: EnableOptions): Promise<number> {

@@ -1,10 +1,10 @@
 import { Command } from 'commander';
-import { type BuildSummary, type BuildsView, buildStateOf, buildsPath } from '../../../apps/builder/api.ts';
+import { type BuildSummary, type BuildsView, buildStateOf } from '../../../apps/builder/api.ts';
 import { cancelBuild, followBuild } from '../../../apps/builder/client.ts';
 import { sourceText, timeTakenText } from '../../../apps/builder/text.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { noun } from '../../program/noun.ts';
@@ -57,8 +57,7 @@ export function buildsCommand(): Command {
 }
 
 async function buildsOf({ cluster }: Session, app: string | null): Promise<BuildsView> {
-  const query = app === null ? '' : `?app=${encodeURIComponent(app)}`;
-  return accepted(await cluster.get(buildsPath + query)) as BuildsView;
+  return call(cluster, 'GET /v1/builds', { query: { app: app ?? undefined } });
 }
 
 function silentLines({ silent }: BuildsView): readonly string[] {

@@ -1,12 +1,12 @@
 // Shows the deliveries of a webhook, and makes one without the forge.
 import { followBuild } from '../../../apps/builder/client.ts';
-import { type Delivery, type HookView, hookPath, isPending } from '../../../apps/builder/git/hook-api.ts';
-import { fetched } from '../../../apps/deployment/cluster/requests.ts';
-import { type UiView, uiObstacle } from '../../../apps/model/published-ui.ts';
+import { type Delivery, isPending } from '../../../apps/builder/git/hook-api.ts';
+import { uiObstacle } from '../../../apps/model/published-ui.ts';
 import { timeText } from '../../../base/time-text.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
+import { patient } from '../../../client/patient.ts';
 import { poll } from '../../../client/poll.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { aligned } from '../../../terminal/table.ts';
@@ -23,8 +23,8 @@ const patienceMs = 10 * 60_000;
 
 export async function showWebhook({ cluster, print }: Session, app: string): Promise<number> {
   const [hook, { published }] = await Promise.all([
-    fetched<HookView>(cluster, hookPath(app)),
-    fetched<UiView>(cluster, '/v1/ui'),
+    call(patient(cluster), 'GET /v1/git/:app/webhook', { params: { app } }),
+    call(patient(cluster), 'GET /v1/ui'),
   ]);
   const address = published && deliveryUrl(published, app);
   print(
@@ -55,9 +55,14 @@ export async function triggerWebhook(
   app: string,
   options: TriggerOptions,
 ): Promise<number> {
-  const made = accepted(await cluster.post(`${hookPath(app)}/deliveries`, { branch: options.branch })) as Delivery;
+  const made = await call(cluster, 'POST /v1/git/:app/webhook/deliveries', {
+    params: { app },
+    body: { branch: options.branch },
+  });
   const look = async (): Promise<Delivery> =>
-    (await fetched<HookView>(cluster, hookPath(app))).deliveries.find(({ id }) => id === made.id) ?? made;
+    (await call(patient(cluster), 'GET /v1/git/:app/webhook', { params: { app } })).deliveries.find(
+      ({ id }) => id === made.id,
+    ) ?? made;
   const { build } = await poll(clockOf(cluster), patienceMs, look, ({ state }) => state !== 'waiting');
   // The result of the delivery tells of a failure.
   if (build !== undefined && !options.json)

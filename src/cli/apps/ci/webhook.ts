@@ -2,15 +2,15 @@
 import { posix } from 'node:path';
 import { folderPattern } from '../../../apps/builder/git/api.ts';
 import { forgeUrlForms, forgeUrlText, parseForgeUrl } from '../../../apps/builder/git/forge-url.ts';
-import { type HookView, type HookWish, hookPath } from '../../../apps/builder/git/hook-api.ts';
-import { fetched, patiently } from '../../../apps/deployment/cluster/requests.ts';
-import { type PublishedUi, type UiView, uiObstacle } from '../../../apps/model/published-ui.ts';
+import type { HookView, HookWish } from '../../../apps/builder/git/hook-api.ts';
+import { answerOf } from '../../../apps/deployment/cluster/answer.ts';
+import { type PublishedUi, uiObstacle } from '../../../apps/model/published-ui.ts';
 import { joinAddr } from '../../../base/address.ts';
 import { redactCredentials } from '../../../base/credentials.ts';
-import { accepted } from '../../../client/agent.ts';
-import { clockOf } from '../../../client/clock.ts';
+import { ask, call } from '../../../client/call.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
-import { webhooksPath } from '../../../http/webhook.ts';
+import { patient } from '../../../client/patient.ts';
+import { pathOf } from '../../../http/endpoint.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { projectCheckout, remoteUrl, requireProduction } from '../git/checkout.ts';
@@ -29,21 +29,21 @@ export interface WebhookOptions extends RemoteOptions {
 const timeoutMs = 30_000;
 
 export function deliveryUrl({ url }: PublishedUi, app: string): string {
-  return `${url}${webhooksPath}/${app}`;
+  return url + pathOf('POST /v1/webhooks/:app', { params: { app } });
 }
 
 export async function setUpWebhook({ cluster, print }: Session, app: string, options: WebhookOptions): Promise<number> {
   requireProduction(app);
   if (options.remove) {
-    accepted(await cluster.post(`${hookPath(app)}/remove`, {}, { timeoutMs }));
+    await call(cluster, 'POST /v1/git/:app/webhook/remove', { params: { app }, timeoutMs });
     print({ app, removed: true }, `The webhook of ${app} is removed. Delete it and its deploy key at the forge too.`);
     return exits.fine;
   }
-  const { published } = await fetched<UiView>(cluster, '/v1/ui');
+  const { published } = await call(patient(cluster), 'GET /v1/ui');
   if (published === null) throw new Error(`a forge delivers to the address of the web UI, but ${uiObstacle(null)}`);
   // After any other failure, the defaults would replace the settings of a webhook that exists.
-  const reply = await patiently(clockOf(cluster), () => cluster.get(hookPath(app)));
-  const former = reply.status === 404 ? null : (accepted(reply) as HookView);
+  const reply = await ask(patient(cluster), 'GET /v1/git/:app/webhook', { params: { app } });
+  const former = reply.status === 404 ? null : answerOf(reply);
   const url = options.url ?? former?.url ?? remoteUrl(projectCheckout(), 'origin');
   if (url === null) throw new UsageError('this repository has no remote "origin"; name that of the forge with --url');
   const branch = options.branch ?? former?.branch ?? projectCheckout().branch;
@@ -56,7 +56,7 @@ export async function setUpWebhook({ cluster, print }: Session, app: string, opt
     ...(folder !== '' && { folder }),
     ...(options.renew && { renews: true }),
   };
-  const hook = accepted(await cluster.post(hookPath(app), wish, { timeoutMs })) as HookView;
+  const hook = await call(cluster, 'POST /v1/git/:app/webhook', { params: { app }, body: wish, timeoutMs });
   const address = deliveryUrl(published, app);
   print({ ...hook, address }, purposeText(hook), ...warningsAbout(published), ...forgeSteps(hook, address));
   return exits.fine;

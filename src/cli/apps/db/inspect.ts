@@ -6,14 +6,14 @@ import { titleOf } from '../../../apps/databases/engines.ts';
 import { databasesOf } from '../../../apps/databases/of-release.ts';
 import { scriptCall } from '../../../apps/databases/scripts.ts';
 import { keptRelease } from '../../../apps/deployment/cluster/kept-release.ts';
-import { appNamed, appsView, fetchedOrNull, requireSchedule } from '../../../apps/deployment/cluster/requests.ts';
+import { appNamed, appsView, requireSchedule } from '../../../apps/deployment/cluster/requests.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { readyText } from '../../../apps/model/process-text.ts';
 import { wholeSeconds } from '../../../apps/storage/model/log-view.ts';
-import { type VolumesView, volumesPath } from '../../../apps/storage/model/view.ts';
 import type { TimeRange } from '../../../apps/storage/pool/log/api.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { timeText } from '../../../base/time-text.ts';
+import { callOrNull } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { aligned } from '../../../terminal/table.ts';
@@ -29,7 +29,7 @@ export interface DatabaseOption {
 export async function list({ cluster, print }: Session, app: string | null): Promise<number> {
   const all = await appsView(cluster, app);
   requireSchedule(all);
-  const kept = await fetchedOrNull<VolumesView>(cluster, `${volumesPath}${app === null ? '' : `?app=${app}`}`);
+  const kept = await callOrNull(cluster, 'GET /v1/volumes', { query: { app: app ?? undefined } });
   const ofApp = async (view: AppView) => {
     if (view.release === null || view.processes.every(({ volumes }) => volumes.length === 0)) return [];
     const release = await keptRelease(cluster, view.name, view.release);

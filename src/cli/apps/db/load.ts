@@ -17,9 +17,8 @@ import { containerOf, type ImageReader } from '../../../apps/changes/contents.ts
 import { originOf } from '../../../apps/databases/origin.ts';
 import { partTitle, type Selected } from '../../../apps/databases/select.ts';
 import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
-import { fetchedOrNull } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
-import type { ContentsView } from '../../../apps/model/api.ts';
+import { callOrNull } from '../../../client/call.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { confirm } from '../../../terminal/ask.ts';
 import { tell, warn } from '../../../terminal/tell.ts';
@@ -92,10 +91,12 @@ const needsServer =
 
 /** The output of the operation lacks the words of the program, because not every reader may see them. */
 async function noteMigration({ cluster }: Session, { app, view, release: { prepare } }: Selected): Promise<void> {
-  const contents = await fetchedOrNull<ContentsView>(
-    cluster,
-    `/v1/apps/${app}/releases/${view.release}/contents`,
-  ).catch(() => null);
+  const contents =
+    view.release === null
+      ? null
+      : await callOrNull(cluster, 'GET /v1/apps/:app/releases/:number/contents', {
+          params: { app, number: view.release },
+        });
   const images: ImageReader = {
     config: async (image, path) => contents?.configs[image + path] ?? null,
     index: async () => null,

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import type { Readable } from 'node:stream';
 import { assignmentsIn, maxFileBytes, maxValueBytes, tooLong } from '../../../apps/model/dotenv.ts';
+import { decodeText } from '../../../base/decode-text.ts';
 import { UsageError } from '../../../client/exits.ts';
 import { askHidden } from '../../host/backup/passphrase.ts';
 
@@ -15,7 +16,7 @@ export async function readValue(name: string): Promise<string> {
   const bytes = await readAll(process.stdin, maxValueBytes, tooLong);
   if (!isUtf8(bytes) || bytes.includes(0))
     throw new UsageError('the value is not UTF-8 text; encode it, for example with base64');
-  const value = bytes.toString().replace(/^\ufeff|\r?\n$/g, '');
+  const value = decodeText(bytes).replace(/\r?\n$/, '');
   if (value === '') throw new UsageError('standard input is empty; to remove a secret, use "stellwerk secrets remove"');
   return value;
 }

@@ -1,7 +1,6 @@
 import { Command } from 'commander';
-import { type DisksView, diskPath } from '../../../apps/storage/model/disk.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { nameOf } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
@@ -19,8 +18,7 @@ export function diskCommand(): Command {
       .argument('[host]', 'only this host'),
   ).action((host: string | undefined, options: RemoteOptions) =>
     onCluster(nameOf(command), options, async ({ cluster, print }) => {
-      const query = host === undefined ? '' : `?${new URLSearchParams({ host })}`;
-      const view = accepted(await cluster.get(`${diskPath}${query}`, timeoutMs)) as DisksView;
+      const view = await call(cluster, 'GET /v1/disk', { query: { host }, timeoutMs });
       print(view, ...diskLines(view));
       return Object.keys(view.silent).length > 0 ? exits.partly : exits.fine;
     }),

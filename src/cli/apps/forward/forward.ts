@@ -3,8 +3,10 @@ import { json } from 'node:stream/consumers';
 import type { WebSocket } from 'ws';
 import { type Bridge, bridge, type ForwardMessage, forwardPath, reset } from '../../../agent/forward/bridge.ts';
 import { appView } from '../../../apps/deployment/cluster/requests.ts';
+import { parseTarMessage } from '../../../apps/storage/tar/messages.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { errorOf } from '../../../client/agent.ts';
+import { callOrNull } from '../../../client/call.ts';
 import { type Cluster, liveLink } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
 import { tell } from '../../../terminal/tell.ts';
@@ -66,14 +68,16 @@ async function carry(cluster: Cluster, path: string, local: Socket | null): Prom
       };
       remote.on('message', (bytes) => {
         try {
-          receive(JSON.parse(String(bytes)));
+          const message = parseTarMessage(String(bytes));
+          if ('done' in message) throw new Error('a message is not understood');
+          receive(message);
         } catch (error) {
           reject(error);
         }
       });
       onLoss(remote, reject, () => {
         // The failure of a request makes the next connection use another host.
-        cluster.get('/v1/session').catch(() => {});
+        void callOrNull(cluster, 'GET /v1/session');
       });
     });
   } finally {

@@ -1,7 +1,5 @@
-import { type BuilderView, builderPath } from '../../../apps/builder/api.ts';
 import { productionBranches } from '../../../apps/builder/git/branches.ts';
-import { fetchedOrNull } from '../../../apps/deployment/cluster/requests.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call, callOrNull } from '../../../client/call.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { isSshTarget } from '../../../client/target.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
@@ -22,13 +20,13 @@ export function pushUrl(target: string, isPerson: boolean, path: string): string
 
 export async function addRemote({ cluster, print }: Session, app: string, options: GitRemoteOptions): Promise<number> {
   requireProduction(app);
-  const builder = accepted(await cluster.get(builderPath)) as BuilderView;
+  const builder = await call(cluster, 'GET /v1/builder');
   const [target = ''] = cluster.targets();
   if (!isSshTarget(target)) throw new UsageError('git pushes through ssh; add --to ssh://deploy@HOST');
   const { name } = options;
   const checkout = projectCheckout();
   const path = [app, checkout.folder].filter(Boolean).join('/');
-  const session = await fetchedOrNull<{ readonly name: string | null }>(cluster, '/v1/session');
+  const session = await callOrNull(cluster, 'GET /v1/session');
   const urlAt = (each: string): string => pushUrl(each, (session?.name ?? 'token') !== 'token', path);
   const [url, former] = [urlAt(target), remoteUrl(checkout, name)];
   if (former !== null && !options.force && !cluster.targets().some((each) => urlAt(each) === former))

@@ -4,7 +4,7 @@ import type { JobRunView } from '../../../apps/model/api.ts';
 import { runName } from '../../../apps/model/job-view.ts';
 import { type LogAnswer, type LogLine, maxLines } from '../../../apps/model/logs.ts';
 import { sandboxOf } from '../../../apps/model/names.ts';
-import { accepted } from '../../../client/agent.ts';
+import { call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { writeLogLines } from '../../../terminal/log-lines.ts';
 import { printedLines } from '../../cluster/containers/follow-logs.ts';
@@ -25,12 +25,10 @@ export function runLog(cluster: Cluster, app: string, run: LoggedRun, json: bool
       // If the history lacks the number of a run, only its time selects the lines.
       const since = printed.since() ?? (run.run === undefined ? run.start : undefined);
       const limit = printed.since() === null ? lines : maxLines;
-      const query = new URLSearchParams({
-        lines: `${limit}`,
-        ...(run.host !== undefined && { host: run.host }),
-        ...(since !== undefined && { since: `${since}` }),
+      const answer = await call(cluster, 'GET /v1/logs/*name', {
+        params: { name: `${sandboxOf(app)}/${runName(run)}` },
+        query: { lines: limit, host: run.host, since },
       });
-      const answer = accepted(await cluster.get(`/v1/logs/${sandboxOf(app)}/${runName(run)}?${query}`)) as LogAnswer;
       printed.again();
       const fresh = answer.lines.filter((line) => printed.isNew(line));
       const shown = fresh.filter((line) => !isMark(line)).map((line) => (json ? JSON.stringify(line) : line.text));

@@ -1,9 +1,8 @@
-import type { Comparison } from '../../../apps/changes/compare.ts';
 import { keptRelease, releaseBefore, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
-import { appNamed, appsView, patiently } from '../../../apps/deployment/cluster/requests.ts';
-import { accepted } from '../../../client/agent.ts';
-import { clockOf } from '../../../client/clock.ts';
+import { appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
+import { call } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
+import { patient } from '../../../client/patient.ts';
 import type { Session } from '../../remote/session.ts';
 import { releaseLines } from '../status-text.ts';
 import { differenceLines } from './differences.ts';
@@ -24,14 +23,15 @@ export async function diff(
   if (start === undefined)
     throw new Error(`no kept release of ${app} has served before r${to.number}. See:  stellwerk releases list ${app}`);
   const from = releaseIn(view, start);
-  const [reply, before, after] = await Promise.all([
-    patiently(clockOf(cluster), () =>
-      cluster.get(`/v1/apps/${app}/changes?from=${from.number}&to=${to.number}&full`, compareMs),
-    ),
+  const [{ changes: compared, isComplete, hasOtherSecrets }, before, after] = await Promise.all([
+    call(patient(cluster), 'GET /v1/apps/:app/changes', {
+      params: { app },
+      query: { from: from.number, to: to.number, full: true },
+      timeoutMs: compareMs,
+    }),
     keptRelease(cluster, app, from.number),
     keptRelease(cluster, app, to.number),
   ]);
-  const { changes: compared, isComplete, hasOtherSecrets } = accepted(reply) as Comparison;
   const changes = differenceLines(before, after, compared);
   const hasSameSecrets = Object.keys(after.secrets).length > 0 && !hasOtherSecrets;
   print(

@@ -1,10 +1,9 @@
 import { keptRelease, releaseIn } from '../../../apps/deployment/cluster/kept-release.ts';
-import { ownRights, patiently } from '../../../apps/deployment/cluster/requests.ts';
-import type { VariablesView } from '../../../apps/model/api.ts';
-import { accepted } from '../../../client/agent.ts';
-import { clockOf } from '../../../client/clock.ts';
+import { ownRights } from '../../../apps/deployment/cluster/requests.ts';
+import { call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits } from '../../../client/exits.ts';
+import { patient } from '../../../client/patient.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import { mayAct } from '../../../http/access/rights.ts';
 import type { Session } from '../../remote/session.ts';
@@ -25,14 +24,14 @@ export async function listVariables(
   const { app, part } = await programNamed(session, word);
   const { number } = releaseIn(app, wanted);
   const showsValues = await mayActOn(cluster, app.name);
-  const [reply, release] = await Promise.all([
-    patiently(clockOf(cluster), () =>
-      cluster.get(`/v1/apps/${app.name}/variables${showsValues ? '/values' : ''}?release=${number}`, readMs),
-    ),
+  const [view, release] = await Promise.all([
+    call(patient(cluster), showsValues ? 'GET /v1/apps/:app/variables/values' : 'GET /v1/apps/:app/variables', {
+      params: { app: app.name },
+      query: { release: number },
+      timeoutMs: readMs,
+    }),
     keptRelease(cluster, app.name, number),
   ]);
-  const view = accepted(reply) as VariablesView;
-
   const only = part?.replace(/\.\d+$/, '');
   if (only !== undefined && !view.programs.includes(only))
     throw new Error(`${app.name} r${number} has no process or job "${only}"${suggestion(only, view.programs)}`);

@@ -4,7 +4,6 @@ import { randomUUID } from 'node:crypto';
 import { appNamed, appsView, requireSchedule } from '../../../apps/deployment/cluster/requests.ts';
 import { operate, titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import type { CopyView } from '../../../apps/model/api.ts';
-import { type BackupsView, backupsPath } from '../../../apps/storage/backup/api.ts';
 import {
   reasonText,
   stateText,
@@ -17,6 +16,7 @@ import { agoText, formatDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { timeText } from '../../../base/time-text.ts';
+import { ask } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import { aligned } from '../../../terminal/table.ts';
 import { warn } from '../../../terminal/tell.ts';
@@ -65,14 +65,18 @@ function warnOfSilentHosts({ silent, volumes }: VolumesView): void {
 
 /** `app` is null for all apps. */
 export async function list({ cluster, print }: Session, app: string | null): Promise<number> {
-  const [view, all, reply] = await Promise.all([volumesOn(cluster, app), appsView(cluster), cluster.get(backupsPath)]);
+  const [view, all, reply] = await Promise.all([
+    volumesOn(cluster, app),
+    appsView(cluster),
+    ask(cluster, 'GET /v1/cluster-backups'),
+  ]);
   const { apps = [] } = all;
   if (view.volumes.length === 0) {
     requireSchedule(all);
     print({ volumes: [] }, app === null ? 'There are no volumes.' : `${appNamed({ apps }, app).name} has no volumes.`);
     return exits.fine;
   }
-  const backups = reply.status === 200 ? (reply.value as BackupsView) : null;
+  const backups = reply.ok ? reply.value : null;
   const volumes = view.volumes.map((volume) =>
     summaryOf(
       volume,
