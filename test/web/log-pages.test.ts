@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join as joinPath } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { pathOf } from '../../src/http/endpoint.ts';
 import { openIndexedLog } from '../../src/verwalter/log/indexed-log.ts';
 import type { Overview } from '../../web/src/client/api.ts';
 import { convergenceOf } from '../../web/src/verwalter/convergence.ts';
@@ -11,9 +12,14 @@ import { groupDeployments, ofRole, readIndex } from '../../web/src/verwalter/log
 import { fileUrl, readLogPath, tailHref } from '../../web/src/verwalter/logs/log-address.ts';
 import { endOf, heldBytes, join, spanAfter, spanBefore, type Tail, textOf } from '../../web/src/verwalter/logs/tail.ts';
 import { periodWords } from '../../web/src/verwalter/periods.ts';
-import { scheduleUrl } from '../../web/src/verwalter/schedule-url.ts';
+import { scheduleRequest } from '../../web/src/verwalter/schedule-url.ts';
 
 const hash64 = '0123456789abcdef'.repeat(4);
+
+function scheduleUrl(name: string): string {
+  const { endpoint, target } = scheduleRequest(name);
+  return pathOf(endpoint, target);
+}
 
 describe('the index of deployments', () => {
   let dir: string;

@@ -87,7 +87,7 @@ describe('the frame', () => {
     expect(situationOf(with_({ failedRoles: [], errors: [] }), null).errorBadge).toBeNull();
     const seenByOther = { ...failing, self: others[0]?.id ?? '' };
     expect(situationOf(seenByOther, null).failing.map(({ words }) => words)).toContain('web failed');
-    const status = { debug_force_leader: true, schedule_status: 'ok', fetch_state: 'leading' };
+    const status = { debug_force_leader: true, schedule_status: 'ok', fetch_state: 'leading' } as const;
     expect(situationOf(overview, status)).toMatchObject({
       forcedLeader: true,
       scheduleStatus: 'ok',

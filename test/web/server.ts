@@ -34,6 +34,7 @@ export function serve(folder: string, token: string): Promise<TestServer> {
   const overview = () => JSON.stringify(simulatedOverview(Date.now(), factor));
   const webSockets = new WebSocketServer({ noServer: true });
 
+  const self = { id: 'a', hostname: 'a', name: 'a', addr: '127.0.0.1:8379' };
   const server = createServer(async (request, response) => {
     if (isDown) return void request.socket.destroy();
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost');
@@ -41,7 +42,7 @@ export function serve(folder: string, token: string): Promise<TestServer> {
     if (pathname === '/v1') return json(response, 200, { routes: [{ method: 'GET', path: '/v1/overview' }] });
     if (pathname === '/v1/apps') return json(response, 200, { apps: [] });
     if (pathname === '/v1/events') return json(response, 200, { events: [], notes: [] });
-    if (pathname === '/v1/peers') return json(response, 200, { peers: [] });
+    if (pathname === '/v1/peers') return json(response, 200, { self, peers: [] });
     if (pathname === '/v1/anomalies') return json(response, 200, { timestamp: Date.now(), anomalies: [] });
     if (pathname === '/v1/plots') {
       return json(response, 200, simulatedPlots(Date.now(), Number(searchParams.get('since') ?? 0)));

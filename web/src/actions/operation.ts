@@ -4,20 +4,18 @@ import {
   type OperationLine,
   type OperationSummary,
   type OperationView,
-  operationsPath,
   progressText,
   type StartRefusal,
-  type StartRequest,
 } from '../../../src/agent/operations/api.ts';
 import type { Progress } from './action.ts';
 import { get, post, randomToken, watch } from './requests.ts';
 
 /** It offers to replace a running one of the same kind that has another input. */
 export async function runOperation(progress: Progress, kind: string, input: object): Promise<OperationView> {
-  const request: StartRequest = { id: randomToken().slice(0, 12), kind, input };
+  const body = { id: randomToken().slice(0, 12), kind, input };
   for (;;) {
     try {
-      return await follow(progress, await post<OperationSummary>(operationsPath, request));
+      return await follow(progress, await post('POST /v1/operations', { body }));
     } catch (error) {
       const refusal = (error as Error).cause as StartRefusal | undefined;
       if (refusal?.code !== 'busy' || refusal.running.kind !== kind) throw error;
@@ -25,7 +23,7 @@ export async function runOperation(progress: Progress, kind: string, input: obje
       const effects = [`${by} has started "${title}" with other options. Replacing it makes that command fail.`];
       await progress.ask({ verb: 'Replace', effects });
       progress.step(`Replacing "${title}", which ${by} has started`);
-      await follow({ ...progress, step() {} }, await post<OperationSummary>(`${operationsPath}/${id}/cancel`, {}));
+      await follow({ ...progress, step() {} }, await post('POST /v1/operations/:id/cancel', { params: { id } }));
     }
   }
 }
@@ -35,7 +33,7 @@ function follow(progress: Progress, { id }: OperationSummary): Promise<Operation
   const lines: OperationLine[] = [];
   let from = 0;
   const look = async (): Promise<OperationView | null> => {
-    const view = await get<OperationView>(`${operationsPath}/${id}?from=${from}`);
+    const view = await get('GET /v1/operations/:id', { params: { id }, query: { from } });
     lines.push(...view.lines);
     from = nextLine(from, view);
     for (const step of view.steps) progress.step(step);

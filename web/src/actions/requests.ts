@@ -1,4 +1,6 @@
-import { asText, member } from '../client/json.ts';
+import type { Answer, AnyInput, GetName, Input, Omissible, PostName } from '../../../src/http/endpoint.ts';
+import { member } from '../client/json.ts';
+import { askUnchecked, type Name, type Sending } from '../client/request.ts';
 import { checkSession } from '../session/session.ts';
 import { type Progress, Unconfirmed } from './action.ts';
 
@@ -23,23 +25,28 @@ export function randomToken(): string {
   return [...crypto.getRandomValues(new Uint32Array(4))].map((word) => word.toString(16).padStart(8, '0')).join('');
 }
 
-async function request<T>(path: string, timeoutMs: number, init: RequestInit = {}): Promise<T> {
-  const reply = await fetch(path, { ...init, signal: AbortSignal.timeout(timeoutMs) }).catch(() => null);
-  if (reply === null) throw new Unreachable('The agent does not answer');
-  if (reply.status === 401) void checkSession();
-  const answer: unknown = reply.status === 204 ? null : await reply.json().catch(() => undefined);
-  if (reply.ok && answer !== undefined) return answer as T;
-  if (reply.ok) throw new Unreachable('The answer of the agent is incomplete');
-  const text = asText(member(answer, 'error')) ?? `The agent has answered with status ${reply.status}`;
-  if (member(answer, 'unconfirmed') === true) throw new Unconfirmed(text);
-  throw [502, 503, 504].includes(reply.status) ? new Unreachable(text) : new Error(text, { cause: answer });
+/** An action concerns the cluster, so the opened host answers, also on the pages of another one. */
+async function request(name: Name, options: AnyInput & Sending): Promise<unknown> {
+  const reply = await askUnchecked(name, { ...options, host: null });
+  if (reply.ok) return reply.value;
+  const { status, error, refusal } = reply;
+  if (status === 0) throw new Unreachable('The agent does not answer');
+  if (status === 401) void checkSession();
+  if (status < 300) throw new Unreachable('The answer of the agent is incomplete');
+  const text = error ?? `The agent has answered with status ${status}`;
+  if (member(refusal, 'unconfirmed') === true) throw new Unconfirmed(text);
+  throw [502, 503, 504].includes(status) ? new Unreachable(text) : new Error(text, { cause: refusal });
 }
 
 /** A busy agent refuses single requests, which must not end an action halfway. */
-export async function get<T>(path: string, timeoutMs = getTimeoutMs): Promise<T> {
+export function get<N extends GetName>(
+  name: N,
+  ...options: Omissible<Input<N> & Pick<Sending, 'timeoutMs'>>
+): Promise<Answer<N>>;
+export async function get(name: GetName, options?: object): Promise<unknown> {
   for (const endMs = performance.now() + busyMs; ; await sleep(lookMs)) {
     try {
-      return await request<T>(path, timeoutMs);
+      return await request(name, { timeoutMs: getTimeoutMs, ...options });
     } catch (error) {
       if (!(error instanceof Unreachable) || performance.now() >= endMs) throw error;
     }
@@ -47,12 +54,13 @@ export async function get<T>(path: string, timeoutMs = getTimeoutMs): Promise<T>
 }
 
 /** Repeats the request while nobody answers. The leader recognises a repeated action by its key. */
-export async function post<T>(path: string, body: unknown): Promise<T> {
-  const headers = { 'content-type': 'application/json', 'idempotency-key': randomToken() };
+export function post<N extends PostName>(name: N, ...input: Omissible<Input<N>>): Promise<Answer<N>>;
+export async function post(name: PostName, input?: object): Promise<unknown> {
+  const headers = { 'idempotency-key': randomToken() };
   const endMs = performance.now() + patienceMs;
   for (let isRepeated = false; ; isRepeated = true) {
     try {
-      return await request<T>(path, postTimeoutMs, { method: 'POST', headers, body: JSON.stringify(body) });
+      return await request(name, { ...input, timeoutMs: postTimeoutMs, headers });
     } catch (error) {
       const isRefusal = !(error instanceof Unreachable);
       if (isRefusal && !isRepeated) throw error;

@@ -10,15 +10,20 @@ export class LeavesVolumes extends Error {}
 /** `role` is an app, or `hosts`. Rejects with the refusal of the scheduler. */
 export async function sendAction(role: string, action: AppAction | HostsAction): Promise<Accepted> {
   // The agent names the sender itself, except for the token of a host.
-  const { name: by } = await get<{ readonly name: string }>('/v1/session');
+  const { name: by } = await get('GET /v1/session');
   for (const endMs = performance.now() + patienceMs; ; await sleep(300)) {
-    const answer = await post<ActionAnswer | null>('/v1/wait_action?deadline=15', {
-      button: { role, by, ...action },
+    const answer: unknown = await post('POST /v1/wait_action', {
+      query: { deadline: 15 },
+      body: { button: { role, by, ...action } },
     });
-    if (typeof answer !== 'object' || answer === null)
-      throw new Unconfirmed('The scheduler has taken the request, but has not answered it.');
+    if (!isActionAnswer(answer)) throw new Unconfirmed('The scheduler has taken the request, but has not answered it.');
     if (!('error' in answer)) return answer;
     if (answer.unused !== undefined) throw new LeavesVolumes(answer.error);
     if (answer.retry !== true || performance.now() >= endMs) throw new Error(answer.error);
   }
+}
+
+/** The endpoint passes on the JSON of any scheduler. That of the apps answers with an object, or not at all. */
+function isActionAnswer(answer: unknown): answer is ActionAnswer {
+  return typeof answer === 'object' && answer !== null;
 }

@@ -2,6 +2,7 @@ import './alerts.css';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { type AlertsAnswer, storedNameOf } from '../../../src/agent/alerts/api.ts';
+import type { BodyOf } from '../../../src/http/endpoint.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { ProblemList } from '../cluster/problem-list.tsx';
 import { formatAge, formatDuration } from '../common/format.ts';
@@ -14,15 +15,14 @@ const everyMs = 5_000;
 const silenceLengths = ['1 hour', '1 day'];
 
 export function AlertsPage() {
-  // Changing the URL triggers an immediate poll.
   const [changes, setChanges] = useState(0);
-  const { value, problem } = usePoll<AlertsAnswer>(`/v1/alerts?change=${changes}`, everyMs);
-  const button = (title: string, body: object, done: string) => (
+  const { value, problem } = usePoll('GET /v1/alerts', everyMs, { change: changes });
+  const button = (title: string, body: BodyOf<'POST /v1/silence'>, done: string) => (
     <PressButton
       key={title}
       title={title}
       needsLeader={false}
-      request={{ path: '/v1/silence', body, title, key: JSON.stringify(body), done }}
+      request={{ endpoint: 'POST /v1/silence', body, title, key: JSON.stringify(body), done }}
       onDone={() => setChanges(Date.now())}
     />
   );

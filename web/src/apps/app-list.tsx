@@ -1,10 +1,10 @@
 import { Address } from './public-address.tsx';
 import './app-list.css';
-import type { AllUsageView, AppsView, AppView, UsageView } from '../../../src/apps/model/api.ts';
+import type { AppsView, AppView, UsageView } from '../../../src/apps/model/api.ts';
 import { processOf } from '../../../src/apps/model/failed-run.ts';
 import { hasFailed } from '../../../src/apps/model/job-view.ts';
 import { busiestOf, readyText, shownTraffic, totalReadyText } from '../../../src/apps/model/process-text.ts';
-import type { Trend, TrendsView } from '../../../src/apps/model/usage.ts';
+import type { Trend } from '../../../src/apps/model/usage.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { Sparkline } from '../charts/sparkline.tsx';
 import type { Problem } from '../client/api.ts';
@@ -32,11 +32,18 @@ interface Props {
 
 /** The apps that need attention come first. */
 export function AppList({ apps, problems, filter, maxRows = apps.length }: Props) {
-  const { value, problem } = usePoll<AllUsageView>('/v1/usage?traffic', usageEveryMs);
+  const { value, problem } = usePoll('GET /v1/usage', usageEveryMs, { query: { traffic: true } });
   // The charts cost the hosts more, so they must not delay the figures.
-  const past = usePoll<TrendsView>(value && '/v1/usage?trend', trendsEveryMs);
-  const trends = past.problem === null ? past.value?.apps : undefined;
-  const usage = new Map(Object.entries(problem === null ? (value?.apps ?? {}) : {}));
+  const past = usePoll('GET /v1/usage', trendsEveryMs, value && { query: { trend: true } });
+  const trendOf = (app: string): Trend | undefined => {
+    const own = past.problem === null ? past.value?.apps[app] : undefined;
+    return own && 'trend' in own ? own.trend : undefined;
+  };
+  const usage = new Map<string, UsageView>();
+  for (const app of Object.keys(value?.apps ?? {})) {
+    const own = value?.apps[app];
+    if (problem === null && own && 'missing' in own) usage.set(app, own);
+  }
   const [{ missing = [] } = {}] = usage.values();
   const shown = apps
     .filter(({ name, urls }) => [name, ...urls].join(' ').includes(filter.trim().toLowerCase()))
@@ -71,7 +78,7 @@ export function AppList({ apps, problems, filter, maxRows = apps.length }: Props
         <Row
           key={entry.app.name}
           {...entry}
-          trend={trends?.[entry.app.name]?.trend}
+          trend={trendOf(entry.app.name)}
           usage={usage.get(entry.app.name)}
           isDetailed={shown.length <= maxDetailed}
         />

@@ -5,7 +5,6 @@ import '../verwalter/roles/roles.css';
 import './apps.css';
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { AppView, UsageView } from '../../../src/apps/model/api.ts';
 import { appNamePattern } from '../../../src/apps/model/names.ts';
 import { buildsHref } from '../builds/address.ts';
 import { BuildNotices } from '../builds/build-notices.tsx';
@@ -61,8 +60,8 @@ export function AppPage({ place: { params } }: PageProps) {
 function App({ name, tab }: { name: string; tab: AppTab }) {
   const live = useLive();
   const [{ overview }, now, Content] = [live, nowOf(live), contents[tab]];
-  const { value: app, problem, missing } = usePoll<AppView>(`/v1/apps/${name}`, everyMs);
-  const measured = usePoll<UsageView>(app && !missing ? `/v1/apps/${name}/usage` : null, usageEveryMs);
+  const { value: app, problem, missing } = usePoll('GET /v1/apps/:app', everyMs, { params: { app: name } });
+  const measured = usePoll('GET /v1/apps/:app/usage', usageEveryMs, app && !missing ? { params: { app: name } } : null);
   const builds = useBuilds(name);
   if (missing) return <NoSuchApp name={name} hasBuilds={builds.builds.length > 0} />;
   const usage = measured.problem === null ? measured.value : null;

@@ -1,10 +1,8 @@
-import type { AppsView } from '../../../src/apps/model/api.ts';
 import { buildsHref } from '../builds/address.ts';
 import { BuildNotices } from '../builds/build-notices.tsx';
 import { useBuilds } from '../builds/use-builds.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { useStatus } from '../cantal/status.ts';
-import type { Problem } from '../client/api.ts';
 import { Page } from '../common/page.tsx';
 import type { PageProps } from '../navigation/lazy-page.tsx';
 import { Link } from '../navigation/link.tsx';
@@ -13,8 +11,8 @@ import { AppList, NoApps } from './app-list.tsx';
 const everyMs = 3_000;
 
 export function AppsPage({ place }: PageProps) {
-  const { value, problem } = usePoll<AppsView>('/v1/apps', everyMs);
-  const problems = usePoll<{ readonly problems: readonly Problem[] }>('/v1/problems', everyMs);
+  const { value, problem } = usePoll('GET /v1/apps', everyMs);
+  const problems = usePoll('GET /v1/problems', everyMs);
   const builds = useBuilds(null);
   const now = useStatus().value?.current_time ?? Date.now();
   const hasBuilds = builds.builds.length > 0 || builds.silent.length > 0;

@@ -1,6 +1,6 @@
 import type { AppView, ReleaseView } from '../../../src/apps/model/api.ts';
 import { releaseStateText, uncommittedText } from '../../../src/apps/model/process-text.ts';
-import { type RollbackPoint, type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
+import type { RollbackPoint } from '../../../src/apps/storage/model/view.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { Mark, type Tone } from '../common/mark.tsx';
 import { Changes } from '../events/event-list.tsx';
@@ -35,9 +35,8 @@ export function ReleasesTab({ app, now }: { app: AppView; now: number }) {
 }
 
 function Releases({ app, now }: { app: AppView; now: number }) {
-  // Another URL causes a request at once.
-  const path = app.storage?.length ? `${volumesPath}?app=${app.name}&release=${app.release}` : null;
-  const landmarks = usePoll<VolumesView>(path, pointsEveryMs).value?.landmarks ?? [];
+  const input = app.storage?.length ? { query: { app: app.name }, change: app.release } : null;
+  const landmarks = usePoll('GET /v1/volumes', pointsEveryMs, input).value?.landmarks ?? [];
   return (
     <TableSection
       title="Releases"

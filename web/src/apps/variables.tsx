@@ -30,9 +30,9 @@ export function Variables({ app, now }: { app: AppView; now: number }) {
   const [stored, setStored] = useState(0);
   const reload = () => setStored(Date.now());
   const hasValues = wantsValues && refusal === null;
-  // Another URL causes a request at once.
-  const path = `/v1/apps/${app.name}/variables${hasValues ? '/values' : ''}?change=${app.release}-${stored}`;
-  const { value: view, problem, missing } = usePoll<VariablesView>(path, everyMs);
+  const endpoint = hasValues ? 'GET /v1/apps/:app/variables/values' : 'GET /v1/apps/:app/variables';
+  const input = { params: { app: app.name }, change: `${app.release}-${stored}` };
+  const { value: view, problem, missing } = usePoll(endpoint, everyMs, input);
   const release = useRelease(app.name, app.release);
   if (missing) return null;
   const { variables = [], secrets = [], programs = [], unread = [] } = view ?? {};

@@ -1,6 +1,6 @@
 import '../apps/apps.css';
 import './builds.css';
-import { type BuildName, type BuildView, buildsPath } from '../../../src/apps/builder/api.ts';
+import type { BuildName, BuildView } from '../../../src/apps/builder/api.ts';
 import { useServes } from '../client/served.ts';
 import { plainText } from '../common/plain-text.ts';
 import { ScrolledText } from '../common/scrolled-text.tsx';
@@ -19,7 +19,7 @@ import { useFollowed } from './use-followed.ts';
 export function BuildPage({ place: { params } }: PageProps) {
   const name = { host: params.get('host') ?? '', id: params.get('id') ?? '' };
   const { person } = useSession();
-  const isServed = useServes(buildsPath);
+  const isServed = useServes('GET /v1/builds');
   // Both become a part of a path.
   if (!/^\w+$/.test(name.id) || !/^\w/.test(name.host)) return <NoSuchBuild id={name.id} />;
   if (isServed === false) return <BuildFrame id={name.id} build={null} problem={null} first={<NoBuilder />} />;

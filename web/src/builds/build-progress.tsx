@@ -1,4 +1,4 @@
-import { type BuildSummary, type BuildView, buildPath } from '../../../src/apps/builder/api.ts';
+import type { BuildSummary } from '../../../src/apps/builder/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { plainText } from '../common/plain-text.ts';
 import { useVisible } from '../common/use-visible.ts';
@@ -10,8 +10,12 @@ const everyMs = 3_000;
 export function BuildProgress({ build }: { build: BuildSummary }) {
   const [refusal, isVisible] = [useOutputRefusal(build.app), useVisible()];
   // The answer has no events if it starts beyond the end of the log.
-  const path = `${buildPath(build)}?from=${Number.MAX_SAFE_INTEGER}`;
-  const { value: view, problem } = usePoll<BuildView>(refusal === null && isVisible ? path : null, everyMs);
+  const input = { params: { host: build.host, id: build.id }, query: { from: Number.MAX_SAFE_INTEGER } };
+  const { value: view, problem } = usePoll(
+    refusal === null && isVisible ? 'GET /v1/builds/:host/:id' : null,
+    everyMs,
+    input,
+  );
   const text = problem === null && view?.exit === null ? view.progress : null;
   return text ? <p class="notice-progress">{plainText(text)}</p> : null;
 }

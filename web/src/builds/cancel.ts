@@ -1,9 +1,9 @@
-import { type BuildSummary, buildPath, buildStateOf } from '../../../src/apps/builder/api.ts';
+import { type BuildSummary, buildStateOf } from '../../../src/apps/builder/api.ts';
 import { type Action, commandLine } from '../actions/action.ts';
 import { post } from '../actions/requests.ts';
 
 export function cancelBuild(build: BuildSummary): Action {
-  const { id, app } = build;
+  const { host, id, app } = build;
   return {
     title: `Cancel build ${id}`,
     command: commandLine('builds', 'cancel', id),
@@ -13,7 +13,7 @@ export function cancelBuild(build: BuildSummary): Action {
     }),
     async run(progress) {
       progress.step('Ending the build');
-      const ended = await post<BuildSummary>(`${buildPath(build)}/cancel`, {});
+      const ended = await post('POST /v1/builds/:host/:id/cancel', { params: { host, id } });
       if (ended.cause !== 'cancelled')
         return { outcome: 'open', text: `The build had already ended. Its result: ${buildStateOf(ended)}.` };
       const { release } = ended;

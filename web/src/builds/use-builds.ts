@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { type BuildSummary, type BuildsView, buildsPath } from '../../../src/apps/builder/api.ts';
+import type { BuildSummary, BuildsView } from '../../../src/apps/builder/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { useServes } from '../client/served.ts';
 import { useVisible } from '../common/use-visible.ts';
@@ -19,10 +19,10 @@ const none: readonly BuildSummary[] = [];
 
 /** The builds of an app and its stages, or of all apps. A hidden tab does not ask. */
 export function useBuilds(app: string | null): Builds {
-  const [isListed, isVisible] = [useServes(buildsPath), useVisible()];
+  const [isListed, isVisible] = [useServes('GET /v1/builds'), useVisible()];
   const [pace, setPace] = useState<keyof typeof everyMs>('idle');
-  const path = app === null ? buildsPath : `${buildsPath}?app=${encodeURIComponent(app)}`;
-  const { value, problem, missing } = usePoll<BuildsView>(isListed && isVisible ? path : null, everyMs[pace]);
+  const name = isListed && isVisible ? 'GET /v1/builds' : null;
+  const { value, problem, missing } = usePoll(name, everyMs[pace], { query: { app: app ?? undefined } });
   const { builds = none, silent = [] } = value ?? {};
   useEffect(() => setPace(builds.some(isActive) ? 'active' : 'idle'), [builds]);
   return { builds, silent, problem, isLoaded: value !== null, isServed: isListed !== false && !missing };

@@ -1,9 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
-import { type BuildName, type BuildView, buildPath } from '../../../src/apps/builder/api.ts';
+import type { BuildName, BuildView } from '../../../src/apps/builder/api.ts';
 import { sleep } from '../actions/requests.ts';
-import { isJson } from '../cantal/poll.ts';
 import { retryDelayMs } from '../client/connection.ts';
-import { asText, member } from '../client/json.ts';
+import { ask, unreachable } from '../client/request.ts';
 import { checkSession } from '../session/session.ts';
 import { type LogBlock, withEvents } from './log-blocks.ts';
 
@@ -43,7 +42,7 @@ async function follow(build: BuildName, left: AbortSignal, tell: (followed: Foll
   for (let failures = 0; !left.aborted;) {
     // After a failure, an answer that waits for a change would prolong the warning.
     const seen = view === null || failures > 0 ? -1 : view.version;
-    const answer = await ask(`${buildPath(build)}?from=${view?.next ?? 0}&seen=${seen}`);
+    const answer = await read(build, view?.next ?? 0, seen);
     if (left.aborted) return;
     if ('kind' in answer) {
       tell({ view, log, trouble: answer });
@@ -59,18 +58,18 @@ async function follow(build: BuildName, left: AbortSignal, tell: (followed: Foll
   }
 }
 
-async function ask(path: string): Promise<BuildView | Trouble> {
-  try {
-    const reply = await fetch(path, { signal: AbortSignal.timeout(requestTimeoutMs) });
-    if (reply.status === 401) void checkSession();
-    const status = `the agent has answered with status ${reply.status}`;
-    // An agent answers unknown paths with the HTML of this page, and a proxy has its own pages for errors.
-    if (!isJson(reply))
-      return reply.ok ? { kind: 'unserved', text: 'this agent has no builder' } : { kind: 'lost', text: status };
-    const value: unknown = await reply.json();
-    if (reply.ok) return value as BuildView;
-    return { kind: kinds[reply.status] ?? 'lost', text: asText(member(value, 'error')) ?? status };
-  } catch {
-    return { kind: 'lost', text: 'the agent is not reachable' };
-  }
+async function read({ host, id }: BuildName, from: number, seen: number): Promise<BuildView | Trouble> {
+  const reply = await ask('GET /v1/builds/:host/:id', {
+    params: { host, id },
+    query: { from, seen },
+    timeoutMs: requestTimeoutMs,
+  });
+  if (reply.ok) return reply.value;
+  const { kind, status, error } = reply;
+  if (status === 401) void checkSession();
+  if (kind === 'lost') return { kind, text: unreachable };
+  const text = error ?? `the agent has answered with status ${status}`;
+  if (kind === 'refused') return { kind: kinds[status] ?? 'lost', text };
+  // An agent answers unknown paths with the HTML of this page, and a proxy has its own pages for errors.
+  return status < 300 ? { kind: 'unserved', text: 'this agent has no builder' } : { kind: 'lost', text };
 }

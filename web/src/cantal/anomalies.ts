@@ -9,7 +9,7 @@ export const AnomaliesContext = createContext<Polled<Anomalies>>(nothingPolled);
 
 /** Call once for the whole page. */
 export function useAnomaliesPoll(isWanted: boolean): Polled<Anomalies> {
-  const polled = usePoll<Anomalies>(isWanted ? '/v1/anomalies' : null, everyMs);
+  const polled = usePoll(isWanted ? 'GET /v1/anomalies' : null, everyMs);
   return isWanted ? polled : nothingPolled;
 }
 export function useAnomalies(): Polled<Anomalies> {

@@ -1,3 +1,4 @@
+import type { Answer } from '../../../src/http/endpoint.ts';
 import { type Labels, lineId } from './answer.ts';
 
 /** A series that deviates from its behaviour in the last hour. */
@@ -11,11 +12,8 @@ export interface Anomaly {
   readonly concern?: string;
 }
 
-/** GET /v1/anomalies, largest deviation first. */
-export interface Anomalies {
-  readonly timestamp: number;
-  readonly anomalies: readonly Anomaly[];
-}
+/** The largest deviation is first. */
+export type Anomalies = Answer<'GET /v1/anomalies'>;
 
 /** Links to this series in the explorer, which lists other series of the same name below it. */
 export function exploreHref({ labels }: Anomaly): string {

@@ -1,5 +1,5 @@
 import { usePoll } from './poll.ts';
-import type { Process, ProcessTable } from './process-tree.ts';
+import type { Process } from './process-tree.ts';
 
 const everyMs = 5_000;
 
@@ -10,7 +10,7 @@ interface CgroupProcesses {
 }
 
 export function useCgroupProcesses(): CgroupProcesses {
-  const { value: table, problem } = usePoll<ProcessTable>('/all_processes', everyMs);
+  const { value: table, problem } = usePoll('GET /all_processes', everyMs);
   const byCgroup = Map.groupBy(
     (table?.all ?? []).filter(({ cgroup }) => cgroup !== null),
     ({ cgroup }) => cgroup ?? '',

@@ -1,5 +1,5 @@
 import { formatBytes, formatCount, unknown } from '../common/format.ts';
-import { type ClusterAnswer, totalOf } from './cluster-sum.ts';
+import { totalOf } from './cluster-sum.ts';
 import { type Past, pastRules } from './past.ts';
 import { usePoll } from './poll.ts';
 import type { Range } from './range.ts';
@@ -19,11 +19,11 @@ const shareEdges = [25, 50, 75, 90];
 /** Totals over all hosts. */
 export function ClusterTotal({ range, past }: { range: Range; past: Past | null }) {
   const stepMs = past?.step ?? hourStepMs;
-  const question = {
+  const body = {
     rules: past === null ? rules : pastRules(rules, past),
     fold: { step: stepMs, across: 'Sum', by: ['metric'] },
-  };
-  const { value, problem } = usePoll<ClusterAnswer>('/v1/query_cluster', everyMs, question);
+  } as const;
+  const { value, problem } = usePoll('POST /v1/query_cluster', everyMs, { body });
   if (value === null) return problem === null ? null : <p class="trouble">{problem}</p>;
   const { times, cpu, memory, cores, memoryUsed, memoryTotal, hosts } = totalOf(value);
   if (times.length === 0) return null;

@@ -1,7 +1,6 @@
 import './consumers.css';
 import { useState } from 'preact/hooks';
-import type { UsageHistory } from '../../../src/cantal/top/answer.ts';
-import type { TopAnswer, TopProcess } from '../../../src/cantal/top/routes.ts';
+import type { TopProcess } from '../../../src/cantal/top/contract.ts';
 import { lastKnown } from '../charts/plot-data.ts';
 import { formatBytes, formatCount } from '../common/format.ts';
 import { Link } from '../navigation/link.tsx';
@@ -34,7 +33,7 @@ export function Consumers({ params }: { params: URLSearchParams }) {
   const [pointed, setPointed] = useState<number | null>(null);
   const use = resourceOf(params.get('use'));
   const group = groups.find((each) => each.group === params.get('group'))?.group ?? 'program';
-  const history = usePoll<UsageHistory>(`/v1/top/history?by=${use}&group=${group}`, everyMs);
+  const history = usePoll('GET /v1/top/history', everyMs, { query: { by: use, group } });
   const at = momentOf(params);
   const { times, lines } = history.value ?? { times: [], lines: [] };
   if (history.missing || (times.length === 0 && at === null)) return null;
@@ -123,7 +122,7 @@ function Step({ title, words, to, go }: StepProps) {
 }
 
 function Moment({ at, use }: { at: number; use: Resource }) {
-  const { value, problem } = usePoll<TopAnswer>(`/v1/top?by=${use}&from=${at}&to=${at}`, 60_000);
+  const { value, problem } = usePoll('GET /v1/top', 60_000, { query: { by: use, from: at, to: at } });
   if (problem !== null) return <p class="trouble">{problem}</p>;
   if (value === null) return null;
   return (

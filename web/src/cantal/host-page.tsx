@@ -63,7 +63,7 @@ function metricsHref(search: string, more = '') {
 
 export function HostPage({ place }: PageProps) {
   const { answers, timestamp, connection, error } = useStream(rules);
-  const hasApps = useServes('/v1/apps');
+  const hasApps = useServes('GET /v1/apps');
   const span = spanOf(answers, timestamp);
   const range = rangeOf(place.params, span);
   const table = (id: keyof typeof rules) => tableIn(answers, id);

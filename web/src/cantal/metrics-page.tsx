@@ -34,7 +34,7 @@ const columns: readonly ListColumn[] = [
 
 export function MetricsPage({ place: { params } }: PageProps) {
   const [everyMs, setEveryMs] = useState(listEveryMs);
-  const { value: list, problem } = usePoll<{ metrics: readonly Metric[]; left_out: number }>('/v1/metrics', everyMs);
+  const { value: list, problem } = usePoll('GET /v1/metrics', everyMs);
   const [seen, setSeen] = useState<readonly [number, number]>([0, 0]);
   const text = params.get('q') ?? '';
   const all = list?.metrics ?? noMetrics;

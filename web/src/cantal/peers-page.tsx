@@ -11,8 +11,8 @@ const tones: Readonly<Record<string, Tone>> = { alive: 'good', suspect: 'warn', 
 
 /** The other agents, as gossip knows them. */
 export function PeersPage() {
-  const { value: all, problem } = usePoll<unknown>('/all_peers', everyMs);
-  const { value: detailed } = usePoll<unknown>('/v1/peers', everyMs);
+  const { value: all, problem } = usePoll('GET /all_peers', everyMs);
+  const { value: detailed } = usePoll('GET /v1/peers', everyMs);
   const { value: status } = useStatus();
   const peers = peerFacts(all, detailed, Date.now());
   const silent = ({ silentMs }: PeerFacts) => (silentMs ?? 0) > longSilentMs;

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import { asText, member } from '../client/json.ts';
-import { agentPath } from '../navigation/shown-host.ts';
+import { type Answer, type AnyInput, type Input, targetText } from '../../../src/http/endpoint.ts';
+import { askUnchecked, type Failure, type Name, unreachable } from '../client/request.ts';
 import { retryAfterMs } from './retry.ts';
 
 export interface Polled<T> {
@@ -16,63 +16,56 @@ export interface Polled<T> {
 
 export const nothingPolled = { value: null, before: null, problem: null, missing: false, latencyMs: null } as const;
 
-const requestTimeoutMs = 10_000;
+interface Change {
+  /** Another value causes a request at once. It is part of the URL, because equal URLs share one answer for a while. */
+  readonly change?: string | number | null;
+}
 
-/** Polls `everyMs` after each response. A `body` makes it a POST. A null `path` disables polling. */
-export function usePoll<T>(path: string | null, everyMs: number, body?: unknown): Polled<T> {
-  const [polled, setPolled] = useState<Polled<T>>(nothingPolled);
-  const sent = body === undefined ? null : JSON.stringify(body);
+/** As the last parameter of a hook. Null: no request is wanted. */
+export type Wanted<T> = Record<never, never> extends T ? [input?: T | null] : [input: T | null];
+
+/** Polls `everyMs` after each response, unless the name or the input is null. */
+export function usePoll<N extends Name>(
+  name: N | null,
+  everyMs: number,
+  ...input: Wanted<Input<N> & Change>
+): Polled<Answer<N>>;
+export function usePoll(name: Name | null, everyMs: number, input: object | null = {}): Polled<unknown> {
+  const [polled, setPolled] = useState<Polled<unknown>>(nothingPolled);
+  const { change, ...given }: AnyInput & Change = input ?? {};
+  const request = { ...given, query: { ...given.query, change } };
+  const path = name && input && targetText(name, request);
 
   useEffect(() => {
-    if (path === null) return;
+    if (name === null || path === null) return;
     let timer: ReturnType<typeof setTimeout> | undefined;
     let gone = false;
     let errors = 0;
     const poll = async () => {
       const start = performance.now();
-      const answer = await ask<T>(path, sent);
+      const answer = await askUnchecked(name, request);
       if (gone) return;
       const latencyMs = performance.now() - start;
       setPolled((held) =>
-        answer.kind === 'value'
+        answer.ok
           ? { value: answer.value, before: held.value, problem: null, missing: false, latencyMs }
-          : { ...held, problem: answer.problem, missing: answer.missing, latencyMs: null },
+          : { ...held, ...troubleOf(path, answer), latencyMs: null },
       );
-      errors = answer.kind === 'error' ? errors + 1 : 0;
-      timer = setTimeout(poll, answer.kind === 'value' ? everyMs : retryAfterMs(everyMs, errors));
+      errors = !answer.ok && answer.kind === 'refused' ? errors + 1 : 0;
+      timer = setTimeout(poll, answer.ok ? everyMs : retryAfterMs(everyMs, errors));
     };
     void poll();
     return () => {
       gone = true;
       clearTimeout(timer);
     };
-  }, [path, everyMs, sent]);
+  }, [path, everyMs, JSON.stringify(request.body)]);
 
   return polled;
 }
 
-type Asked<T> =
-  | { readonly kind: 'value'; readonly value: T }
-  | { readonly kind: 'error' | 'unanswered'; readonly problem: string; readonly missing: boolean };
-
-async function ask<T>(path: string, body: string | null): Promise<Asked<T>> {
-  try {
-    const signal = AbortSignal.timeout(requestTimeoutMs);
-    const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
-    const reply = await (body === null
-      ? fetch(agentPath(path), { signal })
-      : fetch(agentPath(path, 'POST'), { ...post, signal }));
-    // The agent answers unknown paths with this HTML page.
-    if (!isJson(reply)) return { kind: 'unanswered', problem: `this agent does not serve ${path}`, missing: true };
-    const value: unknown = await reply.json();
-    if (reply.ok) return { kind: 'value', value: value as T };
-    const error = asText(member(value, 'error')) ?? '';
-    return { kind: 'error', problem: `${path}: ${reply.status} ${error}`, missing: reply.status === 404 };
-  } catch {
-    return { kind: 'unanswered', problem: 'the agent is not reachable', missing: false };
-  }
-}
-
-export function isJson(reply: Response): boolean {
-  return (reply.headers.get('content-type') ?? '').includes('application/json');
+function troubleOf(path: string, { kind, status, error }: Failure): Pick<Polled<never>, 'problem' | 'missing'> {
+  if (kind === 'lost') return { problem: unreachable, missing: false };
+  if (kind === 'foreign') return { problem: `this agent does not serve ${path}`, missing: true };
+  return { problem: `${path}: ${status} ${error ?? ''}`, missing: status === 404 };
 }

@@ -7,7 +7,7 @@ import { Chart } from './chart.tsx';
 import { Frame } from './frame.tsx';
 import { byMetric } from './lines.ts';
 import { usePoll } from './poll.ts';
-import { commandOf, type Process, type ProcessTable } from './process-tree.ts';
+import { commandOf, type Process } from './process-tree.ts';
 import { rangeOf, spanOf } from './range.ts';
 import { all, any, equal, has, hourOf, like, perSecondFold, tipOf } from './rules.ts';
 import { useStream } from './stream.ts';
@@ -33,7 +33,7 @@ function rulesOf(pid: string) {
 export function ProcessPage({ place }: PageProps) {
   const pid = /^\d{1,10}$/.exec(place.params.get('pid') ?? '')?.[0] ?? '';
   const { answers, timestamp, connection, error } = useStream(pid === '' ? {} : rulesOf(pid));
-  const { value: table, problem } = usePoll<ProcessTable>('/all_processes', everyMs);
+  const { value: table, problem } = usePoll('GET /all_processes', everyMs);
   const process = table?.all.find((each) => String(each.pid) === pid);
   const span = spanOf(answers, timestamp);
   const range = rangeOf(place.params, span);

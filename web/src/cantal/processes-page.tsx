@@ -8,16 +8,7 @@ import { Consumers } from './consumers.tsx';
 import { Frame } from './frame.tsx';
 import { type ListColumn, LongList } from './long-list.tsx';
 import { usePoll } from './poll.ts';
-import {
-  commandOf,
-  cpuBetween,
-  type Order,
-  type Process,
-  type ProcessTable,
-  processRows,
-  type Row,
-  rootsOf,
-} from './process-tree.ts';
+import { commandOf, cpuBetween, type Order, type Process, processRows, type Row, rootsOf } from './process-tree.ts';
 import { percent } from './units.ts';
 
 const everyMs = 5_000;
@@ -51,7 +42,7 @@ export function ProcessesPage({ place }: PageProps) {
 }
 
 function PresentProcesses({ place }: PageProps) {
-  const { value: table, before, problem } = usePoll<ProcessTable & { timestamp?: number }>('/all_processes', everyMs);
+  const { value: table, before, problem } = usePoll('GET /all_processes', everyMs);
   const folded = new Set((place.params.get('folded') ?? '').split(',').filter(Boolean).map(Number));
   const words = (place.params.get('q') ?? '').toLowerCase().split(/\s+/).filter(Boolean);
   const order = orders.find(({ order }) => order === place.params.get('by'))?.order ?? 'tree';

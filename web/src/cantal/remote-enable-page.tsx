@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { asText, member } from '../client/json.ts';
+import { ask } from '../client/request.ts';
 import { formatAge, formatCount } from '../common/format.ts';
 import { hostHref } from '../navigation/host-href.ts';
 import { Link } from '../navigation/link.tsx';
@@ -7,7 +7,7 @@ import { forbidden } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { Frame } from './frame.tsx';
 import { peerFacts } from './peer-facts.ts';
-import { isJson, usePoll } from './poll.ts';
+import { usePoll } from './poll.ts';
 import { useStatus } from './status.ts';
 
 type Start =
@@ -17,13 +17,12 @@ type Start =
   | { readonly kind: 'refused'; readonly reason: string };
 
 const everyMs = 6_000;
-const requestTimeoutMs = 10_000;
 
 /** Shows the cost of querying all hosts, the agents that already do so, and a button to enable it here. */
 export function RemoteEnablePage() {
   const blocked = forbidden(useSession().person, 'admin');
   const { value: status } = useStatus();
-  const { value, problem, missing } = usePoll<unknown>('/peers_with_remote', everyMs);
+  const { value, problem, missing } = usePoll('GET /peers_with_remote', everyMs);
   const [start, setStart] = useState<Start>({ kind: 'idle' });
   const enabled = peerFacts(value, null, Date.now());
   const peers = status?.num_peers ?? 0;
@@ -103,19 +102,10 @@ function words(start: Start): string {
 }
 
 async function startRemote(): Promise<Start> {
-  try {
-    const reply = await fetch('/start_remote', {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: '{}',
-      signal: AbortSignal.timeout(requestTimeoutMs),
-    });
-    if (reply.status === 404 || !isJson(reply))
-      return { kind: 'refused', reason: 'This agent cannot do it: it does not serve /start_remote.' };
-    if (reply.ok) return { kind: 'started' };
-    const error = asText(member(await reply.json(), 'error'));
-    return { kind: 'refused', reason: `The agent refused: ${reply.status} ${error ?? ''}` };
-  } catch {
-    return { kind: 'refused', reason: 'The agent is not reachable.' };
-  }
+  const reply = await ask('POST /start_remote');
+  if (reply.ok) return { kind: 'started' };
+  if (reply.status === 404 || reply.kind === 'foreign')
+    return { kind: 'refused', reason: 'This agent cannot do it: it does not serve /start_remote.' };
+  if (reply.kind === 'lost') return { kind: 'refused', reason: 'The agent is not reachable.' };
+  return { kind: 'refused', reason: `The agent refused: ${reply.status} ${reply.error ?? ''}` };
 }

@@ -10,8 +10,8 @@ import { remoteEveryMs } from './remote.ts';
 
 /** The connections over which this agent asks the others (GET /remote_stats). */
 export function RemoteListPage() {
-  const { value, problem, missing } = usePoll<unknown>('/remote_stats', remoteEveryMs);
-  const { value: peers } = usePoll<unknown>('/all_peers', remoteEveryMs);
+  const { value, problem, missing } = usePoll('GET /remote_stats', remoteEveryMs);
+  const { value: peers } = usePoll('GET /all_peers', remoteEveryMs);
   const connections = connectionsOf(value, peerFacts(peers, null, Date.now()));
   return (
     <Frame title="Connections" problem={missing ? null : problem}>

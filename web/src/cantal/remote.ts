@@ -4,8 +4,8 @@ import { type Answers, type Dataset, readDataset } from './answer.ts';
 import { sortByDomain } from './domain.ts';
 import { useMoment } from './moment.ts';
 import { peerFacts } from './peer-facts.ts';
-import { type Polled, usePoll } from './poll.ts';
-import { type Provenance, provenanceOf, type Source } from './provenance.ts';
+import { usePoll } from './poll.ts';
+import { type Provenance, provenanceOf } from './provenance.ts';
 import { rulesAt } from './rules.ts';
 import { useStatus } from './status.ts';
 import type { Rules } from './stream.ts';
@@ -20,12 +20,6 @@ export interface RemoteHost {
   readonly answers: Answers | null;
 }
 
-interface ByHost {
-  readonly by_host: Readonly<Record<string, Readonly<Record<string, Dataset>>>>;
-  readonly missing: readonly string[];
-  readonly sources: Readonly<Record<string, Source>>;
-}
-
 export interface RemoteAnswer {
   /** Sorted by their domain, the last part first. */
   readonly hosts: readonly RemoteHost[];
@@ -38,10 +32,10 @@ export const remoteEveryMs = 6_000;
 
 /** Sends the same query to every host through this page's agent. */
 export function useRemote(rules: Rules, everyMs = remoteEveryMs): RemoteAnswer {
-  const { value, problem }: Polled<ByHost> = usePoll('/v1/query_by_host', everyMs, {
-    rules: rulesAt(rules, useMoment()),
+  const { value, problem } = usePoll('POST /v1/query_by_host', everyMs, {
+    body: { rules: rulesAt(rules, useMoment()) },
   });
-  const { value: peers } = usePoll<unknown>('/all_peers', remoteEveryMs);
+  const { value: peers } = usePoll('GET /all_peers', remoteEveryMs);
   const { value: status } = useStatus();
   const known = new Map(peerFacts(peers, null, 0).map((peer) => [peer.id, peer]));
   // Dead hosts are not queried, but users still expect them in the list.

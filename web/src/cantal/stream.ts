@@ -23,9 +23,7 @@ export type Rules = Readonly<Record<string, unknown>>;
 export function useStream(rules: Rules): Streamed {
   const past = pastOf(usePlace().params, Date.now());
   const streamed = usePresentStream(rulesAt(past === null ? rules : withoutPlots(rules), useMoment()));
-  const { value, problem } = usePoll<Pick<StreamMessage, 'values'>>(past && '/query', pastEveryMs, {
-    rules: past && pastRules(rules, past),
-  });
+  const { value, problem } = usePoll('POST /query', pastEveryMs, past && { body: { rules: pastRules(rules, past) } });
   const plots = useMemo(
     () => Object.entries(value?.values ?? {}).map(([id, each]) => [id, readDataset(each)]),
     [value],

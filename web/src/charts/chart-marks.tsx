@@ -17,7 +17,7 @@ interface Props {
 /** The charts within it mark the events of the scope. An agent that only monitors has none. */
 export function WithMarks({ scope, sinceMs, children }: Props) {
   const [marks, setMarks] = useState(none);
-  const isServed = useServes('/v1/events');
+  const isServed = useServes('GET /v1/events');
   return (
     <MarksContext.Provider value={marks}>
       {isServed && scope && <Loader scope={scope} sinceMs={sinceMs} onMarks={setMarks} />}

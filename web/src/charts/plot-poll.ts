@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { PlotAnswer } from '../client/api.ts';
 import { asList } from '../client/json.ts';
+import { ask } from '../client/request.ts';
 import type { PlotData } from './plot-data.ts';
 import { emptyPlots, mergePlots, nextSince } from './plot-merge.ts';
 
@@ -28,10 +28,12 @@ export function usePlots(live: boolean, declaration: unknown): PlotData {
     let gone = false;
     let held = plots;
     const poll = async () => {
-      const answer = await fetchPlots(nextSince(held));
+      const query = { since: nextSince(held) ?? undefined };
+      const reply = await ask('GET /v1/plots', { query, timeoutMs: requestTimeoutMs });
       if (gone) return;
-      if (answer) {
-        held = mergePlots(held, answer);
+      // The connection state already shows that the agent is unreachable.
+      if (reply.ok) {
+        held = mergePlots(held, reply.value);
         setHeld({ declared, data: held });
       }
       timer = setTimeout(poll, pollMs);
@@ -44,15 +46,4 @@ export function usePlots(live: boolean, declaration: unknown): PlotData {
   }, [live, declared]);
 
   return plots;
-}
-
-async function fetchPlots(since: number | null): Promise<PlotAnswer | null> {
-  try {
-    const query = since === null ? '' : `?since=${since}`;
-    const reply = await fetch(`/v1/plots${query}`, { signal: AbortSignal.timeout(requestTimeoutMs) });
-    return reply.ok ? ((await reply.json()) as PlotAnswer) : null;
-  } catch {
-    // The connection state already shows that the agent is unreachable.
-    return null;
-  }
 }

@@ -29,9 +29,9 @@ export function Plots({ data: hour, now }: Props) {
   const window = new URLSearchParams({ window: String(windowMs / 60_000) });
   const step = pastOf(window, now)?.step;
   // Rounded, so that the address stays the same between renders.
-  const path = step === undefined ? null : `/v1/plots?since=${now - windowMs - (now % step)}&step=${step}`;
-  const { value: past, problem } = usePoll<PlotAnswer>(path, pastEveryMs);
-  const data = useMemo(() => (path === null || past === null ? hour : dataOf(past)), [path, past, hour]);
+  const query = step === undefined ? null : { since: now - windowMs - (now % step), step };
+  const { value: past, problem } = usePoll('GET /v1/plots', pastEveryMs, query && { query });
+  const data = useMemo(() => (query === null || past === null ? hour : dataOf(past)), [query?.since, step, past, hour]);
   const columns = data.plots.flatMap(({ lines }) => lines.map(({ column }) => column));
   const range = rangeOf(window, {
     oldest: dataStart(data.timestamps, columns) || (data.timestamps[0] ?? 0),
@@ -40,8 +40,8 @@ export function Plots({ data: hour, now }: Props) {
   return (
     <section aria-labelledby="plots-title">
       <div class="bar">
-        <h2 id="plots-title">{path === null ? 'The last hour' : 'History'}</h2>
-        {path !== null && problem !== null && <p class="trouble">{problem}</p>}
+        <h2 id="plots-title">{query === null ? 'The last hour' : 'History'}</h2>
+        {query !== null && problem !== null && <p class="trouble">{problem}</p>}
         <WindowChoice />
       </div>
       <div class="plots">

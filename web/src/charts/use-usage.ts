@@ -3,6 +3,7 @@ import type { DetailedUsageView } from '../../../src/apps/model/usage.ts';
 import { pastEveryMs, pastOf } from '../cantal/past.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { rangeOf, windowOf } from '../cantal/range.ts';
+import type { QueryOf } from '../client/api.ts';
 import { dataStart, fittedWindowMs } from './fit.ts';
 
 const maxPoints = 150;
@@ -18,9 +19,13 @@ export function useUsage(app: string, params: URLSearchParams) {
   const fitted = new URLSearchParams(params);
   fitted.set('window', String(fittedWindowMs(chosenMs, nowMs - oldest) / 60_000));
   const past = pastOf(fitted, nowMs);
-  const { value, problem } = usePoll<DetailedUsageView>(
-    usagePath(app, fitted, nowMs),
+  const { value, problem } = usePoll(
+    'GET /v1/apps/:app/usage',
     past === null ? everyMs : Math.max(pastEveryMs, past.step / 20),
+    {
+      params: { app },
+      query: usageQuery(fitted, nowMs),
+    },
   );
   // Not after a new choice, because `value` is then still the answer to the former one.
   useLayoutEffect(() => {
@@ -38,16 +43,15 @@ function startOf({ times, processes, missing, details }: DetailedUsageView): num
   ]);
 }
 
-function usagePath(app: string, params: URLSearchParams, nowMs: number): string {
+function usageQuery(params: URLSearchParams, nowMs: number): QueryOf<'GET /v1/apps/:app/usage'> {
   const { from, to } = rangeOf(params, { oldest: 0, newest: nowMs });
   const past = pastOf(params, nowMs, maxPoints);
   const stepSeconds = past === null ? Math.max(4, Math.ceil((to - from) / 1000 / maxPoints)) : past.step / 1000;
   const points = Math.ceil((past?.ms ?? to - from) / 1000 / stepSeconds);
-  const query = new URLSearchParams({
-    seconds: String(Math.min(points * stepSeconds, 30 * 86_400)),
-    points: String(points),
-    ...(to !== nowMs && { until: String(Math.round(to)) }),
+  return {
+    seconds: Math.min(points * stepSeconds, 30 * 86_400),
+    points,
+    until: to === nowMs ? undefined : Math.round(to),
     metric: params.get('metric') ?? '',
-  });
-  return `/v1/apps/${app}/usage?${query}`;
+  };
 }

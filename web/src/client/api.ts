@@ -1,5 +1,6 @@
 import type * as agent from '../../../src/agent/overview/api.ts';
 import type * as problems from '../../../src/agent/problems/problem.ts';
+import type { EndpointName, Target } from '../../../src/http/endpoint.ts';
 
 /** Local aliases for the agent's response types. */
 export type Overview = agent.Overview;
@@ -10,3 +11,5 @@ export type Container = agent.ContainerReport;
 export type ContainerEnd = agent.LastEnd;
 export type PlotAnswer = agent.Plots;
 export type PlotFigures = agent.PlotFigures;
+
+export type QueryOf<N extends EndpointName> = NonNullable<Target<N>['query']>;

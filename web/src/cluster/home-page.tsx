@@ -1,4 +1,3 @@
-import type { AppsView } from '../../../src/apps/model/api.ts';
 import { AppList, NoApps } from '../apps/app-list.tsx';
 import { isApp } from '../apps/daemons.ts';
 import { BuildNotices } from '../builds/build-notices.tsx';
@@ -27,7 +26,7 @@ export function HomePage({ place }: PageProps) {
   const live = useLive();
   const { overview } = live;
   const isLive = live.connection.kind === 'live';
-  const { value: view, problem } = usePoll<AppsView>('/v1/apps', appsEveryMs);
+  const { value: view, problem } = usePoll('GET /v1/apps', appsEveryMs);
   const apps = view?.apps;
   const builds = useBuilds(null);
   const hasServices = overview !== null && hasOwnScheduler(overview);

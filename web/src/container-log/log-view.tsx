@@ -45,7 +45,7 @@ function Log(props: Props & Readonly<Record<'app' | 'checks', string | null>>) {
     name,
     host: params.get('host'),
     release,
-    requests: showsRequests ? '1' : null,
+    requests: showsRequests,
     hidden: params.has('checks') ? null : checks,
     text: params.get('q') ?? '',
     isRegex: params.has('regex'),

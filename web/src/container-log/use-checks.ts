@@ -1,5 +1,3 @@
-import type { AppsView } from '../../../src/apps/model/api.ts';
-import type { Release } from '../../../src/apps/model/release.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { checkPattern } from './health-checks.ts';
 
@@ -7,9 +5,13 @@ const everyMs = 60_000;
 
 /** The pattern for the health checks of the serving release. Null: it is no app. Undefined: not known yet. */
 export function useCheckPattern(app: string | null): string | null | undefined {
-  const view = usePoll<AppsView>(app && `/v1/apps?only=${encodeURIComponent(app)}`, everyMs);
+  const view = usePoll('GET /v1/apps', everyMs, app === null ? null : { query: { only: app } });
   const number = view.value?.apps.find(({ name }) => name === app)?.release;
-  const release = usePoll<Release>(number ? `/v1/apps/${app}/releases/${number}` : null, everyMs);
+  const release = usePoll(
+    'GET /v1/apps/:app/releases/:number',
+    everyMs,
+    app && number ? { params: { app, number } } : null,
+  );
   if (app === null) return null;
   const last = number ? release : view;
   if (last.value === null && last.problem === null) return undefined;

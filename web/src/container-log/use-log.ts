@@ -1,8 +1,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LogAnswer, LogLine, LogNote } from '../../../src/apps/model/logs.ts';
+import { targetText } from '../../../src/http/endpoint.ts';
+import type { QueryOf } from '../client/api.ts';
 import { type Connection, connecting } from '../client/connection.ts';
 import { holdSocket } from '../client/held-socket.ts';
 import { asText, member } from '../client/json.ts';
+import { ask, problemOf } from '../client/request.ts';
 
 export interface LogState {
   readonly connection: Connection;
@@ -21,7 +24,7 @@ export interface AskedLog {
   readonly host: string | null;
   /** Of an app: only this release, or the requests instead of the output. */
   readonly release: string | null;
-  readonly requests: '1' | null;
+  readonly requests: boolean;
   /** A pattern for the lines to leave out. It never comes from the URL. */
   readonly hidden: string | null;
 }
@@ -31,7 +34,8 @@ const firstLines = 1_000;
 const maxLines = 5_000;
 
 /** Holds the newest lines of the containers with this name. */
-export function useLog({ name, host, release, requests, hidden }: AskedLog): LogState {
+export function useLog(asked: AskedLog): LogState {
+  const { name, host, release, requests, hidden } = asked;
   const empty = (): LogState => ({
     connection: connecting(Date.now()),
     lines: null,
@@ -47,10 +51,8 @@ export function useLog({ name, host, release, requests, hidden }: AskedLog): Log
   useEffect(() => {
     setState(empty());
     const unwanted = hidden === null ? null : new RegExp(hidden, 'is');
-    const query = new URLSearchParams({ name, lines: String(firstLines) });
-    for (const [key, value] of Object.entries({ host, release, requests })) if (value !== null) query.set(key, value);
     return holdSocket<Partial<LogAnswer>>({
-      path: `/v1/logs?${query}`,
+      path: targetText('GET /v1/logs', { query: { name, lines: firstLines, ...sourceQuery(asked) } }),
       parse: parseAnswer,
       opened() {
         isFirst.current = true;
@@ -95,6 +97,11 @@ export function useLog({ name, host, release, requests, hidden }: AskedLog): Log
   return state;
 }
 
+/** The parameters that the stream and a search have in common. */
+export function sourceQuery({ host, release, requests }: AskedLog): QueryOf<'GET /v1/logs/*name'> {
+  return { host: host ?? undefined, release: release === null ? undefined : Number(release), requests };
+}
+
 /** Whether hidden lines may have displaced others from the first answer. */
 export function isCrowded({ lines, hiddenCount }: LogState): boolean {
   return hiddenCount > 0 && (lines?.length ?? 0) + hiddenCount >= firstLines;
@@ -110,12 +117,7 @@ function parseAnswer(data: unknown): Partial<LogAnswer> | null {
 }
 
 async function refusalOf(name: string): Promise<string | null> {
-  try {
-    const reply = await fetch(`/v1/logs/${name}?lines=0`);
-    if (reply.ok) return null;
-    const error = asText(member(await reply.json().catch(() => null), 'error'));
-    return error ?? `the agent answers ${reply.status}`;
-  } catch {
-    return 'the agent is not reachable';
-  }
+  const reply = await ask('GET /v1/logs/*name', { params: { name }, query: { lines: 0 }, signal: null });
+  // An agent without logs answers with the HTML of this page.
+  return reply.ok || reply.status === 200 ? null : problemOf(reply);
 }

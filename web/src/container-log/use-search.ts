@@ -1,9 +1,10 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { LogAnswer } from '../../../src/apps/model/logs.ts';
-import { asText, member } from '../client/json.ts';
+import { pathOf, type Target } from '../../../src/http/endpoint.ts';
+import { ask, problemOf, unreachable } from '../client/request.ts';
 import type { Period } from '../events/period-fields.tsx';
 import { patternWithout } from './health-checks.ts';
-import { type AskedLog, isCrowded, type LogState } from './use-log.ts';
+import { type AskedLog, isCrowded, type LogState, sourceQuery } from './use-log.ts';
 
 export interface AskedSearch extends AskedLog, Period {
   readonly text: string;
@@ -16,6 +17,7 @@ export interface Searched {
   readonly problem: string | null;
 }
 
+const endpoint = 'GET /v1/logs/*name';
 const maxLines = 1_000;
 /** Each search reads the logs of all hosts, so it waits for a pause in typing. */
 const typingMs = 350;
@@ -23,13 +25,14 @@ const pending: Searched = { answer: null, problem: null };
 
 /** Searches everything that the hosts keep. Null: the live lines are enough. */
 export function useSearch(asked: AskedSearch, live: LogState): Searched | null {
-  const path = isSearch(asked) || isCrowded(live) ? pathOf(asked) : null;
+  const target = isSearch(asked) || isCrowded(live) ? targetOf(asked) : null;
+  const path = target && pathOf(endpoint, target);
   const [last, setLast] = useState({ path, searched: pending });
   useEffect(() => {
-    if (path === null) return;
+    if (target === null) return;
     const gone = new AbortController();
     const timer = setTimeout(async () => {
-      const searched = await ask(path, gone.signal);
+      const searched = await search(target, gone.signal);
       if (!gone.signal.aborted) setLast({ path, searched });
     }, typingMs);
     return () => {
@@ -45,22 +48,24 @@ export function isSearch({ text, since, until }: AskedSearch): boolean {
   return text !== '' || (since ?? until) !== null;
 }
 
-function pathOf({ name, host, release, requests, hidden, text, isRegex, since, until }: AskedSearch): string {
-  const grep = hidden === null ? text : patternWithout(hidden, text, isRegex);
-  const query = new URLSearchParams({ lines: `${maxLines}`, grep, 'ignore-case': '1' });
-  const fixed = isRegex || hidden !== null ? null : 1;
-  for (const [key, value] of Object.entries({ host, release, requests, since, until, fixed }))
-    if (value !== null) query.set(key, `${value}`);
-  return `/v1/logs/${name.split('/').map(encodeURIComponent).join('/')}?${query}`;
+function targetOf(asked: AskedSearch): Target<typeof endpoint> {
+  const { name, hidden, text, isRegex, since, until } = asked;
+  return {
+    params: { name },
+    query: {
+      lines: maxLines,
+      grep: hidden === null ? text : patternWithout(hidden, text, isRegex),
+      'ignore-case': true,
+      ...sourceQuery(asked),
+      since: since ?? undefined,
+      until: until ?? undefined,
+      fixed: !isRegex && hidden === null,
+    },
+  };
 }
 
-async function ask(path: string, signal: AbortSignal): Promise<Searched> {
-  try {
-    const reply = await fetch(path, { signal });
-    const value: unknown = await reply.json();
-    if (reply.ok) return { answer: value as LogAnswer, problem: null };
-    return { answer: null, problem: asText(member(value, 'error')) ?? `the agent answers ${reply.status}` };
-  } catch {
-    return { answer: null, problem: 'the agent is not reachable' };
-  }
+async function search(target: Target<typeof endpoint>, signal: AbortSignal): Promise<Searched> {
+  const reply = await ask(endpoint, { ...target, signal });
+  if (reply.ok) return { answer: reply.value, problem: null };
+  return { answer: null, problem: reply.kind === 'refused' ? problemOf(reply) : unreachable };
 }

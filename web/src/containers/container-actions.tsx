@@ -10,7 +10,6 @@ export function ContainerActions({ row }: { row: ContainerRow }) {
   if (person === null || !reachable) return null;
   const { name } = container;
   const place = `${name} on ${hostname}`;
-  const host = new URLSearchParams({ host: hostname });
   return (
     <span class="row-actions">
       {container.allowsExec === true && container.phase === 'running' && (
@@ -21,8 +20,9 @@ export function ContainerActions({ row }: { row: ContainerRow }) {
         confirm={`Restart ${place}? It does not answer until it runs again.`}
         needsLeader={false}
         request={{
-          path: `/v1/restart/${name}?${host}`,
-          body: {},
+          endpoint: 'POST /v1/restart/*name',
+          params: { name },
+          query: { host: hostname },
           title: `Restart ${place}`,
           key: `restart ${place}`,
           done: 'it is stopping and will be started again',

@@ -1,12 +1,8 @@
 import '../common/list.css';
-import type { AppsView } from '../../../src/apps/model/api.ts';
-import { type BackupsView, backupsPath } from '../../../src/apps/storage/backup/api.ts';
-import { type VolumesView, volumesPath } from '../../../src/apps/storage/model/view.ts';
 import { counted } from '../../../src/base/quantities.ts';
 import { appHref } from '../apps/address.ts';
 import { Table } from '../apps/table.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import type { Overview } from '../client/api.ts';
 import { formatBytes, unknown } from '../common/format.ts';
 import { Page } from '../common/page.tsx';
 import { Pill } from '../common/pill.tsx';
@@ -20,10 +16,10 @@ const everyMs = 5_000;
 
 /** Is the data of all apps safe? */
 export function DataPage() {
-  const volumes = usePoll<VolumesView>(volumesPath, everyMs);
-  const apps = usePoll<AppsView>('/v1/apps', everyMs);
-  const problems = usePoll<Pick<Overview, 'problems'>>('/v1/problems', everyMs);
-  const backups = usePoll<BackupsView>(useSession().person?.sees === undefined ? backupsPath : null, everyMs);
+  const volumes = usePoll('GET /v1/volumes', everyMs);
+  const apps = usePoll('GET /v1/apps', everyMs);
+  const problems = usePoll('GET /v1/problems', everyMs);
+  const backups = usePoll(useSession().person?.sees === undefined ? 'GET /v1/cluster-backups' : null, everyMs);
   return (
     <Page title="Data" problem={volumes.problem ?? apps.problem ?? problems.problem ?? backups.problem}>
       {apps.value?.isLost ? (

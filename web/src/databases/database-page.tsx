@@ -47,7 +47,11 @@ export function DatabasePage({ place: { params } }: PageProps) {
 function Found({ appName, name }: { appName: string; name: string }) {
   const live = useLive();
   const isValid = appNamePattern.test(appName);
-  const { value: app, problem, missing } = usePoll<AppView>(isValid ? `/v1/apps/${appName}` : null, everyMs);
+  const {
+    value: app,
+    problem,
+    missing,
+  } = usePoll('GET /v1/apps/:app', everyMs, isValid ? { params: { app: appName } } : null);
   const release = useRelease(appName, app?.release);
   const database = release && databasesOf(release).find((each) => each.name === name);
   if (!isValid || missing || app?.release === null || database === undefined)

@@ -1,14 +1,6 @@
 import '../apps/apps.css';
 import type { ComponentChildren } from 'preact';
-import {
-  type DatacentersView,
-  type DealView,
-  datacentersPath,
-  dealText,
-  isOutdated,
-  roleText,
-  type SiteView,
-} from '../../../src/datacenters/api.ts';
+import { type DealView, dealText, isOutdated, roleText, type SiteView } from '../../../src/datacenters/api.ts';
 import { type TableColumn, TableSection } from '../apps/table.tsx';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
@@ -19,7 +11,7 @@ import { Links } from './links.tsx';
 const everyMs = 2_000;
 
 export function DatacentersPage() {
-  const { value, problem } = usePoll<DatacentersView>(datacentersPath, everyMs);
+  const { value, problem } = usePoll('GET /v1/datacenters', everyMs);
   const { self, sites = [], deals = [], problems = [], refused = 0 } = value ?? {};
   const roles = [...new Set(sites.flatMap(({ figures }) => Object.keys(figures?.roles ?? {})))].sort();
   return (

@@ -1,9 +1,28 @@
-import type { ClusterEvent } from '../../../src/agent/events/api.ts';
+import type { ClusterEvent, EventKind } from '../../../src/agent/events/api.ts';
+import type { QueryOf } from '../client/api.ts';
 import { logAroundHref } from '../container-log/address.ts';
 
 export interface Scope {
   readonly app?: string | null | undefined;
   readonly host?: string | null | undefined;
+}
+
+interface Filter extends Scope {
+  readonly since?: number | null;
+  readonly until?: number | null;
+  readonly kinds?: readonly EventKind[];
+  readonly limit: number;
+}
+
+export function eventsQuery({ app, host, since, until, kinds, limit }: Filter): QueryOf<'GET /v1/events'> {
+  return {
+    app: app ?? undefined,
+    host: host ?? undefined,
+    since: since ?? undefined,
+    until: until ?? undefined,
+    kind: kinds?.join(),
+    limit,
+  };
 }
 
 /** The page of events. With `atMs`, it shows the hour around that time. */

@@ -1,10 +1,10 @@
-import { type EventsAnswer, eventsPath, maxEvents, usualEvents } from '../../../src/agent/events/api.ts';
-import type { AppsView } from '../../../src/apps/model/api.ts';
+import { maxEvents, usualEvents } from '../../../src/agent/events/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { Page } from '../common/page.tsx';
 import type { PageProps } from '../navigation/lazy-page.tsx';
 import { Link } from '../navigation/link.tsx';
 import { setParams } from '../navigation/place.ts';
+import { eventsQuery } from './address.ts';
 import { EventList } from './event-list.tsx';
 import { PeriodFields, periodOf } from './period-fields.tsx';
 import { eventsEveryMs } from './timeline.tsx';
@@ -16,8 +16,10 @@ export function EventsPage({ place: { params } }: PageProps) {
   const [app, host] = [params.get('app'), params.get('host')];
   const period = periodOf(params);
   const limit = Math.min(maxEvents, Math.max(1, Math.trunc(Number(params.get('limit'))) || usualEvents));
-  const { value, problem } = usePoll<EventsAnswer>(eventsPath({ app, host, ...period, limit }), eventsEveryMs);
-  const known = usePoll<AppsView>('/v1/apps?only=', namesEveryMs).value;
+  const { value, problem } = usePoll('GET /v1/events', eventsEveryMs, {
+    query: eventsQuery({ app, host, ...period, limit }),
+  });
+  const known = usePoll('GET /v1/apps', namesEveryMs, { query: { only: '' } }).value;
   const events = value?.events ?? [];
   const apps = [...(known?.names ?? []), ...events.map((event) => event.app)];
   const hosts = [...Object.keys(known?.architectures ?? {}), ...events.map((event) => event.host)];

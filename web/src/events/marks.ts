@@ -1,9 +1,9 @@
 import { useMemo } from 'preact/hooks';
-import { type ClusterEvent, type EventKind, type EventsAnswer, eventsPath } from '../../../src/agent/events/api.ts';
+import type { ClusterEvent, EventKind } from '../../../src/agent/events/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import type { EventMark } from '../charts/merged-marks.ts';
 import type { Tone } from '../common/mark.tsx';
-import { eventsHref, type Scope } from './address.ts';
+import { eventsHref, eventsQuery, type Scope } from './address.ts';
 
 export const tones: Readonly<Record<ClusterEvent['level'], Tone>> = {
   info: 'idle',
@@ -38,7 +38,9 @@ const hourMs = 3_600_000;
 export function useEventMarks({ app, host }: Scope, sinceMs: number): readonly EventMark[] {
   // Rounded, because a period that moves with the clock would restart the polling on each render.
   const since = Math.max(0, Math.floor(sinceMs / hourMs) * hourMs);
-  const { value } = usePoll<EventsAnswer>(eventsPath({ app, host, since, kinds: marked, limit: maxMarks }), everyMs);
+  const { value } = usePoll('GET /v1/events', everyMs, {
+    query: eventsQuery({ app, host, since, kinds: marked, limit: maxMarks }),
+  });
   return useMemo(() => (value?.events ?? []).map((event) => markOf(event, { app, host })), [value, app, host]);
 }
 

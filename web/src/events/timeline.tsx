@@ -1,14 +1,15 @@
-import { type EventsAnswer, eventsPath } from '../../../src/agent/events/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { Link } from '../navigation/link.tsx';
-import { eventsHref, type Scope } from './address.ts';
+import { eventsHref, eventsQuery, type Scope } from './address.ts';
 import { EventList } from './event-list.tsx';
 
 export const eventsEveryMs = 3_000;
 
 /** A section with the latest events of an app, of a host or of the cluster. */
 export function Timeline({ app = null, host = null, limit = 8 }: Scope & { readonly limit?: number }) {
-  const { value, problem, missing } = usePoll<EventsAnswer>(eventsPath({ app, host, limit }), eventsEveryMs);
+  const { value, problem, missing } = usePoll('GET /v1/events', eventsEveryMs, {
+    query: eventsQuery({ app, host, limit }),
+  });
   if (missing) return null;
   return (
     <section aria-label="Events">

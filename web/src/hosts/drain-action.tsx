@@ -1,5 +1,4 @@
 import './drain.css';
-import type { WrittenView } from '../../../src/apps/storage/model/written.ts';
 import { writtenText } from '../../../src/apps/storage/model/written-text.ts';
 import { workOn } from '../../../src/base/at-once.ts';
 import { type Action, commandLine } from '../actions/action.ts';
@@ -57,7 +56,7 @@ const searchesAtOnce = 4;
 async function lossesOn(host: string, apps: readonly string[]): Promise<readonly string[]> {
   const [losses, unlisted]: [string[], string[]] = [[], []];
   await workOn(apps, searchesAtOnce, async (app) => {
-    const view = await get<WrittenView>(`/v1/apps/${app}/written`).catch(() => null);
+    const view = await get('GET /v1/apps/:app/written', { params: { app } }).catch(() => null);
     if (view === null || Object.hasOwn(view.silent, host)) unlisted.push(app);
     for (const each of view?.instances ?? []) if (each.host === host) losses.push(`${app}/${writtenText(each)}.`);
   });

@@ -2,6 +2,7 @@
 
 import { type DrainInput, type DrainLine, drainKind } from '../../../src/agent/drain/model/api.ts';
 import { isComingTo, isMissingOn, movesFrom, processesOf, undrainedText } from '../../../src/agent/drain/model/work.ts';
+import type { BodyOf } from '../../../src/http/endpoint.ts';
 import type { Progress, Result } from '../actions/action.ts';
 import { runOperation } from '../actions/operation.ts';
 import { post } from '../actions/requests.ts';
@@ -54,8 +55,8 @@ export async function undrain(host: string, progress: Progress): Promise<Result>
   };
 }
 
-async function change(body: object): Promise<string[]> {
-  const { untold } = await post<{ readonly untold: readonly string[] }>('/v1/drain', body);
+async function change(body: BodyOf<'POST /v1/drain'>): Promise<string[]> {
+  const { untold } = await post('POST /v1/drain', { body });
   return untold.length === 0 ? [] : [`Not told yet: ${untold.join(', ')}. They learn it when they return.`];
 }
 

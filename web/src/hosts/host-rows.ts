@@ -1,10 +1,12 @@
 import { hostStates } from '../../../src/agent/overview/host-states.ts';
 import { appOfSandbox, routerSandbox } from '../../../src/apps/model/names.ts';
+import type { Answer } from '../../../src/http/endpoint.ts';
 import type { NodeOverview, Overview, Problem } from '../client/api.ts';
+import { asText } from '../client/json.ts';
 import { problemLabel, toneOf } from '../cluster/problem-text.ts';
 
-/** GET /v1/drained: the reason, by the name of the host. */
-export type Drained = Readonly<Record<string, string>>;
+/** The reason, by the name of the host. Only a request with `reboots` gets marks instead. */
+export type Drained = Answer<'GET /v1/drained'>;
 
 export interface HostRow {
   readonly name: string;
@@ -36,7 +38,7 @@ export function hostRows(overview: Overview, drained: Drained): readonly HostRow
       state: trouble === null ? problemLabel(problems) || 'up' : (troubles[trouble] ?? trouble),
       node: trouble === null ? node : null,
       version: node?.version ?? null,
-      drained: Object.hasOwn(drained, name) ? (drained[name] ?? '') : null,
+      drained: Object.hasOwn(drained, name) ? (asText(drained[name]) ?? '') : null,
       // Containers outlive a tree, so an empty list from a host without one proves nothing.
       instances:
         trouble === null && node?.treeRunning ? running.map(({ sandbox }) => appOfSandbox(sandbox) ?? sandbox) : null,

@@ -5,7 +5,7 @@ import { appHref } from '../apps/address.ts';
 import { TableSection } from '../apps/table.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import { useStatus } from '../cantal/status.ts';
-import type { Container, NodeOverview, Overview } from '../client/api.ts';
+import type { Container, NodeOverview } from '../client/api.ts';
 import { Figures } from '../common/figures.tsx';
 import { formatBytes, formatCpu } from '../common/format.ts';
 import { useVisible } from '../common/use-visible.ts';
@@ -19,7 +19,11 @@ const everyMs = 3_000;
 /** The start of a host's page: its load, its apps, and what its loss would cost. */
 export function HostSummary() {
   const host = useStatus().value?.hostname ?? shownHost();
-  const { value: overview, problem } = usePoll<Overview>(useVisible() ? '/v1/overview?brief' : null, everyMs);
+  const { value: overview, problem } = usePoll(
+    'GET /v1/overview',
+    everyMs,
+    useVisible() ? { query: { brief: true } } : null,
+  );
   const node = overview?.nodes.find(({ hostname, reachable }) => hostname === host && reachable);
   return (
     <>

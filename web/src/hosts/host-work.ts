@@ -1,9 +1,6 @@
 import { reportedWork } from '../../../src/agent/drain/model/work.ts';
-import type { AppsView } from '../../../src/apps/model/api.ts';
 import type { Progress } from '../actions/action.ts';
 import { get, watch } from '../actions/requests.ts';
-import type { Overview } from '../client/api.ts';
-import type { Drained } from './host-rows.ts';
 
 /** The default of `stellwerk hosts drain`. */
 export const deadlineMs = 5 * 60_000;
@@ -14,9 +11,9 @@ export type HostWork = Awaited<ReturnType<typeof hostWork>>;
 
 export async function hostWork(host: string) {
   const [{ apps }, overview, drained] = await Promise.all([
-    get<AppsView>('/v1/apps'),
-    get<Overview>('/v1/overview'),
-    get<Drained>('/v1/drained'),
+    get('GET /v1/apps'),
+    get('GET /v1/overview'),
+    get('GET /v1/drained'),
   ]);
   const node = overview.nodes.find(({ hostname }) => hostname === host);
   return { apps, overview, drained, work: reportedWork(host, node, apps) };

@@ -1,10 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
-import { type Forecast, forecastPath, forecastTimeoutMs } from '../../../src/apps/forecast/api.ts';
+import { forecastTimeoutMs } from '../../../src/apps/forecast/api.ts';
 import { type Outlook, outlookOf, survives } from '../../../src/apps/forecast/outlook.ts';
 import { lossVerdict, outlookRows } from '../../../src/apps/forecast/outlook-text.ts';
-import { type IngressView, ingressPath } from '../../../src/apps/ingress/api.ts';
-import type { AppsView } from '../../../src/apps/model/api.ts';
-import { type BackupsView, backupsPath } from '../../../src/apps/storage/backup/api.ts';
 import { get } from '../actions/requests.ts';
 import { Pill } from '../common/pill.tsx';
 
@@ -52,14 +49,14 @@ export function Loss({ host }: { host: string }) {
 }
 
 async function checkLoss(host: string, onForecast: () => void): Promise<Check> {
-  const { apps } = await get<AppsView>('/v1/apps');
+  const { apps } = await get('GET /v1/apps');
   if (apps.length === 0) return { kind: 'no-apps' };
   onForecast();
-  const query = new URLSearchParams({ host, event: 'loss' });
-  const forecast = await get<Forecast>(`${forecastPath}?${query}`, forecastTimeoutMs);
+  const query = { host, event: 'loss' } as const;
+  const forecast = await get('GET /v1/forecast', { query, timeoutMs: forecastTimeoutMs });
   const [backups, ingress] = await Promise.all([
-    forecast.volumes.length > 0 ? get<BackupsView>(backupsPath).catch(() => undefined) : undefined,
-    get<IngressView>(ingressPath).catch(() => undefined),
+    forecast.volumes.length > 0 ? get('GET /v1/cluster-backups').catch(() => undefined) : undefined,
+    get('GET /v1/ingress').catch(() => undefined),
   ]);
   return { kind: 'done', outlook: outlookOf(forecast, { apps, backups, ingress }), at: new Date() };
 }

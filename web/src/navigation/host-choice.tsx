@@ -8,7 +8,7 @@ import { shownHost } from './shown-host.ts';
 /** The heading of the menu's part about one host. In a cluster, it switches to another host. */
 export function HostChoice({ path }: { path: string }) {
   const own = useStatus().value?.hostname ?? shownHost();
-  const hasPeers = useServes('/v1/peers') === true;
+  const hasPeers = useServes('GET /v1/peers') === true;
   const peers = useNames(useInCluster() === true && hasPeers).slice(1);
   if (own === null || peers.length === 0) return <p>{shownHost() ?? 'This host'}</p>;
   const open = (name: string): void => {

@@ -1,5 +1,4 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { AppsView } from '../../../src/apps/model/api.ts';
 import { useAnomalies } from '../cantal/anomalies.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { useStatus } from '../cantal/status.ts';
@@ -16,8 +15,8 @@ const appsEveryMs = 10_000;
 
 /** Null while unknown. A failed request and a lost schedule do not prove that there are none. */
 function useHasApps(): boolean | null {
-  const isServed = useServes('/v1/apps');
-  const { value, problem } = usePoll<AppsView>(isServed ? '/v1/apps?only=' : null, appsEveryMs);
+  const isServed = useServes('GET /v1/apps');
+  const { value, problem } = usePoll('GET /v1/apps', appsEveryMs, isServed ? { query: { only: '' } } : null);
   if (!isServed) return isServed;
   if (value === null) return problem === null ? null : true;
   return value.isLost ?? value.names?.length !== 0;

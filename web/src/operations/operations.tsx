@@ -1,12 +1,5 @@
 import '../builds/builds.css';
-import {
-  type OperationSummary,
-  type OperationsView,
-  type OperationView,
-  operationsPath,
-  progressText,
-  stateOf,
-} from '../../../src/agent/operations/api.ts';
+import { type OperationSummary, progressText, stateOf } from '../../../src/agent/operations/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { useServes } from '../client/served.ts';
 import { formatAge } from '../common/format.ts';
@@ -28,7 +21,7 @@ interface Props {
 
 /** The long operations that run or have just failed, whoever has started them. */
 export function Operations({ app, now }: Props) {
-  const { value, problem } = usePoll<OperationsView>(useServes(operationsPath) ? operationsPath : null, everyMs);
+  const { value, problem } = usePoll(useServes('GET /v1/operations') ? 'GET /v1/operations' : null, everyMs);
   const all = problem === null ? (value?.operations ?? []) : [];
   const isNewest = (one: OperationSummary) =>
     all.find((each) => each.app === one.app && each.host === one.host) === one;
@@ -49,9 +42,10 @@ function Operation({ operation, now }: { operation: OperationSummary; now: numbe
   const { id, app = null, title, by, startedMs, steps, exit } = operation;
   // As for `stellwerk operations follow`. Everybody else sees the step.
   const mayFollow = forbidden(useSession().person, { schedulerRole: app }) === null;
-  const { value, problem } = usePoll<OperationView>(
-    mayFollow ? `${operationsPath}/${id}?from=${Number.MAX_SAFE_INTEGER}` : null,
+  const { value, problem } = usePoll(
+    'GET /v1/operations/:id',
     exit === null ? progressEveryMs : failureMs,
+    mayFollow ? { params: { id }, query: { from: Number.MAX_SAFE_INTEGER } } : null,
   );
   const view = problem === null ? value : null;
   const isWaiting = view?.exit === null && view.runsOn === null;

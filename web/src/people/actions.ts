@@ -1,15 +1,7 @@
 // `stellwerk users add` and `users remove`.
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import {
-  type ChangeAnswer,
-  type PeopleView,
-  type PersonChange,
-  type PersonView,
-  peoplePath,
-  type SignedView,
-  sharedKeyText,
-} from '../../../src/agent/access/people-api.ts';
+import { type ChangeAnswer, type PersonView, sharedKeyText } from '../../../src/agent/access/people-api.ts';
 import { type RightsOptions, wishedRights } from '../../../src/agent/access/wished-rights.ts';
 import { rightsText } from '../../../src/http/access/rights.ts';
 import { type Action, commandLine, Unconfirmed } from '../actions/action.ts';
@@ -41,14 +33,14 @@ export function addPerson({ name, key, ...options }: NewPerson, onDone: () => vo
     question: () => ({ verb: 'Add', effects: [`${name} ${rightsText(rights)}.`] }),
     async run() {
       // The same request would replace the token and the rights of a known person.
-      const { people } = await get<PeopleView>(peoplePath);
+      const { people } = await get('GET /v1/people');
       if (people.some((each) => each.name === name))
         throw new Error(`${name} may already use the cluster. Choose another name.`);
       // Only its digest leaves the browser.
       const token = bytesToHex(randomBytes(20));
       const digest = bytesToHex(sha256(utf8ToBytes(token)));
-      const change: PersonChange = { name, ...rights, digest, ...(key !== '' && { keys: [key] }) };
-      const answer = await post<ChangeAnswer>(peoplePath, change).catch((error: Error) => {
+      const body = { name, ...rights, digest, ...(key !== '' && { keys: [key] }) };
+      const answer = await post('POST /v1/people', { body }).catch((error: Error) => {
         throw error instanceof Unconfirmed
           ? new Unconfirmed(`${error.message}. If ${name} is added, the token is ${token}`)
           : error;
@@ -85,8 +77,8 @@ export function removePerson({ name, keys = [], isSelf, isLastAdmin, sharers }: 
       ],
     }),
     async run() {
-      const change: PersonChange = { name, remove: true, ...(isShared && { endSharedKeys: true }) };
-      const answer = await post<ChangeAnswer>(peoplePath, change);
+      const body = { name, remove: true, ...(isShared && { endSharedKeys: true }) } as const;
+      const answer = await post('POST /v1/people', { body });
       onDone();
       const signed = isSelf || keys.length === 0 ? [] : await signedNotes(name);
       return {
@@ -100,7 +92,7 @@ export function removePerson({ name, keys = [], isSelf, isLastAdmin, sharers }: 
 
 async function signedNotes(name: string): Promise<readonly string[]> {
   const distrust = `If a key was stolen, run: ${commandLine('users', 'distrust', name)}`;
-  const view = await post<SignedView>(`${peoplePath}/${encodeURIComponent(name)}/signed`, {}).catch(() => null);
+  const view = await post('POST /v1/people/:name/signed', { params: { name } }).catch(() => null);
   if (view === null || view.releases.length === 0) return [distrust];
   const releases = view.releases.map(({ app, number }) => `${app} r${number}`).join(', ');
   const fate = view.staysValid

@@ -1,7 +1,7 @@
 import '../common/list.css';
 import { useState } from 'preact/hooks';
 import { isLastAdmin } from '../../../src/agent/access/lockout.ts';
-import { othersWith, type PeopleView, type PersonView, peoplePath } from '../../../src/agent/access/people-api.ts';
+import { othersWith, type PeopleView, type PersonView } from '../../../src/agent/access/people-api.ts';
 import { rightsText } from '../../../src/http/access/rights.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { Table } from '../apps/table.tsx';
@@ -23,9 +23,8 @@ export function PeoplePage() {
   const isAdmin = person?.role === 'admin';
   const [changed, setChanged] = useState(0);
   const reload = () => setChanged(Date.now());
-  // Another URL causes a request at once.
-  const path = useServes(peoplePath) && isAdmin ? `${peoplePath}?change=${changed}` : null;
-  const { value, problem } = usePoll<PeopleView>(path, everyMs);
+  const isWanted = useServes('GET /v1/people') && isAdmin;
+  const { value, problem } = usePoll('GET /v1/people', everyMs, isWanted ? { change: changed } : null);
   return (
     <Page title="People" problem={problem}>
       <section aria-label="You">

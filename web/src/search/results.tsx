@@ -3,9 +3,7 @@ import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { withMoment } from '../cantal/moment.ts';
 import { peerFacts } from '../cantal/peer-facts.ts';
 import { usePoll } from '../cantal/poll.ts';
-import type { ProcessTable } from '../cantal/process-tree.ts';
 import { useStatus } from '../cantal/status.ts';
-import type { Overview } from '../client/api.ts';
 import { useInCluster, useScheduler } from '../client/served.ts';
 import { hostHref } from '../navigation/host-href.ts';
 import { useOfferedSections } from '../navigation/offered.ts';
@@ -21,10 +19,10 @@ function useTargets(): { readonly targets: readonly Target[]; readonly otherwise
   const sections = useOfferedSections();
   const seesAll = useSession().person?.sees === undefined;
   const hostname = useStatus().value?.hostname ?? location.host;
-  const overview = usePoll<Overview>(hasScheduler ? '/v1/overview' : null, everyMs).value;
-  const peers = usePoll<unknown>(useInCluster() === true && seesAll ? '/all_peers' : null, everyMs).value;
-  const { value: table, problem } = usePoll<ProcessTable>(seesAll ? '/all_processes' : null, everyMs);
-  const metrics = usePoll<{ readonly names: readonly string[] }>(seesAll ? '/v1/metric_names' : null, everyMs).value;
+  const overview = usePoll(hasScheduler ? 'GET /v1/overview' : null, everyMs).value;
+  const peers = usePoll(useInCluster() === true && seesAll ? 'GET /all_peers' : null, everyMs).value;
+  const { value: table, problem } = usePoll(seesAll ? 'GET /all_processes' : null, everyMs);
+  const metrics = usePoll(seesAll ? 'GET /v1/metric_names' : null, everyMs).value;
   const targets = useMemo(() => {
     const others = peerFacts(peers, null, 0).map((peer) => ({
       hostname: peer.hostname,

@@ -1,10 +1,10 @@
 import './login-page.css';
 import { useEffect, useState } from 'preact/hooks';
-import { appSessionPath } from '../../../src/agent/access/sessions/api.ts';
 import { appLoginOf } from '../../../src/http/access/app-login-page.ts';
-import { member } from '../client/json.ts';
-import { answerOf } from './log-in.ts';
-import { logOut, post, useSession } from './session.ts';
+import type { BodyOf } from '../../../src/http/endpoint.ts';
+import { ask } from '../client/request.ts';
+import { sentenceOf } from './log-in.ts';
+import { logOut, useSession } from './session.ts';
 
 /** Returns a browser with a session to the app that has sent it here. The agent decides on the address. */
 export function AppLogin() {
@@ -14,12 +14,11 @@ export function AppLogin() {
     document.title = 'Log in · Stellwerk';
     setProblem(null);
     const { fields, fragment } = appLoginOf(location);
-    void post(appSessionPath, fields)
-      .then(answerOf)
-      .then(({ value, problem }) => {
-        if (problem !== null) return setProblem(problem);
-        location.replace(String(member(value, 'url')) + fragment);
-      });
+    // If the address lacks a field, the refusal of the agent says so.
+    void ask('POST /v1/sessions/apps', { body: fields as BodyOf<'POST /v1/sessions/apps'> }).then((reply) => {
+      if (!reply.ok) return setProblem(sentenceOf(reply));
+      location.replace(reply.value.url + fragment);
+    });
   }, [name]);
   if (problem === null) return <main class="empty" aria-busy="true" />;
   return (

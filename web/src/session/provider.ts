@@ -1,25 +1,25 @@
 // The browser's part of a login through the provider.
-import { providerLoginPath, providerStartPath } from '../../../src/agent/access/provider/api.ts';
 import { asText, member } from '../client/json.ts';
-import { answerOf } from './log-in.ts';
-import { post } from './session.ts';
+import { ask } from '../client/request.ts';
+import { sentenceOf } from './log-in.ts';
 
 /** Each tab keeps its own login, and no other page can write there. */
 const key = 'stellwerk-login';
 
 /** Null: this address has no provider. */
 export async function providerName(): Promise<string | null> {
-  const reply = await fetch(providerLoginPath).catch(() => null);
-  return asText(member(await reply?.json().catch(() => null), 'name'));
+  const reply = await ask('GET /v1/login/provider', { signal: null });
+  return reply.ok ? reply.value.name : null;
 }
 
 /** Leaves the page, or returns why it cannot. */
 export async function goToProvider(): Promise<string | null> {
-  const { value, problem } = await answerOf(await post(providerStartPath, {}));
-  if (problem !== null) return problem;
+  const reply = await ask('POST /v1/login/provider/start');
+  if (!reply.ok) return sentenceOf(reply);
+  const { secret, url } = reply.value;
   const page = location.pathname + location.search + location.hash;
-  sessionStorage.setItem(key, JSON.stringify({ secret: member(value, 'secret'), page }));
-  location.assign(String(member(value, 'url')));
+  sessionStorage.setItem(key, JSON.stringify({ secret, page }));
+  location.assign(url);
   return null;
 }
 
@@ -29,5 +29,7 @@ export async function returnFromProvider(): Promise<string | null> {
   sessionStorage.removeItem(key);
   history.replaceState(null, '', location.origin + (asText(member(begun, 'page')) ?? '/'));
   if (begun === null) return 'This login has not begun in this tab. Try again.';
-  return (await answerOf(await post(providerLoginPath, { secret: member(begun, 'secret'), query }, 30_000))).problem;
+  const body = { secret: asText(member(begun, 'secret')) ?? '', query };
+  const reply = await ask('POST /v1/login/provider', { body, timeoutMs: 30_000 });
+  return reply.ok ? null : sentenceOf(reply);
 }

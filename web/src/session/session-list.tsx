@@ -1,11 +1,4 @@
-import {
-  type EndedView,
-  endingDoubts,
-  endSessionsPath,
-  type SessionsView,
-  type SessionView,
-  sessionsPath,
-} from '../../../src/agent/access/sessions/api.ts';
+import { endingDoubts, type SessionView } from '../../../src/agent/access/sessions/api.ts';
 import { counted } from '../../../src/base/quantities.ts';
 import { type Action, commandLine } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
@@ -30,7 +23,7 @@ function ending(name: string, session?: SessionView): Action {
     command: commandLine('users', 'logout', name, ...(session ? ['--session', session.id] : [])),
     question: () => ({ verb: 'Log out', effects: [effect, `The token and the keys of ${name} stay valid.`] }),
     async run() {
-      const view = await post<EndedView>(endSessionsPath, { name, id: session?.id });
+      const view = await post('POST /v1/sessions/end', { body: { name, id: session?.id } });
       void checkSession();
       const notes = endingDoubts(view);
       return { outcome: notes.length === 0 ? 'done' : 'open', text: `Ended ${counted(view.count, 'session')}.`, notes };
@@ -54,7 +47,7 @@ const columns: readonly TableColumn<SessionView>[] = [
 /** An administrator sees the sessions of everybody. */
 export function SessionList() {
   const { person } = useSession();
-  const { value, problem } = usePoll<SessionsView>(person && `${sessionsPath}?all`, everyMs);
+  const { value, problem } = usePoll('GET /v1/sessions', everyMs, person && { query: { all: true } });
   if (person === null) return null;
   return (
     <section aria-label="Sessions">

@@ -1,8 +1,8 @@
-import { asList, asText, member } from '../client/json.ts';
+import type { Answer } from '../../../src/http/endpoint.ts';
+import { ask, send } from '../client/request.ts';
 import { store } from '../verwalter/roles/store.ts';
 import { afterTold, type Person, type Session, type Told } from './person.ts';
 
-const requestTimeoutMs = 10_000;
 /** Also renews the session. */
 const everyMs = 10_000;
 
@@ -21,7 +21,7 @@ export function isLoggedIn(): boolean {
 }
 
 export async function checkSession(): Promise<void> {
-  takeTold(await ask());
+  takeTold(await askSession());
 }
 
 export function takeTold(told: Told): void {
@@ -47,35 +47,21 @@ export function hideForm(): void {
 }
 
 export async function logOut(): Promise<void> {
-  const reply = await post('/v1/logout', {});
-  const told = await ask();
+  const reply = await send('POST /v1/logout').catch(() => null);
+  const told = await askSession();
   if (told ? told.person : !reply?.ok) return alert('You are still logged in. Try again.');
   // The logout also ends `stellwerk ui`, so that not even the login form can be loaded. This tells all tabs.
   if (told === null) return new BroadcastChannel('logout').postMessage(null);
   current.set(afterTold({ person: null, mayRead: null, form: null }, told));
 }
 
-export async function post(path: string, body: unknown, timeoutMs = requestTimeoutMs): Promise<Response | null> {
-  const headers = { 'content-type': 'application/json' };
-  const signal = AbortSignal.timeout(timeoutMs);
-  return fetch(path, { method: 'POST', headers, body: JSON.stringify(body), signal }).catch(() => null);
+export async function askSession(): Promise<Told> {
+  const reply = await ask('GET /v1/session');
+  if (reply.ok) return { person: personOf(reply.value), mayRead: true };
+  return reply.status === 401 ? { person: null, mayRead: false } : null;
 }
 
-export async function ask(): Promise<Told> {
-  try {
-    const reply = await fetch('/v1/session', { signal: AbortSignal.timeout(requestTimeoutMs) });
-    if (reply.status === 401) return { person: null, mayRead: false };
-    return reply.ok ? { person: personOf(await reply.json()), mayRead: true } : null;
-  } catch {
-    return null;
-  }
-}
-
-function personOf(value: unknown): Person | null {
-  const name = asText(member(value, 'name'));
-  const role = member(value, 'role');
-  if (name === null || (role !== 'view' && role !== 'act' && role !== 'admin')) return null;
-  const listOf = (key: string) => (Array.isArray(member(value, key)) ? asList(member(value, key)).map(String) : null);
-  const [logs, sees] = [member(value, 'logs') === 'all' ? 'all' : listOf('logs'), listOf('sees')] as const;
-  return { name, role, schedulerRoles: listOf('scheduler_roles'), ...(logs && { logs }), ...(sees && { sees }) };
+function personOf({ name, role, scheduler_roles, logs, sees }: Answer<'GET /v1/session'>): Person | null {
+  if (name === null || role === null) return null;
+  return { name, role, schedulerRoles: scheduler_roles, ...(logs && { logs }), ...(sees && { sees }) };
 }

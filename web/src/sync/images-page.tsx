@@ -1,15 +1,6 @@
 import './images.css';
 import type { ComponentChildren } from 'preact';
-import {
-  type ClusterImage,
-  type ImageView,
-  isPending,
-  needsAttention,
-  type ShareView,
-  type SyncView,
-  stateText,
-  type Transfers,
-} from '../../../src/sync/api.ts';
+import { type ImageView, isPending, needsAttention, type ShareView, stateText } from '../../../src/sync/api.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
 import { formatAge, formatBytes } from '../common/format.ts';
@@ -25,8 +16,8 @@ export function ImagesPage({ place }: { place: Place }) {
 }
 
 function Shares() {
-  const { value, problem } = usePoll<SyncView>('/v1/sync', everyMs);
-  const { transfers = [], offenders = [] } = usePoll<Transfers>('/v1/sync/transfers', everyMs).value ?? {};
+  const { value, problem } = usePoll('GET /v1/sync', everyMs);
+  const { transfers = [], offenders = [] } = usePoll('GET /v1/sync/transfers', everyMs).value ?? {};
   return (
     <Frame title="Images" problem={problem ?? value?.problems[0] ?? null}>
       {value?.shares.length === 0 && (
@@ -89,7 +80,9 @@ function Share({ name, directory, freeBytes, problems, images }: ShareView) {
 }
 
 function Nodes({ path }: { path: string }) {
-  const { value, problem } = usePoll<ClusterImage>(`/v1/sync/image${encodeURI(path)}`, everyMs);
+  const { value, problem } = usePoll('GET /v1/sync/image/*path', everyMs, {
+    params: { path: path.replace(/^\//, '') },
+  });
   return (
     <Frame title="Image" of={path} problem={problem}>
       {value !== null && (

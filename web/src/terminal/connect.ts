@@ -1,4 +1,5 @@
 import type { FromClient, ProgramRequest, ToClient } from '../../../src/agent/exec/messages.ts';
+import { targetText } from '../../../src/http/endpoint.ts';
 import { hangUp } from '../client/hang-up.ts';
 
 export interface Asked extends ProgramRequest {
@@ -19,8 +20,8 @@ export interface RemoteProgram {
 /** Runs a program in a container, like `stellwerk exec`. */
 export function connect({ name, host, ...start }: Asked, events: ProgramEvents): RemoteProgram {
   const scheme = location.protocol === 'https:' ? 'wss' : 'ws';
-  const query = new URLSearchParams({ host });
-  const socket = new WebSocket(`${scheme}://${location.host}/v1/exec/${name}?${query}`);
+  const path = targetText('GET /v1/exec/*name', { params: { name }, query: { host } });
+  const socket = new WebSocket(`${scheme}://${location.host}${path}`);
   let isOver = false;
   const end = (why: string, isSuccess = false): void => {
     if (isOver) return;

@@ -2,7 +2,6 @@ import './logs/logs.css';
 import { useState } from 'preact/hooks';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { asList, asText, member } from '../client/json.ts';
 
 const everyMs = 300_000;
 const formats = ['json', 'pretty', 'gron'] as const;
@@ -21,11 +20,11 @@ interface Endpoint {
 
 /** Every address of this agent (GET /v1), in each format. */
 export function ApiPage() {
-  const { value, problem } = usePoll<unknown>('/v1', everyMs);
+  const { value, problem } = usePoll('GET /v1', everyMs);
   const [words, setWords] = useState('');
-  const all = [
-    ...asList(member(value, 'routes')).map(endpointOf),
-    ...asList(member(value, 'streams')).map((each) => ({ ...endpointOf(each), method: 'WebSocket', access: 'read' })),
+  const all: readonly Endpoint[] = [
+    ...(value?.routes ?? []),
+    ...(value?.streams ?? []).map((each) => ({ ...each, method: 'WebSocket', access: 'read' })),
   ];
   const wanted = words.toLowerCase().split(/\s+/);
   const shown = all.filter(({ method, path, summary }) => {
@@ -67,15 +66,6 @@ export function ApiPage() {
       </section>
     </Frame>
   );
-}
-
-function endpointOf(value: unknown): Endpoint {
-  return {
-    method: asText(member(value, 'method')) ?? '',
-    path: asText(member(value, 'path')) ?? '',
-    access: asText(member(value, 'access')) ?? '',
-    summary: asText(member(value, 'summary')) ?? '',
-  };
 }
 
 const needs: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 import './logs/logs.css';
+import { pathOf } from '../../../src/http/endpoint.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { asList } from '../client/json.ts';
 import { Link } from '../navigation/link.tsx';
 import { agentPath } from '../navigation/shown-host.ts';
 import { OtherNodes } from './logs/nodes-line.tsx';
@@ -17,8 +17,8 @@ const kinds = [
 
 /** Snapshots of the schedule on this node. */
 export function BackupsPage() {
-  const { value, problem } = usePoll<unknown>('/v1/backups', everyMs);
-  const names = asList(value).map(String);
+  const { value, problem } = usePoll('GET /v1/backups', everyMs);
+  const names = value ?? [];
   return (
     <Frame title="Saved schedules" problem={problem}>
       {value !== null && names.length === 0 && (
@@ -60,7 +60,7 @@ function Snapshots({ names }: { names: readonly string[] }) {
       <tbody>
         {names.map((name) => {
           const bare = name.replace(/\.json\.gz$/, '');
-          const url = agentPath(`/v1/backup/${encodeURIComponent(bare)}`);
+          const url = backupUrl(bare);
           return (
             <tr key={name}>
               <th scope="row">{periodWords(bare)}</th>
@@ -73,7 +73,7 @@ function Snapshots({ names }: { names: readonly string[] }) {
                 <Link href={`/diff?${new URLSearchParams({ from: bare, to: 'current' })}`}>with now</Link>
               </td>
               <td data-label="File">
-                <a href={agentPath(`/v1/backup/${encodeURIComponent(name)}`)} download={name} class="mono">
+                <a href={backupUrl(name)} download={name} class="mono">
                   {name}
                 </a>
               </td>
@@ -83,4 +83,8 @@ function Snapshots({ names }: { names: readonly string[] }) {
       </tbody>
     </table>
   );
+}
+
+function backupUrl(name: string): string {
+  return agentPath(pathOf('GET /v1/backup/:name', { params: { name } }));
 }

@@ -2,7 +2,6 @@ import './logs/logs.css';
 import { useState } from 'preact/hooks';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { asList } from '../client/json.ts';
 import { formatCount, shortHash } from '../common/format.ts';
 import { Mark, type Tone } from '../common/mark.tsx';
 import type { PageProps } from '../navigation/lazy-page.tsx';
@@ -17,8 +16,8 @@ const shownAtFirst = 200;
 
 /** Compares two schedules: ?from=…&to=…, each "current", a hash or a snapshot. */
 export function DiffPage({ place }: PageProps) {
-  const { value, problem } = usePoll<unknown>('/v1/backups', backupsEveryMs);
-  const backups = asList(value).map(String);
+  const { value, problem } = usePoll('GET /v1/backups', backupsEveryMs);
+  const backups = value ?? [];
   const from = place.params.get('from') ?? oldestHourOf(backups);
   const to = place.params.get('to') ?? currentName;
   const [before, after] = [useSchedule(from), useSchedule(to)];

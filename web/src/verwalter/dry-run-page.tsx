@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { forbidden } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
-import { type Answer, ask, type DryRun } from './recordings.ts';
+import { type DryRun, type Loaded, load } from './recordings.ts';
 
 /** The agent's request size limit. */
 const maxBytes = 1024 * 1024;
@@ -14,7 +14,7 @@ export function DryRunPage() {
   const [text, setText] = useState('');
   const [others, setOthers] = useState<Readonly<Record<string, string>>>({});
   const [busy, setBusy] = useState(false);
-  const [answer, setAnswer] = useState<Answer<DryRun> | null>(null);
+  const [answer, setAnswer] = useState<Loaded<DryRun> | null>(null);
 
   const take = async (list: FileList | null) => {
     const chosen = [...(list ?? [])].filter(({ name }) => name.endsWith('.lua'));
@@ -33,7 +33,7 @@ export function DryRunPage() {
       return;
     }
     setBusy(true);
-    setAnswer(await ask<DryRun>('/v1/dry_run', body));
+    setAnswer(await load('POST /v1/dry_run', { body }));
     setBusy(false);
   };
   const paths = Object.keys(others).sort();

@@ -1,9 +1,9 @@
 import { Mark } from '../common/mark.tsx';
 import { ScrolledText } from '../common/scrolled-text.tsx';
 import { MovesTable } from './moves-table.tsx';
-import { type Answer, type DryRun, timeText } from './recordings.ts';
+import { type DryRun, type Loaded, timeText } from './recordings.ts';
 
-export function DryRunResult({ answer, movesAre }: { answer: Answer<DryRun>; movesAre: string }) {
+export function DryRunResult({ answer, movesAre }: { answer: Loaded<DryRun>; movesAre: string }) {
   if ('problem' in answer) {
     return (
       <p class="trouble" role="alert">

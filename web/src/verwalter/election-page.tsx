@@ -13,7 +13,7 @@ const tones: Readonly<Record<string, Tone>> = { leader: 'good', follower: 'good'
 
 /** The leader and the election history, as this node sees them. */
 export function ElectionPage() {
-  const { value, problem } = usePoll<unknown>('/v1/election', everyMs);
+  const { value, problem } = usePoll('GET /v1/election', everyMs);
   const names = useNames();
   const election = readElection(value);
   return (

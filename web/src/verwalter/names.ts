@@ -1,5 +1,4 @@
 import { usePoll } from '../cantal/poll.ts';
-import { asList, asText, member } from '../client/json.ts';
 
 export interface Named {
   readonly id: string;
@@ -11,11 +10,8 @@ const everyMs = 10_000;
 
 /** All known nodes, starting with this one. */
 export function useNames(isInCluster = true): readonly Named[] {
-  const { value } = usePoll<unknown>(isInCluster ? '/v1/peers' : null, everyMs);
-  return [member(value, 'self'), ...asList(member(value, 'peers'))].flatMap((node) => {
-    const [id, hostname, addr] = ['id', 'hostname', 'addr'].map((key) => asText(member(node, key)));
-    return id && hostname && addr ? [{ id, hostname, addr }] : [];
-  });
+  const { value } = usePoll(isInCluster ? 'GET /v1/peers' : null, everyMs);
+  return value === null ? [] : [value.self, ...value.peers];
 }
 
 /** The name of a node, or a prefix of its id if it is unknown. */

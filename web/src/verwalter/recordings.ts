@@ -1,72 +1,27 @@
 import { useEffect, useState } from 'preact/hooks';
-import { asText, member } from '../client/json.ts';
-import { agentPath } from '../navigation/shown-host.ts';
+import { isObject, type Json, type JsonObject } from '../../../src/base/json.ts';
+import { type Answer, type GetName, type Input, type Omissible, targetText } from '../../../src/http/endpoint.ts';
+import type { Wanted } from '../cantal/poll.ts';
+import { askUnchecked, type Name, unreachable } from '../client/request.ts';
 
-/** Response types of /v1/recordings (src/verwalter/recording/recording-routes.ts). */
-export interface RoundHead {
-  readonly id: number;
-  readonly timestamp: number;
-  readonly epoch: number;
-  readonly reason: string;
-  readonly ok: boolean;
-  readonly hash: string | null;
-  readonly changed: boolean;
-  readonly duration_ms: number;
-  readonly scheduler_hash: string;
-  readonly error?: string;
-}
-
-export interface Round extends RoundHead {
-  readonly input: Readonly<Record<string, unknown>>;
-  readonly output: unknown;
-  readonly log: string;
-  readonly warnings: readonly string[];
-  readonly scheduler: Readonly<Record<string, string>> | null;
-}
-
-export interface Move {
-  readonly role: string;
-  readonly node: string;
-  readonly daemon: string | null;
-  readonly kind: 'started' | 'stopped' | 'moved' | 'changed';
-  readonly before: number;
-  readonly after: number;
-  readonly fromNode?: string;
-  readonly why?: string;
-}
-
-export interface DryRun {
-  readonly rounds: number;
-  readonly failed: readonly { readonly id: number; readonly timestamp: number; readonly error: string }[];
-  readonly changed_rounds: number;
-  readonly moves: readonly Move[];
-  /** Present only for a single round with modified input. */
-  readonly log?: string;
-  readonly output?: unknown;
-}
+export type RoundHead = Answer<'GET /v1/recordings'>['rounds'][number];
+export type Round = Answer<'GET /v1/recordings/:id'>;
+export type Move = Answer<'GET /v1/diff'>['moves'][number];
+export type DryRun = Answer<'POST /v1/dry_run'>;
 
 const requestTimeoutMs = 30_000;
 
-export type Answer<T> = { readonly value: T } | { readonly problem: string };
+export type Loaded<T> = { readonly value: T } | { readonly problem: string };
 
-export async function ask<T>(path: string, body?: unknown): Promise<Answer<T>> {
-  try {
-    const reply = await fetch(agentPath(path, body === undefined ? 'GET' : 'POST'), {
-      signal: AbortSignal.timeout(requestTimeoutMs),
-      ...(body === undefined
-        ? {}
-        : {
-            method: 'POST',
-            body: JSON.stringify(body),
-            headers: { 'content-type': 'application/json' },
-          }),
-    });
-    const answer: unknown = await reply.json().catch(() => null);
-    if (reply.ok) return { value: answer as T };
-    return { problem: asText(member(answer, 'error')) ?? `the agent answered ${reply.status}` };
-  } catch {
-    return { problem: 'the agent is not reachable' };
-  }
+export const load = loadUnchecked as <N extends Name>(
+  name: N,
+  ...input: Omissible<Input<N>>
+) => Promise<Loaded<Answer<N>>>;
+
+async function loadUnchecked(name: Name, input?: object): Promise<Loaded<unknown>> {
+  const reply = await askUnchecked(name, { ...input, timeoutMs: requestTimeoutMs });
+  if (reply.ok) return reply;
+  return { problem: reply.status === 0 ? unreachable : (reply.error ?? `the agent answered ${reply.status}`) };
 }
 
 const newRoundsMs = 5000;
@@ -85,7 +40,7 @@ export function useRounds(spanMs: number): {
     const poll = async () => {
       const last = held.at(-1)?.timestamp;
       const from = last === undefined ? Date.now() - spanMs : last + 1;
-      const answer = await ask<{ readonly rounds: readonly RoundHead[] }>(`/v1/recordings?from=${from}`);
+      const answer = await load('GET /v1/recordings', { query: { from } });
       if (gone) return;
       if ('value' in answer) {
         if (held.length === 0 || answer.value.rounds.length > 0) {
@@ -106,15 +61,17 @@ export function useRounds(spanMs: number): {
   return { rounds, problem };
 }
 
-/** Fetches `path` once. Returns null while loading. */
-export function useOnce<T>(path: string | null): Answer<T> | null {
-  const [held, setHeld] = useState<{ readonly path: string; readonly answer: Answer<T> } | null>(null);
+/** Asks once for each input. Returns null while loading. */
+export function useOnce<N extends GetName>(name: N, ...input: Wanted<Input<N>>): Loaded<Answer<N>> | null;
+export function useOnce(name: GetName, input: object | null = {}): Loaded<unknown> | null {
+  const path = input && targetText(name, input);
+  const [held, setHeld] = useState<{ readonly path: string; readonly answer: Loaded<unknown> } | null>(null);
   useEffect(() => {
-    if (path === null) return;
+    if (input === null || path === null) return;
     let gone = false;
     // Debounce, so that dragging the slider fetches only the final position.
     const timer = setTimeout(async () => {
-      const answer = await ask<T>(path);
+      const answer = await loadUnchecked(name, input);
       if (!gone) setHeld({ path, answer });
     }, 120);
     return () => {
@@ -126,15 +83,13 @@ export function useOnce<T>(path: string | null): Answer<T> | null {
 }
 
 /** Computes the RFC 7396 merge patch from `before` to `after`. */
-export function mergePatch(before: unknown, after: unknown): unknown {
-  const isRecord = (value: unknown): value is Record<string, unknown> =>
-    typeof value === 'object' && value !== null && !Array.isArray(value);
-  if (!isRecord(before) || !isRecord(after)) return after;
-  const patch: Record<string, unknown> = {};
+export function mergePatch(before: JsonObject, after: JsonObject): JsonObject {
+  const patch: Record<string, Json> = {};
   for (const key of Object.keys(before)) if (!Object.hasOwn(after, key)) patch[key] = null;
   for (const [key, value] of Object.entries(after)) {
     const old = Object.hasOwn(before, key) ? before[key] : undefined;
-    if (JSON.stringify(old) !== JSON.stringify(value)) patch[key] = mergePatch(old, value);
+    if (JSON.stringify(old) !== JSON.stringify(value))
+      patch[key] = isObject(old) && isObject(value) ? mergePatch(old, value) : value;
   }
   return patch;
 }

@@ -1,7 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import { asNumber, asText, member } from '../client/json.ts';
-import { agentPath } from '../navigation/shown-host.ts';
-import { scheduleUrl } from './schedule-url.ts';
+import { ask, problemOf } from '../client/request.ts';
+import { scheduleRequest } from './schedule-url.ts';
 
 /** A schedule that was asked for by name. */
 export type Held =
@@ -29,16 +28,15 @@ export function useSchedule(name: string): Held {
 }
 
 async function load(name: string): Promise<Held> {
-  try {
-    const reply = await fetch(agentPath(scheduleUrl(name)), { signal: AbortSignal.timeout(timeoutMs) });
-    const value: unknown = await reply.json().catch(() => null);
-    const hash = asText(member(value, 'hash'));
-    if (!reply.ok || hash === null) {
-      const said = asText(member(value, 'error')) ?? `the agent answers ${reply.status}`;
-      return { kind: 'problem', problem: `${name}: ${said}` };
-    }
-    return { kind: 'schedule', hash, timestampMs: asNumber(member(value, 'timestamp')), data: member(value, 'data') };
-  } catch {
-    return { kind: 'problem', problem: `${name}: the agent is not reachable` };
-  }
+  const { endpoint, target } = scheduleRequest(name);
+  const reply = await ask(endpoint, { ...target, timeoutMs });
+  if (!reply.ok) return { kind: 'problem', problem: `${name}: ${problemOf(reply)}` };
+  const { value } = reply;
+  // Only a request with `since` gets a patch instead of the data.
+  return {
+    kind: 'schedule',
+    hash: value.hash,
+    timestampMs: value.timestamp,
+    data: 'data' in value ? value.data : null,
+  };
 }

@@ -8,7 +8,7 @@ import type { PageProps } from '../navigation/lazy-page.tsx';
 import { setParams } from '../navigation/place.ts';
 import { shownHost } from '../navigation/shown-host.ts';
 import { MovesTable } from './moves-table.tsx';
-import { type Move, type Round, type RoundHead, timeText, useOnce, useRounds } from './recordings.ts';
+import { type RoundHead, timeText, useOnce, useRounds } from './recordings.ts';
 import { WhatIf } from './what-if.tsx';
 
 const hourMs: number = 3_600_000;
@@ -153,11 +153,9 @@ interface RoundViewProps {
 }
 
 function RoundView({ head, before }: RoundViewProps) {
-  const answer = useOnce<Round>(`/v1/recordings/${head.id}?scheduler=1`);
+  const answer = useOnce('GET /v1/recordings/:id', { params: { id: head.id }, query: { scheduler: '1' } });
   const comparable = before?.hash != null && head.hash !== null && before.hash !== head.hash;
-  const diff = useOnce<{ readonly moves: readonly Move[] }>(
-    comparable ? `/v1/diff?from=${before.hash}&to=${head.hash}` : null,
-  );
+  const diff = useOnce('GET /v1/diff', comparable ? { query: { from: before.hash, to: head.hash } } : null);
   return (
     <>
       <section aria-labelledby="decided-title">

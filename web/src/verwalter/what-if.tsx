@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks';
+import { isObject } from '../../../src/base/json.ts';
 import { Foldable } from '../common/foldable.tsx';
 import { forbidden } from '../session/forbidden.ts';
 import { useSession } from '../session/session.ts';
 import { DryRunResult } from './dry-run-result.tsx';
-import { type Answer, ask, type DryRun, mergePatch, type Round } from './recordings.ts';
+import { type DryRun, type Loaded, load, mergePatch, type Round } from './recordings.ts';
 
 interface Props {
   readonly round: Round;
@@ -30,7 +31,7 @@ function Editors({ round }: Props) {
   const [edited, setEdited] = useState<Readonly<Record<string, string>>>(files);
   const [file, setFile] = useState(Object.hasOwn(files, 'main.lua') ? 'main.lua' : (Object.keys(files)[0] ?? ''));
   const [busy, setBusy] = useState(false);
-  const [answer, setAnswer] = useState<Answer<DryRun> | null>(null);
+  const [answer, setAnswer] = useState<Loaded<DryRun> | null>(null);
 
   const run = async () => {
     let wanted: unknown;
@@ -40,15 +41,11 @@ function Editors({ round }: Props) {
       setAnswer({ problem: `The input is not JSON: ${(error as Error).message}` });
       return;
     }
+    if (!isObject(wanted)) return setAnswer({ problem: 'The input is not a JSON object.' });
     setBusy(true);
     const other = Object.keys(files).some((path) => files[path] !== edited[path]);
-    setAnswer(
-      await ask<DryRun>('/v1/dry_run', {
-        id: round.id,
-        patch: mergePatch(round.input, wanted),
-        scheduler: other ? edited : undefined,
-      }),
-    );
+    const body = { id: round.id, patch: mergePatch(round.input, wanted), scheduler: other ? edited : undefined };
+    setAnswer(await load('POST /v1/dry_run', { body }));
     setBusy(false);
   };
 

@@ -1,8 +1,9 @@
 import './logs/logs.css';
+import type { Answer } from '../../../src/http/endpoint.ts';
 import { datasetText } from '../../../src/verwalter/schedule/dataset-text.ts';
 import { Frame } from '../cantal/frame.tsx';
 import { usePoll } from '../cantal/poll.ts';
-import { asList, asNumber, asRecord, member } from '../client/json.ts';
+import { asRecord, member } from '../client/json.ts';
 import { formatAge, shortHash } from '../common/format.ts';
 import { Mark } from '../common/mark.tsx';
 import { sameOn } from '../navigation/host-href.ts';
@@ -18,8 +19,8 @@ const rolesEveryMs = 60_000;
 /** Explains the placement of a role: ?role=NAME. */
 export function WhyPage({ place }: PageProps) {
   const role = place.params.get('role');
-  const { value: schedule, problem } = usePoll<unknown>('/v1/schedule', rolesEveryMs);
-  const roles = rolesIn(member(schedule, 'data'));
+  const { value: schedule, problem } = usePoll('GET /v1/schedule', rolesEveryMs);
+  const roles = rolesIn(schedule?.data);
   const shown = role ?? roles[0] ?? null;
   const names = role !== null && !roles.includes(role) ? [role, ...roles] : roles;
   return (
@@ -53,14 +54,15 @@ export function rolesIn(data: unknown): readonly string[] {
 /** Schedulers use this key for reasons that apply to all nodes, such as unplaced instances. */
 const everyNode = '*';
 
+type Explanation = Answer<'GET /v1/explain/:role'>;
+
 function Explained({ role }: { role: string }) {
-  const { value, problem } = usePoll<unknown>(`/v1/explain/${encodeURIComponent(role)}`, everyMs);
+  const { value, problem } = usePoll('GET /v1/explain/:role', everyMs, { params: { role } });
   if (value === null) return problem === null ? null : <p class="trouble">{problem}</p>;
-  const nodes = Object.entries(asRecord(member(value, 'nodes')));
-  const changes = asList(member(value, 'changes')).map(String);
-  const hash = String(member(value, 'hash') ?? '');
+  const { changes, hash, timestamp, metrics, missing } = value;
+  const nodes = Object.entries(value.nodes);
   const hosts = nodes.filter(([host]) => host !== everyNode);
-  const placed = hosts.filter(([, node]) => member(node, 'placed') === true).length;
+  const placed = hosts.filter(([, node]) => node.placed).length;
   return (
     <>
       <section aria-labelledby="why-title">
@@ -69,8 +71,7 @@ function Explained({ role }: { role: string }) {
             {role} is on {placed} of {hosts.length} hosts
           </h2>
           <p class="muted">
-            schedule <code title={hash}>{shortHash(hash)}</code>, confirmed{' '}
-            {formatAge(asNumber(member(value, 'timestamp')), Date.now())} ago
+            schedule <code title={hash}>{shortHash(hash)}</code>, confirmed {formatAge(timestamp, Date.now())} ago
           </p>
           <Link href={`/logs?role=${encodeURIComponent(role)}`}>its logs on this host</Link>
         </div>
@@ -91,7 +92,7 @@ function Explained({ role }: { role: string }) {
           </tbody>
         </table>
       </section>
-      <Metrics metrics={member(value, 'metrics')} missing={asList(member(value, 'missing')).map(String)} />
+      <Metrics metrics={metrics} missing={missing} />
       {changes.length > 0 && (
         <section aria-labelledby="changes-title">
           <h2 id="changes-title">Changed with this schedule</h2>
@@ -106,9 +107,8 @@ function Explained({ role }: { role: string }) {
   );
 }
 
-function NodeRow({ host, node }: { host: string; node: unknown }) {
-  const isPlaced = member(node, 'placed') === true;
-  const reasons = asList(member(node, 'reasons')).map(String);
+function NodeRow({ host, node }: { host: string; node: Explanation['nodes'][string] }) {
+  const { placed: isPlaced, reasons, instances, scores } = node;
   return (
     <tr>
       <th scope="row">{host === everyNode ? 'all hosts' : host}</th>
@@ -117,7 +117,7 @@ function NodeRow({ host, node }: { host: string; node: unknown }) {
         {host === everyNode ? '–' : isPlaced ? 'placed' : 'not placed'}
       </td>
       <td data-label="Instances">
-        {numbersOf(member(node, 'instances'), ' × ') || <span class="muted">{isPlaced ? '–' : 'none'}</span>}
+        {numbersOf(instances, ' × ') || <span class="muted">{isPlaced ? '–' : 'none'}</span>}
       </td>
       <td data-label="Why" class="wrap">
         <div class="reason-list">
@@ -128,7 +128,7 @@ function NodeRow({ host, node }: { host: string; node: unknown }) {
         </div>
       </td>
       <td data-label="Scores" class="wrap">
-        {numbersOf(member(node, 'scores'), ' ') || <span class="muted">none</span>}
+        {numbersOf(scores, ' ') || <span class="muted">none</span>}
       </td>
     </tr>
   );
@@ -140,9 +140,9 @@ function numbersOf(value: unknown, between: string): string {
     .join(', ');
 }
 
-function Metrics({ metrics, missing }: { metrics: unknown; missing: readonly string[] }) {
-  const rows = Object.entries(asRecord(metrics)).flatMap(([host, rules]) =>
-    Object.entries(asRecord(rules)).map(([rule, dataset]) => ({ host, rule, text: datasetText(dataset) })),
+function Metrics({ metrics, missing }: Pick<Explanation, 'metrics' | 'missing'>) {
+  const rows = Object.entries(metrics ?? {}).flatMap(([host, rules]) =>
+    Object.entries(rules).map(([rule, dataset]) => ({ host, rule, text: datasetText(dataset) })),
   );
   return (
     <section aria-labelledby="metrics-title">
@@ -184,9 +184,9 @@ function Metrics({ metrics, missing }: { metrics: unknown; missing: readonly str
 }
 
 function LeaderOnly() {
-  const { value } = usePoll<unknown>('/v1/election', everyMs);
+  const { value } = usePoll('GET /v1/election', everyMs);
   const names = useNames();
-  const leaderId = member(value, 'leaderId');
+  const leaderId = value?.leaderId;
   const leader = names.find(({ id }) => id === leaderId);
   if (leader === undefined) return <p class="muted">Only the leader knows them, and there is none now.</p>;
   return (

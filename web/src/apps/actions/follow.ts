@@ -6,7 +6,6 @@ import { isMisfit } from '../../../../src/base/codes.ts';
 import { type Progress, type Result, Unconfirmed } from '../../actions/action.ts';
 import { get, patienceMs, watch } from '../../actions/requests.ts';
 import { type Accepted, sendAction } from '../../actions/scheduler.ts';
-import type { Overview } from '../../client/api.ts';
 import { crashWatch, processLines, updateResult } from './results.ts';
 
 const stepTitles: Readonly<Record<UpdateStep['name'], string>> = {
@@ -24,7 +23,7 @@ export const noDeadline = Number.POSITIVE_INFINITY;
 
 /** With `unless`, the agent does not ask the other hosts. */
 export function viewOf(app: string): Promise<AppView> {
-  return get(`/v1/apps/${app}?unless=`);
+  return get('GET /v1/apps/:app', { params: { app }, query: { unless: '' } });
 }
 
 /** Resolves when the view of this host includes the action. */
@@ -41,7 +40,7 @@ export async function appliedOnHosts(progress: Progress): Promise<void> {
   progress.step('Applying the change on all hosts');
   const confirmed = new Set<string>();
   const look = async () => {
-    const { nodes, schedule } = await get<Overview>('/v1/overview');
+    const { nodes, schedule } = await get('GET /v1/overview');
     const awaited = nodes.filter(({ hostname, liveness }) => liveness !== 'dead' && !confirmed.has(hostname));
     const late = awaited.filter((node) => node.renderedHash !== schedule?.hash || node.failedRoles.includes('router'));
     for (const node of awaited) if (!late.includes(node)) confirmed.add(node.hostname);

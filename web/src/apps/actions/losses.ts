@@ -1,4 +1,4 @@
-import type { WrittenData, WrittenView } from '../../../../src/apps/storage/model/written.ts';
+import type { WrittenData } from '../../../../src/apps/storage/model/written.ts';
 import { writtenText } from '../../../../src/apps/storage/model/written-text.ts';
 import { get } from '../../actions/requests.ts';
 
@@ -8,7 +8,7 @@ export async function writtenLosses(
   fate: string,
   isLost: (written: WrittenData) => boolean = () => true,
 ): Promise<readonly string[]> {
-  const view = await get<WrittenView>(`/v1/apps/${app}/written`).catch(() => null);
+  const view = await get('GET /v1/apps/:app/written', { params: { app } }).catch(() => null);
   if (view === null) return ['Files outside of volumes may be lost. The agent could not list them.'];
   return [
     ...view.instances.filter(isLost).map((each) => `${writtenText(each)}. ${fate}`),

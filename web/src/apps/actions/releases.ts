@@ -1,4 +1,4 @@
-import type { AppView, KeptPlan, KeptWish, PlanAnswer, ReleaseView } from '../../../../src/apps/model/api.ts';
+import type { AppView, KeptWish, ReleaseView } from '../../../../src/apps/model/api.ts';
 import { filledVolumes } from '../../../../src/apps/model/filled-volumes.ts';
 import type { Release } from '../../../../src/apps/model/release.ts';
 import { endedRunsLines } from '../../../../src/apps/storage/model/restore-effects.ts';
@@ -97,23 +97,25 @@ export function deploy(app: AppView, release: ReleaseView): Action {
 
 /** Throws if a database forbids the release. Returns a sentence for each volume that it would leave unused. */
 async function check(app: AppView, number: number): Promise<readonly string[]> {
-  const path = `/v1/apps/${app.name}`;
-  const plan = await post<Partial<KeptPlan>>(`${path}/rollback-release`, { action: 'deploy', to: number });
-  const release = plan.release ?? (await get<Release>(`${path}/releases/${number}`));
+  const params = { app: app.name };
+  const releaseOf = (number: number) => get('GET /v1/apps/:app/releases/:number', { params: { ...params, number } });
+  const plan = await post('POST /v1/apps/:app/rollback-release', { params, body: { action: 'deploy', to: number } });
+  const release = plan.release ?? (await releaseOf(number));
   if (app.release !== null) {
     const { databaseRefusal } = await import('./database-refusal.ts');
-    const serving = await get<Release>(`${path}/releases/${app.release}`);
+    const serving = await releaseOf(app.release);
     const refusal = databaseRefusal(serving, release, filledVolumes(app), app.processes);
     if (refusal !== null) throw new Error(refusal);
   } else if (Object.values(release.processes).some(({ database }) => database !== undefined))
     throw new Error('No release serves, so this page cannot compare the versions of the databases. Use the command.');
-  return (await post<PlanAnswer>(`${path}/plan`, { release: releaseToStore(release), bytes: 0 })).unused ?? [];
+  const body = { release: releaseToStore(release) as Release, bytes: 0 };
+  return (await post('POST /v1/apps/:app/plan', { params, body })).unused ?? [];
 }
 
 /** Throws if the release cannot get what it needs. */
 async function warningsOf(app: AppView, wish: KeptWish): Promise<readonly string[]> {
   const [update] = app.updates;
-  const { doubts = [] } = await post<Partial<KeptPlan>>(`/v1/apps/${app.name}/rollback-release`, wish);
+  const { doubts = [] } = await post('POST /v1/apps/:app/rollback-release', { params: { app: app.name }, body: wish });
   const cancelled = update?.outcome === 'running' ? [`This cancels the update to r${update.release}.`] : [];
   return [...cancelled, ...doubts, ...siteWarnings(app)];
 }

@@ -1,7 +1,6 @@
-import { backupsPath, type FetchAnswer } from '../../../../src/apps/storage/backup/api.ts';
 import { keptIds } from '../../../../src/apps/storage/model/choose.ts';
 import { usersOf } from '../../../../src/apps/storage/model/restore-effects.ts';
-import { type VolumesView, type VolumeView, volumesPath } from '../../../../src/apps/storage/model/view.ts';
+import type { VolumesView, VolumeView } from '../../../../src/apps/storage/model/view.ts';
 import { groupBy } from '../../../../src/base/group-by.ts';
 import { type Action, commandLine, type Progress, type Result, Unconfirmed } from '../../actions/action.ts';
 import { get, post, randomToken, watch } from '../../actions/requests.ts';
@@ -15,7 +14,7 @@ import { writtenLosses } from './losses.ts';
 const keepingMs = 10_000;
 
 export function volumesOf(app: string): Promise<VolumesView> {
-  return get(`${volumesPath}?app=${app}&fresh=${randomToken()}`);
+  return get('GET /v1/volumes', { query: { app, fresh: randomToken() } });
 }
 
 export function takeSnapshot({ app, name, host }: VolumeView): Action {
@@ -23,7 +22,11 @@ export function takeSnapshot({ app, name, host }: VolumeView): Action {
     title: `Take a snapshot of ${app}/${name}`,
     command: commandLine('volumes', 'snapshot', `${app}/${name}`),
     async run() {
-      await post(`${volumesPath}/${app}/${name}/snapshot`, { host, label: randomToken() });
+      if (host === null) throw new Error(`${app}/${name} has no host.`);
+      await post('POST /v1/volumes/:app/:volume/:operation', {
+        params: { app, volume: name, operation: 'snapshot' },
+        body: { host, label: randomToken() },
+      });
       return { outcome: 'done', text: 'The snapshot is taken.' };
     },
   };
@@ -89,8 +92,8 @@ async function download(progress: Progress, part: Part): Promise<Part> {
   const { volume, id, host } = part;
   progress.step(`Downloading ${volume.name} to ${host}`);
   for (;;) {
-    const request = { backup: id, volume: `${volume.app}/${volume.name}`, host };
-    const { snapshot, bytes } = await post<FetchAnswer>(`${backupsPath}/fetch`, request).catch(({ message }: Error) => {
+    const body = { backup: id, volume: `${volume.app}/${volume.name}`, host };
+    const { snapshot, bytes } = await post('POST /v1/cluster-backups/fetch', { body }).catch(({ message }: Error) => {
       throw new Error(`The download has failed, and no volume was changed: ${message}`);
     });
     if (snapshot !== undefined) return { ...part, id: snapshot };

@@ -1,7 +1,7 @@
 import type { AppView, SecretsView } from '../../../../src/apps/model/api.ts';
 import { requireIdle } from '../../../../src/apps/model/progress.ts';
 import type { Release } from '../../../../src/apps/model/release.ts';
-import { changedPasswords, type SecretReleaseAnswer, withSecrets } from '../../../../src/apps/model/secret-release.ts';
+import { changedPasswords, withSecrets } from '../../../../src/apps/model/secret-release.ts';
 import {
   type Action,
   commandLine,
@@ -24,12 +24,12 @@ export type SecretChange =
 /** By name. Null removes a secret. */
 type Sealed = readonly (readonly [name: string, sealed: string | null])[];
 
-const secretsOf = (app: string) => get<SecretsView>(`/v1/apps/${app}/secrets`);
+const secretsOf = (app: string) => get('GET /v1/apps/:app/secrets', { params: { app } });
 const namesOf = (change: SecretChange) => (change.verb === 'Import' ? [...change.values.keys()] : [change.name]);
 const sealedIn = ({ secrets }: SecretsView, name: string) =>
   (Object.hasOwn(secrets, name) && secrets[name]?.sealed) || null;
 const store = (app: string, sealed: Sealed, isPutBack = false) =>
-  post(`/v1/apps/${app}/secrets`, { secrets: Object.fromEntries(sealed), isPutBack });
+  post('POST /v1/apps/:app/secrets', { params: { app }, body: { secrets: Object.fromEntries(sealed), isPutBack } });
 
 async function sealedValues(app: string, change: SecretChange, known: SecretsView): Promise<Sealed> {
   if (change.verb !== 'Set' && change.verb !== 'Import') {
@@ -66,7 +66,9 @@ export function changeSecret(app: AppView, change: SecretChange, onEnd: (isDone:
       const view = await viewOf(app.name);
       requireIdle(view);
       const serving =
-        view.release === null ? null : await get<Release>(`/v1/apps/${app.name}/releases/${view.release}`);
+        view.release === null
+          ? null
+          : await get('GET /v1/apps/:app/releases/:number', { params: { app: app.name, number: view.release } });
       needsRelease = serving !== null && (verb !== 'Remove' || Object.hasOwn(serving.secrets, name));
       return questionOf(view, needsRelease ? serving : null, change);
     },
@@ -128,8 +130,9 @@ async function apply(progress: Progress, app: string, change: SecretChange): Pro
   progress.step('Creating the release');
   const known = await secretsOf(app);
   const sealed = await sealedValues(app, change, known);
-  const { id, from, switches } = await post<SecretReleaseAnswer>(`/v1/apps/${app}/secret-release`, {
-    secrets: Object.fromEntries(sealed),
+  const { id, from, switches } = await post('POST /v1/apps/:app/secret-release', {
+    params: { app },
+    body: { secrets: Object.fromEntries(sealed) },
   });
   const isNew = sealed.some(([each, value]) => value !== sealedIn(known, each));
   // Stored first, so that the next deployment has the value even if the page closes.

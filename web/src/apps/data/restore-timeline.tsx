@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { AppView } from '../../../../src/apps/model/api.ts';
-import { type BackupView, backupsPath } from '../../../../src/apps/storage/backup/api.ts';
+import type { BackupView } from '../../../../src/apps/storage/backup/api.ts';
 import { get } from '../../actions/requests.ts';
 import { formatAge } from '../../common/format.ts';
 import { useDrained } from '../../hosts/use-drained.ts';
@@ -139,7 +139,7 @@ function useBackups(
   useEffect(() => {
     if (!reads) return;
     let isCurrent = true;
-    void get<readonly BackupView[]>(`${backupsPath}/list`, listTimeoutMs)
+    void get('GET /v1/cluster-backups/list', { timeoutMs: listTimeoutMs })
       .then(
         (all) => all.filter(({ cluster }) => cluster === view?.cluster),
         ({ message }: Error) => `The backups are not listed: ${message}`,

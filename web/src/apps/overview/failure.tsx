@@ -1,6 +1,5 @@
 import { failedRun, lastLines, runsIn, searchedLines } from '../../../../src/apps/model/failed-run.ts';
 import { hintsFor } from '../../../../src/apps/model/hints.ts';
-import type { LogAnswer } from '../../../../src/apps/model/logs.ts';
 import { programIn } from '../../../../src/apps/model/programs.ts';
 import { isMisfit } from '../../../../src/base/codes.ts';
 import { usePoll } from '../../cantal/poll.ts';
@@ -22,10 +21,12 @@ export function FailureCard({ app, failure }: { app: string; failure: Failure })
   const [refusal, isVisible] = [useOutputRefusal(app), useVisible()];
   // A server that does not fit its data has started well, so its log explains nothing.
   const hasLog = container !== undefined && host !== undefined && !isMisfit(cause);
-  const query = new URLSearchParams({ lines: `${searchedLines}`, host: host ?? '' });
-  const log = usePoll<LogAnswer>(
-    hasLog && refusal === null && isVisible ? `/v1/logs/${container}?${query}` : null,
+  const log = usePoll(
+    'GET /v1/logs/*name',
     logEveryMs[hasEnded ? 'ended' : 'running'],
+    hasLog && refusal === null && isVisible
+      ? { params: { name: container }, query: { lines: searchedLines, host } }
+      : null,
   );
   const release = useRelease(app, failure.release) ?? undefined;
   // The name of a job's run differs from that of its container, but both begin with the sandbox.

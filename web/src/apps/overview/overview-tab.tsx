@@ -4,7 +4,6 @@ import { FailureCard } from './failure.tsx';
 import { failuresOf } from './failures.ts';
 import { outdated, unreported } from './health.ts';
 import './overview.css';
-import { type EventsAnswer, eventsPath } from '../../../../src/agent/events/api.ts';
 import type { AppView, UsageView } from '../../../../src/apps/model/api.ts';
 import { RecentBuilds } from '../../builds/recent-builds.tsx';
 import type { Builds } from '../../builds/use-builds.ts';
@@ -12,7 +11,7 @@ import { usePoll } from '../../cantal/poll.ts';
 import type { Overview } from '../../client/api.ts';
 import { Problems } from '../../cluster/problems.tsx';
 import { Mark } from '../../common/mark.tsx';
-import { eventsHref } from '../../events/address.ts';
+import { eventsHref, eventsQuery } from '../../events/address.ts';
 import { eventsEveryMs, Timeline } from '../../events/timeline.tsx';
 import { Link } from '../../navigation/link.tsx';
 import { appHref } from '../address.ts';
@@ -42,7 +41,9 @@ export function OverviewTab({ app, overview, usage, health, builds, now }: TabPr
     updates: [update],
   } = app;
   const storage = useStorage(app);
-  const changes = usePoll<EventsAnswer>(eventsPath({ app: name, kinds: changeKinds, limit: 5 }), eventsEveryMs).value;
+  const changes = usePoll('GET /v1/events', eventsEveryMs, {
+    query: eventsQuery({ app: name, kinds: changeKinds, limit: 5 }),
+  }).value;
   const change = lastChangeOf(app, changes?.events ?? [], now, storage.volumes);
   const problems = problemsOf(name, overview.problems);
   const failures = failuresOf(app);

@@ -1,3 +1,4 @@
+import { pathOf } from '../../../../src/http/endpoint.ts';
 import { agentPath } from '../../navigation/shown-host.ts';
 
 /** Identifies a log by its path below /v1/log, such as "role/web" or "external/nginx". */
@@ -23,17 +24,19 @@ export function readLogPath(text: string): LogPath | null {
   return /^(role|external)\/[^/]+$/.test(text) ? (text as LogPath) : null;
 }
 
-function encoded(path: string): string {
-  return path.split('/').map(encodeURIComponent).join('/');
+/** The endpoint that lists the files of a log. Each endpoint takes the parameter that its path has. */
+export function listingOf(log: LogPath) {
+  const [kind, name = ''] = log.split('/');
+  const params = { role: name, alias: name };
+  if (log === 'index' || log === 'global' || log === 'changes')
+    return { endpoint: `GET /v1/log/${log}`, params } as const;
+  return { endpoint: kind === 'role' ? 'GET /v1/log/role/:role' : 'GET /v1/log/external/:alias', params } as const;
 }
 
-/** The URL of a log's file list. */
-export function listUrl(log: LogPath): string {
-  return agentPath(`/v1/log/${encoded(log)}`);
-}
 /** The URL of a raw log file. */
 export function fileUrl(log: LogPath, file: string): string {
-  return `${listUrl(log)}/${encoded(file)}`;
+  const { endpoint, params } = listingOf(log);
+  return agentPath(pathOf(`${endpoint}/*file`, { params: { ...params, file } }));
 }
 
 /** Links to the page that shows a log from an offset. */

@@ -1,24 +1,20 @@
 import { rangeParameter } from '../../../../src/agent/host-pages/paths.ts';
-import { asList, asNumber, asText, member } from '../../client/json.ts';
+import type { Answer } from '../../../../src/http/endpoint.ts';
+import { asText, member } from '../../client/json.ts';
+import { ask, problemOf, unreachable } from '../../client/request.ts';
 import { shownHost } from '../../navigation/shown-host.ts';
-import { fileUrl, type LogPath } from './log-address.ts';
+import { fileUrl, type LogPath, listingOf } from './log-address.ts';
 import type { Piece, Span } from './tail.ts';
 
-/** An entry of a log's file list (GET /v1/log/…), which is sorted newest first. */
-export interface LogFile {
-  readonly name: string;
-  readonly bytes: number;
-  readonly modifiedMs: number | null;
-  readonly current: boolean;
-}
+export type LogFile = Answer<'GET /v1/log/index'>['files'][number];
 
-export function readFiles(value: unknown): readonly LogFile[] {
-  return asList(member(value, 'files')).flatMap((each) => {
-    const name = asText(member(each, 'name'));
-    if (name === null) return [];
-    const bytes = asNumber(member(each, 'bytes')) ?? 0;
-    return [{ name, bytes, modifiedMs: asNumber(member(each, 'modified')), current: member(each, 'current') === true }];
-  });
+/** The files of a log, newest first, or the problem. */
+export async function listFiles(log: LogPath): Promise<readonly LogFile[] | string> {
+  const { endpoint, params } = listingOf(log);
+  const reply = await ask(endpoint, { params });
+  if (reply.ok) return reply.value.files;
+  // An agent without such logs answers with the HTML of this page.
+  return reply.status === 200 ? [] : problemOf(reply);
 }
 
 export type Fetched =
@@ -47,6 +43,6 @@ export async function fetchPiece(log: LogPath, file: string, span: Span): Promis
       /^bytes (\d+)-\d+\/(\d+)$/.exec(reply.headers.get('content-range') ?? '') ?? [];
     return { kind: 'piece', piece: { first: Number(first), bytes, size: Number(size) } };
   } catch {
-    return { kind: 'problem', problem: 'the agent is not reachable' };
+    return { kind: 'problem', problem: unreachable };
   }
 }

@@ -2,7 +2,6 @@ import './logs.css';
 import { useState } from 'preact/hooks';
 import { Frame } from '../../cantal/frame.tsx';
 import { usePoll } from '../../cantal/poll.ts';
-import { asList, member } from '../../client/json.ts';
 import { formatAge, formatBytes, formatCount, formatDuration } from '../../common/format.ts';
 import { Mark, type Tone } from '../../common/mark.tsx';
 import type { PageProps } from '../../navigation/lazy-page.tsx';
@@ -21,10 +20,10 @@ const shownAtFirst = 50;
 /** Deployments of this node, newest first; of one role with ?role=, each line of the index with ?raw=1. */
 export function LogsPage({ place }: PageProps) {
   const { read, isPart, problem } = useIndex();
-  const { value: logs } = usePoll<unknown>('/v1/log', rolesEveryMs);
+  const { value: logs } = usePoll('GET /v1/log', rolesEveryMs);
   const role = place.params.get('role');
   const isRaw = place.params.get('raw') === '1';
-  const names = new Set(asList(member(logs, 'roles')).map(String));
+  const names = new Set(logs?.roles);
   if (role !== null) names.add(role);
   return (
     <Frame title="Render logs" problem={problem}>
@@ -48,7 +47,7 @@ export function LogsPage({ place }: PageProps) {
         )}
         <OtherNodes path={`/logs${role === null ? '' : `?role=${encodeURIComponent(role)}`}`} />
       </section>
-      <Others external={asList(member(logs, 'external')).map(String)} />
+      <Others external={logs?.external ?? []} />
     </Frame>
   );
 }

@@ -188,13 +188,13 @@ function Files({ log, files }: { log: LogPath; files: readonly LogFile[] | null 
             </tr>
           </thead>
           <tbody>
-            {files.map(({ name, bytes, modifiedMs }) => (
+            {files.map(({ name, bytes, modified }) => (
               <tr key={name}>
                 <th scope="row" class="wrap">
                   <Link href={tailHref({ log, file: name, offset: 'end' })}>{name}</Link>
                 </th>
                 <td class="number">{formatBytes(bytes)}</td>
-                <td class="number">{formatAge(modifiedMs, now)} ago</td>
+                <td class="number">{formatAge(modified, now)} ago</td>
               </tr>
             ))}
           </tbody>

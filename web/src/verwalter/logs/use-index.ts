@@ -1,8 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
-import { asText, member } from '../../client/json.ts';
-import { agentPath } from '../../navigation/shown-host.ts';
+import { unreachable } from '../../client/request.ts';
 import { type IndexRead, readIndex } from './deployments.ts';
-import { fetchPiece, readFiles } from './log-files.ts';
+import { fetchPiece, listFiles } from './log-files.ts';
 
 export interface IndexOfLogs {
   /** Null until loaded. */
@@ -30,7 +29,7 @@ export function useIndex(): IndexOfLogs {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const held = new Map<string, Held>();
     const look = async (): Promise<void> => {
-      const answer = await load(held).catch(() => 'the agent is not reachable');
+      const answer = await load(held).catch(() => unreachable);
       if (gone) return;
       if (typeof answer === 'string') setIndex((before) => ({ ...before, problem: answer }));
       else setIndex({ ...answer, problem: null });
@@ -47,13 +46,12 @@ export function useIndex(): IndexOfLogs {
 
 /** Returns a string on error. */
 async function load(held: Map<string, Held>): Promise<Omit<IndexOfLogs, 'problem'> | string> {
-  const reply = await fetch(agentPath('/v1/log/index'), { signal: AbortSignal.timeout(everyMs * 2) });
-  const listed: unknown = await reply.json().catch(() => null);
-  if (!reply.ok) return asText(member(listed, 'error')) ?? `the agent answers ${reply.status}`;
+  const files = await listFiles('index');
+  if (typeof files === 'string') return files;
   const parts: IndexRead[] = [];
   let left = indexBytes;
   let isPart = false;
-  for (const { name, bytes } of readFiles(listed)) {
+  for (const { name, bytes } of files) {
     if (left <= 0) {
       isPart = true;
       break;

@@ -1,7 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { asText, member } from '../../client/json.ts';
-import { type LogPath, listUrl } from './log-address.ts';
-import { fetchPiece, type LogFile, readFiles } from './log-files.ts';
+import type { LogPath } from './log-address.ts';
+import { fetchPiece, type LogFile, listFiles } from './log-files.ts';
 import { endOf, join, type Piece, pieceBytes, type Span, spanAfter, spanBefore, type Tail } from './tail.ts';
 
 export interface TailState {
@@ -61,7 +60,9 @@ export function useTail({ log, file, from, follows }: Asked): TailState {
   };
   const toEnd = async (): Promise<void> => {
     if (file === null) return;
-    const bytes = (await listed(log)).files?.find(({ name }) => name === file)?.bytes ?? held.current?.size ?? 0;
+    const listed = await listFiles(log);
+    const found = typeof listed === 'string' ? undefined : listed.find(({ name }) => name === file);
+    const bytes = found?.bytes ?? held.current?.size ?? 0;
     await load({ first: Math.max(0, bytes - pieceBytes), last: bytes + pieceBytes }, true);
   };
 
@@ -78,10 +79,10 @@ export function useTail({ log, file, from, follows }: Asked): TailState {
   useEffect(() => {
     let gone = false;
     const look = async (): Promise<void> => {
-      const answer = await listed(log);
+      const answer = await listFiles(log);
       if (gone) return;
-      if (answer.files === null) setProblem(answer.problem);
-      else setFiles(answer.files);
+      if (typeof answer === 'string') setProblem(answer);
+      else setFiles(answer);
     };
     void look();
     const timer = setInterval(look, listEveryMs);
@@ -121,17 +122,4 @@ export function useTail({ log, file, from, follows }: Asked): TailState {
 function without(piece: Piece, asked: number, skip: number): Tail {
   if (piece.first !== asked || piece.bytes.length < skip) return piece;
   return { ...piece, first: piece.first + skip, bytes: piece.bytes.subarray(skip) };
-}
-
-async function listed(
-  log: LogPath,
-): Promise<{ readonly files: readonly LogFile[] | null; readonly problem: string | null }> {
-  try {
-    const reply = await fetch(listUrl(log), { signal: AbortSignal.timeout(listEveryMs * 2) });
-    const value: unknown = await reply.json().catch(() => null);
-    if (reply.ok) return { files: readFiles(value), problem: null };
-    return { files: null, problem: asText(member(value, 'error')) ?? `the agent answers ${reply.status}` };
-  } catch {
-    return { files: null, problem: 'the agent is not reachable' };
-  }
 }

@@ -32,7 +32,7 @@ const statusEveryMs = 5_000;
 
 /** The common frame of role pages: the leader, this node's schedule status, and failures. */
 export function Frame({ title, of, live, odd, children }: Props) {
-  const { value: status } = usePoll<unknown>('/v1/status', statusEveryMs);
+  const { value: status } = usePoll('GET /v1/status', statusEveryMs);
   const { overview } = live;
   const isLive = live.connection.kind === 'live';
   const situation = overview === null ? null : situationOf(overview, status);
@@ -168,7 +168,12 @@ function Guard({ held }: { held: NonNullable<Situation['held']> }) {
   const stops = held.before - held.after;
   const apps = held.apps?.join(', ');
   const decide = (decision: 'apply' | 'discard', title: string) =>
-    ({ path: '/v1/guard', body: { decision, hash: held.hash }, title, key: `guard ${decision} ${held.hash}` }) as const;
+    ({
+      endpoint: 'POST /v1/guard',
+      body: { decision, hash: held.hash },
+      title,
+      key: `guard ${decision} ${held.hash}`,
+    }) as const;
   return (
     <section class="notice warn guard" role="alert" aria-label="A schedule is held back">
       <p>
@@ -224,8 +229,7 @@ export function ForceRender({ hostname }: { hostname: string }) {
           description={`All roles of ${hostname} are rendered again, changed or not`}
           needsLeader={false}
           request={{
-            path: '/v1/force_render_all',
-            body: {},
+            endpoint: 'POST /v1/force_render_all',
             title: `Force re-render all on ${hostname}`,
             key: 'force',
           }}
@@ -238,8 +242,8 @@ export function ForceRender({ hostname }: { hostname: string }) {
           confirm="Render all roles of all hosts again, and run their commands?"
           needsLeader={false}
           request={{
-            path: '/v1/force_render_all?nodes=all',
-            body: {},
+            endpoint: 'POST /v1/force_render_all',
+            query: { nodes: 'all' },
             title: 'Force re-render all on all hosts',
             key: 'force everywhere',
           }}

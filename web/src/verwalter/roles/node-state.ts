@@ -1,5 +1,5 @@
+import type { Answer } from '../../../../src/http/endpoint.ts';
 import type { NodeOverview, Overview } from '../../client/api.ts';
-import { asRecord, asText, member } from '../../client/json.ts';
 
 /** The status that the frame shows for the serving node and the other nodes. */
 export interface Situation {
@@ -18,8 +18,9 @@ export interface Situation {
   readonly failing: readonly { readonly node: NodeOverview; readonly words: string }[];
 }
 
-/** `status` is the answer of GET /v1/status. */
-export function situationOf(overview: Overview, status: unknown): Situation {
+type Status = Pick<Answer<'GET /v1/status'>, 'schedule_status' | 'fetch_state' | 'debug_force_leader'>;
+
+export function situationOf(overview: Overview, status: Status | null): Situation {
   const self = overview.nodes.find(({ id }) => id === overview.self) ?? null;
   const leader = overview.nodes.find(({ id }) => id === overview.leaderId) ?? null;
   const errors = self === null ? [] : [...self.failedRoles.map((role) => `${role} failed`), ...self.errors];
@@ -27,9 +28,9 @@ export function situationOf(overview: Overview, status: unknown): Situation {
     self,
     leader,
     leads: self !== null && self === leader,
-    scheduleStatus: asText(member(status, 'schedule_status')),
-    fetchState: asText(member(status, 'fetch_state')),
-    forcedLeader: asRecord(status).debug_force_leader === true,
+    scheduleStatus: status?.schedule_status ?? null,
+    fetchState: status?.fetch_state ?? null,
+    forcedLeader: status?.debug_force_leader === true,
     held: leader?.reachable === true ? leader.held : null,
     errorBadge: errors.length > 1 ? `${errors.length} errors` : (firstWords(errors[0]) ?? null),
     errors,

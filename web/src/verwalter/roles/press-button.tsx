@@ -25,10 +25,9 @@ export function useBlocked(request: Request, needsLeader = true): string | null 
   return needsLeader && leader === null ? 'No leader is known at the moment: nobody would decide' : null;
 }
 
-function needOf({ path, body }: Request): Need {
-  if (path.startsWith('/v1/restart/') || path === '/v1/silence') return { schedulerRole: null };
-  if (path.startsWith('/v1/volumes/')) return { schedulerRole: path.split('/')[3] ?? null };
-  if (path !== '/v1/wait_action') return 'admin';
+function needOf({ endpoint, body }: Request): Need {
+  if (endpoint === 'POST /v1/restart/*name' || endpoint === 'POST /v1/silence') return { schedulerRole: null };
+  if (endpoint !== 'POST /v1/wait_action') return 'admin';
   return { schedulerRole: asText(member(member(body, 'button'), 'role')) };
 }
 
@@ -140,7 +139,7 @@ export function SchedulerButtons({
 
 export function actionOf(button: Readonly<Record<string, unknown>>, title: string, more = ''): Request {
   return {
-    path: '/v1/wait_action',
+    endpoint: 'POST /v1/wait_action',
     body: { button },
     title,
     key: `${JSON.stringify(button)} ${more}`,

@@ -1,5 +1,6 @@
-import { isJson } from '../../cantal/poll.ts';
+import type { Input } from '../../../../src/http/endpoint.ts';
 import { member } from '../../client/json.ts';
+import { isJson, sendUnchecked } from '../../client/request.ts';
 import { checkSession } from '../../session/session.ts';
 import { addPress, isWaiting, type Outcome, outcomeOf, type Press } from './press.ts';
 import { store } from './store.ts';
@@ -22,48 +23,43 @@ export function putAway(number: number): void {
   presses.set(presses.get().filter((press) => press.number !== number));
 }
 
-export interface Request {
+type Pressed =
+  | 'POST /v1/wait_action'
+  | 'POST /v1/silence'
+  | 'POST /v1/guard'
+  | 'POST /v1/force_render_all'
+  | 'POST /v1/restart/*name';
+
+export type Request = {
   readonly key: string;
   readonly title: string;
-  readonly path:
-    | '/v1/wait_action'
-    | '/v1/silence'
-    | '/v1/guard'
-    | '/v1/force_render_all'
-    | '/v1/force_render_all?nodes=all'
-    | `/v1/restart/${string}`
-    | `/v1/volumes/${string}`;
-  readonly body: unknown;
   /** The success message, to which the `note` of the response is added; default: the formatted response. */
   readonly done?: string;
-}
+} & { [N in Pressed]: { readonly endpoint: N } & Input<N> }[Pressed];
 
-export async function press({ key, title, path, body, done }: Request): Promise<Outcome | null> {
+export async function press(request: Request): Promise<Outcome | null> {
+  const { key, title } = request;
   if (isWaiting(presses.get(), key)) return null;
   last += 1;
   const mine = { number: last, key, title };
   const startMs = performance.now();
   presses.set(addPress(presses.get(), { ...mine, kind: 'waiting' }));
-  const outcome = await send(path, body, done, startMs + restorePatienceMs);
+  const outcome = await send(request, startMs + restorePatienceMs);
   presses.set(addPress(presses.get(), { ...mine, ...outcome, tookMs: performance.now() - startMs }));
   if (outcome.kind === 'done') setTimeout(() => putAway(mine.number), shownMs);
   return outcome;
 }
 
-async function send(path: string, body: unknown, done: string | undefined, endMs: number): Promise<Outcome> {
+async function send(request: Request, endMs: number): Promise<Outcome> {
+  const { endpoint, body, done } = request;
   try {
-    const reply = await fetch(path, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(body),
-      signal: AbortSignal.timeout(requestTimeoutMs),
-    });
+    const reply = await sendUnchecked(endpoint, { ...request, timeoutMs: requestTimeoutMs });
     if (reply.status === 401) void checkSession();
     const answer: unknown = isJson(reply) && reply.status !== 204 ? await reply.json() : undefined;
     const isEarly = member(answer, 'retry') === true && member(member(body, 'button'), 'action') === 'promote';
     if (!isEarly || performance.now() >= endMs) return outcomeOf(reply.status, answer, done);
     await new Promise((resolve) => setTimeout(resolve, 300));
-    return await send(path, body, done, endMs);
+    return await send(request, endMs);
   } catch (error) {
     if (error instanceof DOMException && error.name === 'TimeoutError')
       return { kind: 'timed-out', words: `no answer within ${requestTimeoutMs / 1000} s` };

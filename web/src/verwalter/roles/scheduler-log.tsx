@@ -1,13 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
-import { agentPath } from '../../navigation/shown-host.ts';
+import { send } from '../../client/request.ts';
 
 const everyMs = 5_000;
-const requestTimeoutMs = 10_000;
 
 /** The scheduler's log of the last round, which only the leader has. Fetched while the section is open. */
 export function SchedulerLog() {
   const [open, setOpen] = useState(false);
-  const text = useText('/v1/scheduler_debug_info', open);
+  const text = useLogText(open);
   return (
     <details class="log-menu" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>Log</summary>
@@ -21,13 +20,13 @@ export function SchedulerLog() {
   );
 }
 
-function useText(path: string, wanted: boolean): string | null {
+function useLogText(wanted: boolean): string | null {
   const [text, setText] = useState<string | null>(null);
   useEffect(() => {
     if (!wanted) return;
     let gone = false;
     const ask = async () => {
-      const found = await fetch(agentPath(path), { signal: AbortSignal.timeout(requestTimeoutMs) }).then(
+      const found = await send('GET /v1/scheduler_debug_info').then(
         async (reply) =>
           reply.ok ? await reply.text() : `The agent answered ${reply.status}: this host is no longer the leader.`,
         () => 'The agent is not reachable.',
@@ -40,6 +39,6 @@ function useText(path: string, wanted: boolean): string | null {
       gone = true;
       clearInterval(timer);
     };
-  }, [path, wanted]);
+  }, [wanted]);
   return text;
 }

@@ -1,7 +1,7 @@
+import type { Answer } from '../../../../src/http/endpoint.ts';
 import { peerFacts } from '../../cantal/peer-facts.ts';
 import { usePoll } from '../../cantal/poll.ts';
 import type { Overview } from '../../client/api.ts';
-import { asText, member } from '../../client/json.ts';
 import { useLive } from '../../client/live.ts';
 import { formatDuration, unknown } from '../../common/format.ts';
 import { Mark, type Tone } from '../../common/mark.tsx';
@@ -19,7 +19,7 @@ const tones: Readonly<Record<string, Tone>> = { alive: 'good', suspect: 'warn', 
 /** Lists all nodes of the cluster, including this one. */
 export function ServersPage({ place }: PageProps) {
   const live = useLive();
-  const { value } = usePoll<unknown>('/v1/peers', everyMs);
+  const { value } = usePoll('GET /v1/peers', everyMs);
   const filter = place.params.get('q') ?? '';
   return (
     <Frame title="Members" live={live}>
@@ -35,11 +35,11 @@ function Servers({
   filter,
 }: {
   overview: Overview;
-  peers: unknown;
+  peers: Answer<'GET /v1/peers'> | null;
   now: number;
   filter: string;
 }) {
-  const all = serverRows(overview, peerFacts(peers, null, now), asText(member(member(peers, 'self'), 'name')));
+  const all = serverRows(overview, peerFacts(peers, null, now), peers?.self.name ?? null);
   const fits = matcher(filter);
   const rows = all.filter(({ id, hostname, name, addr }) => [id, hostname, name ?? '', addr].some(fits));
   return (
