@@ -9,7 +9,8 @@ import {
   targetText,
 } from '../http/endpoint.ts';
 import type { Refusal } from '../http/route.ts';
-import { type AgentClient, accepted, type ClientReply, type PostOptions } from './agent.ts';
+import { type AgentClient, type ClientReply, errorOf, type PostOptions } from './agent.ts';
+import { PartlyDone } from './exits.ts';
 
 type Name = GetName | PostName;
 type Client<N> = Pick<AgentClient, N extends GetName ? 'get' : 'post'>;
@@ -35,8 +36,13 @@ export async function ask(client: object, name: string, options: object = {}): P
 /** Returns the answer, and throws the error of a refusal. */
 export function call<N extends Name>(client: Client<N>, name: N, ...options: Omissible<Options<N>>): Promise<Answer<N>>;
 export async function call(client: object, name: string, options: object = {}): Promise<unknown> {
-  const reply = await send(client as AgentClient, name, options);
-  return reply.ok ? reply.value : accepted(reply);
+  return answerOf(await send(client as AgentClient, name, options));
+}
+
+/** Ends as `call` does, for a caller that has handled some statuses itself. */
+export function answerOf<A>(reply: Replied<A>): A {
+  if (reply.ok) return reply.value;
+  throw new (reply.refusal.unconfirmed === true ? PartlyDone : Error)(errorOf(reply));
 }
 
 /** For a request whose failure must not change the result of a command. */

@@ -29,7 +29,7 @@ const noCommand = /^(?:stellwerk [a-z, ]+ \d\b|stellwerk (_|help\b)|verwalter st
 const ofApps =
   /^src\/(cli\/(apps|remote|cluster\/(containers|status))|client|apps\/(changes|host|model|policy|project))\//;
 
-const internal = /(?<![\w/.@-])(doors?|keeper|placer|sandbox|the tree)(?![\w/-])|\/\.stellwerk\//;
+const internal = /(?<![\w/.@-])(doors?|placer|sandbox|the tree)(?![\w/-])|\/\.stellwerk\//;
 
 /** Parsing is slow, so other files are left out. */
 function mayMatter(file: string, source: string): boolean {

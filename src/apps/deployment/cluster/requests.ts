@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { workOn } from '../../../base/at-once.ts';
 import type { RefusalCode } from '../../../base/codes.ts';
 import type { ClientReply } from '../../../client/agent.ts';
-import { ask, call, callOrNull } from '../../../client/call.ts';
+import { answerOf, ask, call, callOrNull } from '../../../client/call.ts';
 import { clockOf, type WaitClock } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
@@ -21,7 +21,6 @@ import type {
 import { oneSiteText, removedSiteText } from '../../model/app-sites.ts';
 import type { PlacedImages } from '../../model/missing-images.ts';
 import { elsewhereText } from '../../model/standby-view.ts';
-import { answerOf } from './answer.ts';
 
 export type Reader = Pick<Cluster, 'get' | 'clock'>;
 export type Actor = Pick<Cluster, 'get' | 'post' | 'user' | 'clock' | 'observer'>;

@@ -1,7 +1,7 @@
 // What a client asks an agent about volumes.
 
 import { randomUUID } from 'node:crypto';
-import { ask, call } from '../../../client/call.ts';
+import { answerOf, ask, call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { patient } from '../../../client/patient.ts';
@@ -10,7 +10,6 @@ import { appsStateOf } from '../../model/state.ts';
 import type { OperationAnswer, OperationName, OperationRequest } from '../../storage/model/operations.ts';
 import { operationMs } from '../../storage/model/operations.ts';
 import type { VolumesView, VolumeView } from '../../storage/model/view.ts';
-import { answerOf } from './answer.ts';
 
 export interface KeptVolumes {
   readonly volumes: readonly string[];

@@ -2,7 +2,7 @@ import type { Cause } from '../../../base/codes.ts';
 import { isMisfit } from '../../../base/codes.ts';
 import { formatSeconds } from '../../../base/durations.ts';
 import type { AgentClient } from '../../../client/agent.ts';
-import { ask, callOrNull } from '../../../client/call.ts';
+import { answerOf, ask, callOrNull } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { patiently } from '../../../client/patient.ts';
@@ -17,7 +17,6 @@ import { programIn } from '../../model/programs.ts';
 import { failedVerdict } from '../../model/progress.ts';
 import type { Release } from '../../model/release.ts';
 import { isRepeated } from '../../model/steps.ts';
-import { answerOf } from '../cluster/answer.ts';
 import type { Report } from '../report.ts';
 
 /** What the project's files say against the app as it serves. */

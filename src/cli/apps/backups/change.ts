@@ -1,12 +1,11 @@
 // The commands that configure backups, or start their tasks.
 
 import { randomBytes } from 'node:crypto';
-import { answerOf } from '../../../apps/deployment/cluster/answer.ts';
 import { type Access, sealAccess } from '../../../apps/storage/backup/access.ts';
 import type { Policy, RequestKind, SetupAnswer, SetupRequest, TaskView } from '../../../apps/storage/backup/api.ts';
 import { utcText } from '../../../base/time-text.ts';
 import type { AgentClient } from '../../../client/agent.ts';
-import { ask, call } from '../../../client/call.ts';
+import { answerOf, ask, call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';

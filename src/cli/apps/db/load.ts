@@ -24,11 +24,11 @@ import { confirm } from '../../../terminal/ask.ts';
 import { tell, warn } from '../../../terminal/tell.ts';
 import { quoted } from '../../install/shell.ts';
 import { sayOnInterrupt } from '../../remote/interrupt.ts';
-import { runningOperation, runOperation } from '../../remote/operations/run.ts';
+import { runOperation } from '../../remote/operations/run.ts';
 import type { Session } from '../../remote/session.ts';
 import type { DatabaseOption } from './inspect.ts';
 import { Meter } from './meter.ts';
-import { busyError, requireSeparable, select, serverIn } from './select.ts';
+import { busyError, requireSeparable, runningOperation, select, serverIn } from './select.ts';
 
 export interface LoadOptions extends DatabaseOption {
   readonly yes: boolean;
@@ -51,7 +51,7 @@ export async function load(
   requireSeparable(selected, database);
   const { app, name } = selected;
   const title = partTitle(selected, database);
-  const running = await runningOperation(session.cluster, { app });
+  const running = await runningOperation(session.cluster, app);
   if (running !== null) throw busyError(running);
   const server = serverIn(session.cluster, selected, database);
   const origin = from === undefined ? null : originOf(selected.engine, from === '-' ? await text(process.stdin) : from);

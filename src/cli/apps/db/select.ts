@@ -1,6 +1,7 @@
 // Finds the database that the user means.
 import { type Server, serverOf } from '../../../agent/databases/server.ts';
-import type { OperationSummary } from '../../../agent/operations/api.ts';
+import { isOn, type OperationSummary } from '../../../agent/operations/api.ts';
+import { runningOperations } from '../../../agent/operations/client.ts';
 import type { Database } from '../../../apps/databases/of-release.ts';
 import { type Selected, selectIn } from '../../../apps/databases/select.ts';
 import { appNamed, appsView } from '../../../apps/deployment/cluster/requests.ts';
@@ -74,4 +75,8 @@ export function serverIn(cluster: Cluster, selected: Selected, database?: string
 
 export function busyError({ id, title, by }: OperationSummary): Error {
   return new Error(`${by} has started "${title}", which has not ended. See:  stellwerk operations follow ${id}`);
+}
+
+export async function runningOperation(cluster: Cluster, app: string): Promise<OperationSummary | null> {
+  return (await runningOperations(cluster)).find((each) => isOn(each, { app })) ?? null;
 }

@@ -8,9 +8,8 @@ import { tell } from '../../../terminal/tell.ts';
 import { startProgram } from '../../cluster/containers/cp/program.ts';
 import { exec } from '../../cluster/containers/exec.ts';
 import { inSteps, sayOnInterrupt } from '../../remote/interrupt.ts';
-import { runningOperation } from '../../remote/operations/run.ts';
 import type { Session } from '../../remote/session.ts';
-import { busyError, select } from './select.ts';
+import { busyError, runningOperation, select } from './select.ts';
 
 /** Returns the exit code of the program. */
 export async function openShell(
@@ -34,7 +33,7 @@ export async function openShell(
   }
 
   requireActive(view);
-  const running = await runningOperation(cluster, { app });
+  const running = await runningOperation(cluster, app);
   if (running !== null) throw busyError(running);
   if (view.release === null && view.updates[0]?.outcome === 'running')
     throw new Error(`the first deployment of ${app} has not ended. See:  stellwerk status ${app}`);

@@ -25,12 +25,12 @@ import { Settings } from '../../../apps/project/settings.ts';
 import { inStage } from '../../../apps/project/stages/names.ts';
 import { exits } from '../../../client/exits.ts';
 import { confirm } from '../../../terminal/ask.ts';
-import { type FollowOptions, followOperation, runningOperation, runOperation } from '../../remote/operations/run.ts';
+import { type FollowOptions, followOperation, runOperation } from '../../remote/operations/run.ts';
 import type { Session as RemoteSession } from '../../remote/session.ts';
 import { currentProject } from '../../remote/targets.ts';
 import { onRelease, type ReleaseOptions } from '../deploy/session.ts';
 import type { StageOptions } from '../stage-option.ts';
-import { busyError, namesIn, serverIn } from './select.ts';
+import { busyError, namesIn, runningOperation, serverIn } from './select.ts';
 
 export interface UpgradeOptions
   extends ReleaseOptions,
@@ -47,7 +47,7 @@ export function upgrade(word: string | undefined, given: Omit<UpgradeOptions, 'w
     const [app, name] = await namesIn(word, 'run this command in the project folder, where the new version is written');
     const session = await connect(inStage(app, stage));
     const from = await selectIn(session.cluster, session.app, name);
-    const running = await runningOperation(session.cluster, { app: session.app });
+    const running = await runningOperation(session.cluster, session.app);
     if (running !== null) {
       if (running.title !== commandOf(from, options.undo)) throw busyError(running);
       session.report.note(`Following "${running.title}", which ${running.by} has started.`);

@@ -4,7 +4,7 @@ import type { Danger } from '../../../agent/removal/remove.ts';
 import { mayRun } from '../../../apps/model/presence.ts';
 import { doubledOn } from '../../../apps/storage/model/writers.ts';
 import { withNotes } from '../../../base/command-notes.ts';
-import { ask } from '../../../client/call.ts';
+import { answerOf, ask } from '../../../client/call.ts';
 import { exits } from '../../../client/exits.ts';
 import type { Answer } from '../../../http/endpoint.ts';
 import { plainText } from '../../../terminal/plain.ts';
@@ -17,7 +17,6 @@ import {
   waysLines,
 } from '../../apps/lost-volumes.ts';
 import { nameOf } from '../../program/noun.ts';
-import { answerIn } from '../../remote/answer.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 import { lastWorkLines } from './last-work.ts';
@@ -83,7 +82,7 @@ async function forget({ cluster, print }: Session, node: string, options: Forget
     reply = await send();
   }
   if (reply.ok || reply.refusal.danger === undefined) {
-    const answer = answerIn(reply);
+    const answer = answerOf(reply);
     const host = answer.removed?.hostname ?? '';
     const isOn = answer.isRunning === true || mayRun(state?.hosts[host]);
     const runsOn = [

@@ -10,14 +10,13 @@ import { ensureText } from '../../../apps/setup/files.ts';
 import type { Phase } from '../../../apps/setup/key-change.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import type { Replied } from '../../../client/call.ts';
-import { ask, call } from '../../../client/call.ts';
+import { answerOf, ask, call } from '../../../client/call.ts';
 import { realTime } from '../../../client/clock.ts';
 import { poll } from '../../../client/poll.ts';
 import { readTokens, receiveKeyName, type Token } from '../../../http/access/token.ts';
 import { tunnelInterface } from '../../../lithos/tunnel/api.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { repositoryMs, withListingMs } from '../../apps/backups/show.ts';
-import { answerIn } from '../../remote/answer.ts';
 import { treeAt } from '../doctor/apps.ts';
 import { localAgent } from '../setup/agent-config.ts';
 import { run } from '../setup/programs.ts';
@@ -102,7 +101,7 @@ async function changePassword(options: AgentOptions, phase: Phase, password: str
   const agent = localAgent(options);
   const { publicKey } = await call(agent, 'GET /v1/cluster-backups');
   const resultOf = <A>(reply: Replied<A>, result: (answer: A) => StepResult): StepResult =>
-    !reply.ok && reply.refusal.isLocked === true ? { waitsFor: 'the repository is in use' } : result(answerIn(reply));
+    !reply.ok && reply.refusal.isLocked === true ? { waitsFor: 'the repository is in use' } : result(answerOf(reply));
   if (phase !== 'use') {
     const reply = await ask(agent, 'POST /v1/cluster-backups/retire-passwords', { timeoutMs: withListingMs });
     return resultOf(reply, (retirement) => ({ retirement }));

@@ -6,9 +6,8 @@ import type { RefOutcome } from '../../../apps/builder/git/api.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { type AgentClient, errorOf } from '../../../client/agent.ts';
 import type { Replied } from '../../../client/call.ts';
-import { ask, callOrNull } from '../../../client/call.ts';
+import { answerOf, ask, callOrNull } from '../../../client/call.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
-import { answerIn } from '../../remote/answer.ts';
 import type { GitRemote } from './git-request.ts';
 import type { GitWire, RefStatus } from './git-wire.ts';
 
@@ -82,7 +81,7 @@ export async function relayPush(cluster: AgentClient, { app, folder }: GitRemote
 /** The status 502 means that the host of the builds has not answered this one. */
 function answered<A>(reply: Replied<A>): A {
   if (reply.status === 502) throw new AgentUnreachable(errorOf(reply));
-  return answerIn(reply);
+  return answerOf(reply);
 }
 
 async function statusesOf(

@@ -9,12 +9,11 @@ import { counted } from '../../../base/quantities.ts';
 import { tryParse } from '../../../base/schema.ts';
 import { errorOf } from '../../../client/agent.ts';
 import type { Replied } from '../../../client/call.ts';
-import { ask, call } from '../../../client/call.ts';
+import { answerOf, ask, call } from '../../../client/call.ts';
 import { clockOf } from '../../../client/clock.ts';
 import type { ClusterApi } from '../../../client/cluster.ts';
 import { AgentUnreachable, errorWith } from '../../../client/exits.ts';
 import { patient, patiently } from '../../../client/patient.ts';
-import { answerIn } from '../answer.ts';
 import { sayOnInterrupt } from '../interrupt.ts';
 import type { Session } from '../session.ts';
 import { type Display, displayOf } from './display.ts';
@@ -59,7 +58,7 @@ export async function runOperation<Input, Checkpoint>(
     if (running?.kind !== kind.name) {
       if (!reply.ok && reply.refusal.unconfirmed === true) await options.onUnconfirmed?.();
       if (reply.status >= 400 && reply.status < 500) await options.onRefused?.(errorOf(reply));
-      const started = answerIn(reply);
+      const started = answerOf(reply);
       if (started.id === id) return followOperation(session, id, options);
       // Ctrl-C must not cancel the work of somebody else.
       const { onInterrupt: _, ...watching } = options;
@@ -124,7 +123,7 @@ export async function untilEnded(
 
 export async function cancelOperation(cluster: ClusterApi, id: string): Promise<OperationSummary> {
   const request = { params: { id }, body: { by: cluster.user }, timeoutMs: changeMs };
-  return answerIn(await toLeader(cluster, () => ask(cluster, 'POST /v1/operations/:id/cancel', request)));
+  return answerOf(await toLeader(cluster, () => ask(cluster, 'POST /v1/operations/:id/cancel', request)));
 }
 
 /** Few commands meet a running operation, so the others do not load the schema. */

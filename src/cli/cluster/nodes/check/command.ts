@@ -7,12 +7,11 @@ import { type Forecast, forecastTimeoutMs, type Scenario } from '../../../../app
 import { empties, type Outlook, outlookOf, type Surroundings, survives } from '../../../../apps/forecast/outlook.ts';
 import { lossVerdict } from '../../../../apps/forecast/outlook-text.ts';
 import { withNotes } from '../../../../base/command-notes.ts';
-import { ask, callOrNull } from '../../../../client/call.ts';
+import { answerOf, ask, callOrNull } from '../../../../client/call.ts';
 import { clockOf } from '../../../../client/clock.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { exits } from '../../../../client/exits.ts';
 import { poll } from '../../../../client/poll.ts';
-import { answerIn } from '../../../remote/answer.ts';
 import { type RemoteOptions, withRemoteOptions } from '../../../remote/options.ts';
 import { onCluster, type Session } from '../../../remote/session.ts';
 import type { DrainOptions } from '../drain.ts';
@@ -105,7 +104,7 @@ export async function planDrain({ cluster, print }: Session, node: string, optio
 async function outlookFor(cluster: Cluster, { host, event, keepsVolumes }: Scenario): Promise<Outlook> {
   const query = { host, event, 'keep-volumes': keepsVolumes };
   const send = () => ask(cluster, 'GET /v1/forecast', { query, timeoutMs: forecastTimeoutMs });
-  const forecast = answerIn(await poll(clockOf(cluster), leaderMs, send, ({ status }) => status !== 503));
+  const forecast = answerOf(await poll(clockOf(cluster), leaderMs, send, ({ status }) => status !== 503));
   return outlookOf(forecast, await surroundingsOf(cluster, forecast));
 }
 
