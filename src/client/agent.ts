@@ -6,7 +6,7 @@ import { isObject } from '../base/json.ts';
 import { allowSlowHandshakes } from '../base/slow-handshakes.ts';
 import { exchange, type WholeAnswer } from '../http/short-request.ts';
 import type { Clocked } from './clock.ts';
-import { AgentUnreachable, PartlyDone } from './exits.ts';
+import { AgentUnreachable } from './exits.ts';
 
 /** The HTTP client that commands use to query an agent. */
 export interface AgentClient extends Clocked {
@@ -94,11 +94,4 @@ export function errorOf({ status, value }: ClientReply): string {
   const error = isObject(value) ? value.error : undefined;
   const text = typeof error === 'string' ? withStatus(error, status) : `HTTP ${status}`;
   return status === 401 ? `${text}; name a token with --token-file, or use --to ssh://USER@HOST` : text;
-}
-
-/** The value of a successful reply. Throws the error of any other. */
-export function accepted(reply: ClientReply): unknown {
-  if (reply.status === 200) return reply.value;
-  const isUnconfirmed = isObject(reply.value) && reply.value.unconfirmed === true;
-  throw new (isUnconfirmed ? PartlyDone : Error)(errorOf(reply));
 }

@@ -8,7 +8,7 @@ import { proxyOptions } from './options.ts';
 interface Request {
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
-  readonly body: Uint8Array<ArrayBuffer> | string | null;
+  readonly body: Uint8Array | string | null;
   readonly signal: AbortSignal;
 }
 
@@ -30,7 +30,7 @@ export function connectorTo(url: string): Connector {
     fetch(given) {
       // A redirect could send a token to another host.
       const request = { ...given, redirect: 'error' } as const;
-      return dispatcher === null ? fetch(url, request) : proxiedFetch(url, { ...request, dispatcher });
+      return dispatcher === null ? fetch(url, request as RequestInit) : proxiedFetch(url, { ...request, dispatcher });
     },
     close: async () => dispatcher?.destroy(),
   };

@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
 import { specOf } from '../../../src/apps/model/state.ts';
-import { accepted } from '../../../src/client/agent.ts';
 import { connectCluster } from '../../../src/client/cluster.ts';
+import { accepted } from '../../support/accepted.ts';
 import { ModelCluster } from '../../support/model-cluster.ts';
 import { modelCommands } from '../../support/model-commands.ts';
 

@@ -15,12 +15,13 @@ import type { Task, TaskEnd, TaskListener } from '../../../../src/apps/builder/t
 import { stageOf } from '../../../../src/apps/model/stages.ts';
 import { ensureText } from '../../../../src/apps/setup/files.ts';
 import { systemClock } from '../../../../src/base/clock.ts';
-import { accepted, agentClient } from '../../../../src/client/agent.ts';
+import { agentClient } from '../../../../src/client/agent.ts';
 import { connectCluster } from '../../../../src/client/cluster.ts';
 import { noSessionRules } from '../../../../src/http/access/browser-sessions.ts';
 import { readTokens, receiveSecrets } from '../../../../src/http/access/token.ts';
 import { startHttp } from '../../../../src/http/server.ts';
 import { generateKey, privateKeyText } from '../../../../src/ssh/private-key.ts';
+import { accepted } from '../../../support/accepted.ts';
 import { plainService } from '../../../support/builder.ts';
 import { modelCommands } from '../../../support/model-commands.ts';
 import { scratchFolder } from '../../../support/scratch.ts';

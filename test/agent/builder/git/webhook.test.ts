@@ -9,10 +9,10 @@ import { isLive } from '../../../../src/apps/builder/git/branches.ts';
 import { type HookView, hookPath, isPending } from '../../../../src/apps/builder/git/hook-api.ts';
 import { ensureText } from '../../../../src/apps/setup/files.ts';
 import { readTextFile } from '../../../../src/base/text-file.ts';
-import { accepted } from '../../../../src/client/agent.ts';
 import { clientHeader } from '../../../../src/http/access/published.ts';
 import { maxWebhookBytes, webhooksPath } from '../../../../src/http/webhook.ts';
 import { generateKey, keysOfText, privateKeyText } from '../../../../src/ssh/private-key.ts';
+import { accepted } from '../../../support/accepted.ts';
 import { until } from '../../../support/until.ts';
 import { gitRig } from './rig.ts';
 
