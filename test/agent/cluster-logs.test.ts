@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { asking } from '../../src/agent/http-threads/asking.ts';
-import { urgentParameter } from '../../src/agent/http-threads/request-queue.ts';
 import { type ClusterLogsOptions, clusterLogs } from '../../src/agent/logs/cluster-logs.ts';
 import { parseLogName } from '../../src/agent/logs/name.ts';
 import type { HttpRequest } from '../../src/http/route.ts';
+import { urgentParameter } from '../../src/http/urgent.ts';
 
 const peerLogsPath = '/v1/peer/logs';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { damageWarnings } from '../../src/apps/storage/model/damage-view.ts';
+import { replicasOf } from '../../src/apps/storage/model/replicas.ts';
 import { lostVolumes } from '../../src/apps/storage/model/volume-view.ts';
-import { replicasOf } from '../../src/apps/storage/replication/plan.ts';
 import { programOf } from '../support/model-cluster.ts';
 import type { Machine } from './data-model/machine.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';

@@ -1,3 +1,4 @@
+import { originOf } from '../../base/url-origin.ts';
 import type { RuleRunner } from '../../cantal/alerts/runner.ts';
 import { refusalFor } from '../../http/access/rights.ts';
 import { type ReplyOf, type RequestTo, route } from '../../http/implement.ts';
@@ -8,7 +9,6 @@ import { alertsContract as contract } from './contract.ts';
 import { firingIn } from './decide.ts';
 import type { PeerAlerts } from './messages.ts';
 import type { Notifier } from './notifier.ts';
-import { originOf } from './receivers/address.ts';
 import type { StoredEntry } from './receivers/of-records.ts';
 import { activeSilences, silenceChange } from './records.ts';
 import { type Silence, silencedUntil } from './silence.ts';

@@ -1,4 +1,4 @@
-import { type HostNotes, killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
+import { killWarnings, refusalWarnings } from '../../apps/host/notes.ts';
 import { type Reach, reachWarnings } from '../../apps/host/reach-view.ts';
 import type { AppView, PlanAnswer } from '../../apps/model/api.ts';
 import { connectionsView, connectionWarnings } from '../../apps/model/connections.ts';
@@ -20,6 +20,7 @@ import {
 } from '../../apps/storage/model/copy-view.ts';
 import { damageWarnings } from '../../apps/storage/model/damage-view.ts';
 import { logWarnings, receiverHints } from '../../apps/storage/model/durability-view.ts';
+import type { HostNotes } from '../../apps/storage/model/host-notes.ts';
 import { logHints } from '../../apps/storage/model/log-notes.ts';
 import type { VolumesView } from '../../apps/storage/model/view.ts';
 import { idleVolumes } from '../../apps/storage/model/volume-view.ts';

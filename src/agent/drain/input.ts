@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { schemaOf, text } from '../../base/schema.ts';
-import { rebootMarkSchema } from '../peers/records.ts';
-import type { DrainInput } from './model/api.ts';
+import type { DrainInput, RebootMark } from './model/api.ts';
+
+export const rebootMarkSchema = schemaOf<RebootMark>()(v.object({ boot: v.nullable(v.string()) }));
 
 export const drainInput = schemaOf<DrainInput>()(
   v.object({

@@ -1,5 +1,5 @@
+import type { Comparison } from '../../apps/changes/compare.ts';
 import type { AppState, AppsState } from '../../apps/model/state.ts';
-import type { Releases } from '../apps/releases.ts';
 import { appEvents, described, uiEvents, updateEvent, withChanges } from './of-apps.ts';
 import { jobIncidents } from './of-jobs.ts';
 import { folderEvents, volumeEvents } from './of-volumes.ts';
@@ -9,7 +9,7 @@ import type { Timeline } from './timeline.ts';
 export interface AppWatchOptions {
   readonly timeline: Timeline;
   readonly replica: Pick<Replica, 'publish' | 'isRecorder'>;
-  readonly compare: Releases['compare'];
+  readonly compare: (app: AppState, from: number, to: number) => Promise<Comparison | null>;
   readonly nowMs: () => number;
 }
 

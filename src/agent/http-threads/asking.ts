@@ -4,6 +4,7 @@ import type { Answer } from '../../http/answers/written-answer.ts';
 import type { OpenFile } from '../../http/files/open-file.ts';
 import type { PeerSink, PeerStream } from '../../http/peers/peer-streams.ts';
 import { type HttpRequest, problem, type Route, type Stream, type StreamSocket } from '../../http/route.ts';
+import { urgentParameter } from '../../http/urgent.ts';
 import type { FromOwner, RouteFacts, StreamFacts, ToOwner } from './protocol.ts';
 import {
   type Question,
@@ -11,7 +12,6 @@ import {
   type RequestQueue,
   type RequestQueueOptions,
   requestQueue,
-  urgentParameter,
 } from './request-queue.ts';
 import { sending, type Written } from './sending.ts';
 import { type Asked, type SharedAnswers, sharedAnswers } from './shared-answers.ts';

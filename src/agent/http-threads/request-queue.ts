@@ -5,12 +5,6 @@ export type Rank = 'health' | 'peer' | 'admin' | 'reader';
 
 const order: readonly Rank[] = ['health', 'peer', 'admin', 'reader'];
 
-/**
- * A peer adds this query parameter to a read that must not wait for the share of readers. On an overloaded host, that
- * wait is longer than the time limits of peers.
- */
-export const urgentParameter = 'urgent';
-
 export interface RequestQueueOptions {
   /** Requests of readers and administrators that the owner's thread handles at the same time. */
   readonly atOnce: number;

@@ -1,6 +1,7 @@
 // The routes of `stellwerk log-drains`.
 import { drillOf } from '../../apps/model/drill.ts';
 import { errorText } from '../../base/error-text.ts';
+import { originOf } from '../../base/url-origin.ts';
 import { type ReplyOf, type RequestTo, route } from '../../http/implement.ts';
 import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
@@ -8,7 +9,6 @@ import { json, problem, type Route } from '../../http/route.ts';
 import { readPrivateKeys } from '../../ssh/private-key.ts';
 import { publicKeyLine } from '../../ssh/public-key.ts';
 import type { Member, Peers } from '../../verwalter/ports.ts';
-import { originOf } from '../alerts/receivers/address.ts';
 import type { RecordStore } from '../records/store.ts';
 import type { AddedDrain, DrainsAnswer, OwnDrain } from './api.ts';
 import { drainsContract as contract } from './contract.ts';

@@ -3,7 +3,7 @@ import { type LogAnswer, maxLines } from '../../apps/model/logs.ts';
 import { whole } from '../../base/schema.ts';
 import { flag, numeral, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
-import { urgentParameter } from '../http-threads/request-queue.ts';
+import { urgentParameter } from '../../http/urgent.ts';
 import { foundSchema, ownAnswerSchema, ownQuestionSchema, searchSchema } from './messages.ts';
 
 export const usualLines = 100;

@@ -57,8 +57,3 @@ export function otherKeys(refuses: (addr: string) => Promise<boolean>, onChange:
     },
   };
 }
-
-/** Whether this host is the one with the wrong key, which one refusal does not show. `others` is the number of all other hosts. */
-export function isShutOut(refusing: readonly string[], others: number): boolean {
-  return refusing.length > 1 && 2 * refusing.length > others;
-}

@@ -1,12 +1,9 @@
 import * as v from 'valibot';
 import { isObject } from '../../base/json.ts';
 import { orNull } from '../../base/lenient.ts';
-import { schemaOf } from '../../base/schema.ts';
 import { presentDrain } from '../../formats/reboot-marks.ts';
 import { recordKind } from '../../formats/record-kind.ts';
-import type { RebootMark } from '../drain/model/api.ts';
-
-export const rebootMarkSchema = schemaOf<RebootMark>()(v.object({ boot: v.nullable(v.string()) }));
+import { rebootMarkSchema } from '../drain/input.ts';
 
 /** The drained hosts by machine id. Any value counts, because such a host would otherwise get work. */
 export const drainedRecords = recordKind(

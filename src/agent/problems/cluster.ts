@@ -5,8 +5,9 @@ import { groupBy } from '../../base/group-by.ts';
 import { parse, tryParse } from '../../base/schema.ts';
 import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
 import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
-import { type Declared, declared } from './kinds/all.ts';
+import { declared } from './kinds/all.ts';
 import { plannedAbsenceMs } from './kinds/cluster.ts';
+import type { Declared } from './kinds/declaration.ts';
 import type { Finding } from './problem.ts';
 
 /** With a larger difference, schedules may be merged in the wrong order. */

@@ -3,7 +3,8 @@ import type { VolumeState } from '../../apps/storage/model/state.ts';
 import type { PoolState } from '../../apps/storage/pool/api.ts';
 import { identityAt } from '../../apps/storage/replication/plan.ts';
 import type { NodeFacts } from './facts.ts';
-import { type Declared, declared } from './kinds/all.ts';
+import { declared } from './kinds/all.ts';
+import type { Declared } from './kinds/declaration.ts';
 import type { Finding } from './problem.ts';
 
 /** What the keeper of this host has found in its pool. */

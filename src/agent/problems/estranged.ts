@@ -1,5 +1,4 @@
 // Causes that make running agents look like stopped ones. The usual advice to restart or remove those would do harm.
-import { isShutOut } from '../peers/other-keys.ts';
 import type { ClusterFacts } from './facts.ts';
 import { declared, isKind } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
@@ -32,4 +31,9 @@ export function withCauses(findings: readonly Finding[], facts: Facts): readonly
     const message = `The agent of ${host} runs, but has another cluster key. ${others === 1 ? 'One of the two was probably removed, has' : 'It has probably'} missed a change of the keys, or was reset to an earlier disk`;
     return { ...each, ...declared('key-refused', { host, side: others === 1 ? 'either' : 'other' }), message };
   });
+}
+
+/** Whether this host is the one with the wrong key, which one refusal does not show. `others` is the number of all other hosts. */
+export function isShutOut(refusing: readonly string[], others: number): boolean {
+  return refusing.length > 1 && 2 * refusing.length > others;
 }

@@ -1,7 +1,7 @@
 import type { AppFacts } from '../../apps/host/facts.ts';
 import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
 import type { Absence } from '../../apps/host/silence/decide.ts';
-import type { IngressFacts } from '../../apps/ingress/start.ts';
+import type { IngressFacts } from '../../apps/ingress/api.ts';
 import type { CertificateView } from '../../apps/model/api.ts';
 import type { PlacedImages } from '../../apps/model/missing-images.ts';
 import type { StandbysView } from '../../apps/model/standby-view.ts';

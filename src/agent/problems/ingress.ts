@@ -1,5 +1,4 @@
-import { type DnsStatus, holdersOf, type RouterView } from '../../apps/ingress/api.ts';
-import type { IngressFacts } from '../../apps/ingress/start.ts';
+import { type DnsStatus, holdersOf, type IngressFacts, type RouterView } from '../../apps/ingress/api.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { handicapOf } from '../../lithos/floating/handicap.ts';
 import type { NodeFacts } from './facts.ts';

@@ -39,8 +39,3 @@ export function pageOf(place: Place): string {
 function onHost(host: string | null): string {
   return host === null ? '' : `/on/${encodeURIComponent(host)}`;
 }
-
-/** A link that is made from it cannot lead to another site. */
-export function isPage(value: unknown): value is string {
-  return typeof value === 'string' && /^\/(?!\/)[\w/?&=%.+*-]*$/.test(value);
-}

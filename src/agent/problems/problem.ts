@@ -4,13 +4,11 @@ import { redactCredentials } from '../../base/credentials.ts';
 import { orNull } from '../../base/lenient.ts';
 import { tryParse } from '../../base/schema.ts';
 import { bySeverity, type Severity, severities } from '../../base/severity.ts';
-import type { ProblemKind, ReportedKind, RuleName } from './kinds/all.ts';
-import { isPage } from './pages.ts';
 
 /** Something in the cluster that needs attention, as GET /v1/problems shows it. */
 export interface Problem {
   /** Stable, for programs: docs/reference/problems.md lists all, except for the names of alert rules. */
-  readonly kind: ReportedKind;
+  readonly kind: string;
   readonly severity: Severity;
   /** What is wrong, in one sentence. */
   readonly message: string;
@@ -53,7 +51,8 @@ export interface Finding
     Partial<
       Pick<Problem, 'sandbox' | 'instance' | 'role' | 'file' | 'app' | 'output' | 'nextStartAt' | 'lostHosts' | 'from'>
     > {
-  readonly kind: ProblemKind | RuleName;
+  /** A declared kind, or the name of the alert rule that declares its severity, delay and advice. */
+  readonly kind: string;
   /** Default: the node that runs the check; null: the whole cluster. */
   readonly host?: string | null;
   /** Distinguishes findings of one kind and host, such as by process or receiver. Unlike the message, it is stable. */
@@ -115,4 +114,9 @@ export function readProblems(value: unknown): readonly Problem[] {
       app: each.app ?? appOfSandbox(each.sandbox ?? ''),
       symptoms: readProblems(each.symptoms),
     }));
+}
+
+/** A link that is made from it cannot lead to another site. */
+export function isPage(value: unknown): value is string {
+  return typeof value === 'string' && /^\/(?!\/)[\w/?&=%.+*-]*$/.test(value);
 }

@@ -1,6 +1,11 @@
-import type { NodeReport } from '../overview/api.ts';
 import { declared } from './kinds/all.ts';
 import type { Finding, Problem } from './problem.ts';
+
+/** What these checks read of the report of a node. */
+interface Report {
+  readonly hostname: string;
+  readonly problems: readonly Problem[];
+}
 
 /** A node with the result of the latest request for its report. */
 export interface AskedNode {
@@ -8,7 +13,7 @@ export interface AskedNode {
   readonly liveness: 'alive' | 'suspect' | 'dead';
   readonly knownSince: number;
   /** Null: it did not answer. */
-  readonly report: NodeReport | null;
+  readonly report: Report | null;
   /** Without a report: the problems that it still has. */
   readonly lasting?: readonly Problem[];
 }
@@ -23,7 +28,7 @@ export function isJoining(knownSince: number, nowMs: number): boolean {
 }
 
 /** The problems of a node's last report that cannot end while its agent is silent. */
-export function lastingProblems(report: NodeReport | null): readonly Problem[] {
+export function lastingProblems(report: Report | null): readonly Problem[] {
   return (report?.problems ?? [])
     .filter(({ kind }) => kind === 'volume-diverged')
     .map((problem) => ({

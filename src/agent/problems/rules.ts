@@ -4,7 +4,7 @@ import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { storedNameOf } from '../alerts/api.ts';
 import type { NodeFacts } from './facts.ts';
-import { declared, type RuleName } from './kinds/all.ts';
+import { declared } from './kinds/all.ts';
 import type { Finding } from './problem.ts';
 
 /** Alert rules that match, and faults of the alerting itself. */
@@ -38,7 +38,7 @@ function ruleFindings({ rule, matches, leftOut, error }: RuleResult, state: Apps
   const more = leftOut === 0 ? '' : ` (${matches.length} of ${matches.length + leftOut} matching series are listed)`;
   const findings = matches.map(
     (match): Finding => ({
-      kind: name as RuleName,
+      kind: name,
       severity,
       subject: JSON.stringify(match.labels),
       labels: match.labels,

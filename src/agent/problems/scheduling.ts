@@ -1,7 +1,8 @@
 import { droppedText } from '../../verwalter/decide/guard.ts';
 import type { ErrorKind } from '../../verwalter/verwalter.ts';
 import type { NodeFacts } from './facts.ts';
-import { type Declared, declared } from './kinds/all.ts';
+import { declared } from './kinds/all.ts';
+import type { Declared } from './kinds/declaration.ts';
 import type { Finding } from './problem.ts';
 
 export function renderFindings({ verwalter }: Pick<NodeFacts, 'verwalter'>): readonly Finding[] {

@@ -1,6 +1,7 @@
 import { type ImageView, isPending, needsAttention, stateText } from '../../sync/api.ts';
 import type { NodeFacts } from './facts.ts';
-import { type Declared, declared } from './kinds/all.ts';
+import { declared } from './kinds/all.ts';
+import type { Declared } from './kinds/declaration.ts';
 import type { Finding } from './problem.ts';
 
 /** Shares with mistakes, and images that do not arrive. */

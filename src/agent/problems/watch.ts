@@ -8,7 +8,6 @@ import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { type Alert, alertOf, groupIdOf } from '../alerts/alert.ts';
-import type { NodeAlerts } from '../alerts/messages.ts';
 import { type Silence, silencedUntil } from '../alerts/silence.ts';
 import { NoMaster } from '../containers/tree.ts';
 import { groupByCause } from './causes.ts';
@@ -47,13 +46,21 @@ export interface WatchOptions {
   readonly log: (line: string) => void;
 }
 
+export interface OwnAlerts {
+  readonly firing: readonly Alert[];
+  /** Ids of all alerts whose condition holds, also if it has not lasted long enough. */
+  readonly active: readonly string[];
+  /** False: the node has not run all checks since its start. */
+  readonly complete: boolean;
+}
+
 export interface ProblemWatch {
   /** The problems of this node, given the latest answer of its tree. */
   ofNode(tree: TreeFacts): readonly Problem[];
   /** The problems of all nodes, one for each cause, most serious first. */
   ofAll(nodes: readonly AskedNode[]): readonly Problem[];
   /** The result of the last periodic check. */
-  alerts(): Pick<NodeAlerts, 'firing' | 'active' | 'complete'>;
+  alerts(): OwnAlerts;
   stop(): void;
 }
 
@@ -65,7 +72,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
   const { hostname, version, cantal, verwalter, cluster, rules, nowMs, log } = options;
   const startMs = nowMs();
   let memory: Memory = new Map();
-  let alerts: ReturnType<ProblemWatch['alerts']> = { firing: [], active: [], complete: false };
+  let alerts: OwnAlerts = { firing: [], active: [], complete: false };
   let stopped = false;
 
   const known = (findings: readonly Finding[]): ReturnType<typeof remember> => {

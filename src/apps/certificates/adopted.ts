@@ -1,6 +1,7 @@
 // The certificates that a standby has got from the other site. They have their own kind of record, so that they
 // replace none of this site.
-import type { Records } from './catalog.ts';
+
+import type { Records } from '../model/records.ts';
 import { type Choice, isRenewable, type TlsSite } from './decide.ts';
 import { type Adopted, adoptedRecords } from './records.ts';
 

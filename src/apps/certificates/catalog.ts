@@ -1,17 +1,8 @@
 // What all hosts know about certificates.
 import { hashText } from '../../base/canonical-json.ts';
-import type { Json } from '../../base/json.ts';
 import type { CertificateView } from '../model/api.ts';
+import type { Records } from '../model/records.ts';
 import { type Entry, type Issued, orderedRecords, ownRecords } from './records.ts';
-
-/** The shared records of the cluster. */
-export interface Records {
-  all(kind: string): ReadonlyMap<string, Json>;
-  set(changes: Readonly<Record<string, Json>>): Promise<unknown>;
-  setWithoutMajority(changes: Readonly<Record<string, Json>>): Promise<unknown>;
-  isComplete(kind: string): boolean;
-  onChange(listener: () => void): () => void;
-}
 
 export type Source = CertificateView['source'];
 /** By domain. */

@@ -1,8 +1,9 @@
 // Hands the certificates of an app to its standby in another site.
 import pLimit from 'p-limit';
+import type { Records } from '../model/records.ts';
 import { dropAdopted, readAdopted, setAdopted } from './adopted.ts';
 import { bundleOf } from './bundle.ts';
-import type { Records, Source } from './catalog.ts';
+import type { Source } from './catalog.ts';
 import type { Choice } from './decide.ts';
 import type { KeyFiles } from './key-files.ts';
 

@@ -1,10 +1,11 @@
 import { type ReplyOf, type RequestTo, route } from '../../http/implement.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import type { CertificateView } from '../model/api.ts';
+import type { Records } from '../model/records.ts';
 import { wildcardsOf } from '../router/names.ts';
 import { dropAdopted } from './adopted.ts';
 import { type Bundle, bundleOf } from './bundle.ts';
-import { type Records, readCatalog, setOwn, withIssued } from './catalog.ts';
+import { readCatalog, setOwn, withIssued } from './catalog.ts';
 import { certificatesContract as contract } from './contract.ts';
 import { viewOf } from './decide.ts';
 import type { KeyFileOptions, KeyFiles } from './key-files.ts';

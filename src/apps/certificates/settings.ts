@@ -1,8 +1,8 @@
 // What administrators have set for the orders of the whole cluster. It is in the shared records, with sealed credentials.
 import { hashJson } from '../../base/canonical-json.ts';
 import { dnsProviderRecords } from '../ingress/records.ts';
+import type { Records } from '../model/records.ts';
 import { wildcardsOf } from '../router/names.ts';
-import type { Records } from './catalog.ts';
 import {
   accountRecords,
   type Binding,
@@ -39,6 +39,10 @@ export function readSettings(records: Pick<Records, 'all'>): AcmeSettings {
     binding: accountRecords.all(records).get(bindingName) ?? null,
     requests: requestRecords.all(records),
   };
+}
+
+export function usesIngressCredentials(records: Pick<Records, 'all'>, code: string): boolean {
+  return readSettings(records).providers.some((each) => each.code === code && each.fromIngress);
 }
 
 /** Null: no administrator has allowed DNS-01 for this name. A name comes before a zone, and a zone before its parent. */

@@ -1,10 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Sync } from '../../sync/shell.ts';
 import { missingImages } from '../model/missing-images.ts';
-import type { HostImages } from './host-images.ts';
 
 export interface Lender {
-  readonly images: Pick<HostImages, 'borrow' | 'isSelective'>;
+  readonly images: {
+    /** False: each host has all images. */
+    readonly isSelective: boolean;
+    /** The host fetches the image and keeps it until the result is called. */
+    borrow(path: string): () => void;
+  };
   readonly sync: Pick<Sync, 'summary'>;
   readonly signal: AbortSignal;
 }

@@ -1,54 +1,11 @@
 import * as v from 'valibot';
 import { isObject } from '../../base/json.ts';
 import { orNull } from '../../base/lenient.ts';
-import { describedAs, schemaOf, table, whole } from '../../base/schema.ts';
+import { describedAs, schemaOf, whole } from '../../base/schema.ts';
 import type { Contract } from '../../http/endpoint.ts';
-import { volumeCopies, volumeSizes } from '../../lithos/tree/messages.ts';
-import type { Kill } from '../../lithos/tree/status.ts';
-import type { LogNote } from '../storage/model/log-notes.ts';
-import type { CopyProgress } from '../storage/replication/sender/state.ts';
+import { hostNotes } from '../storage/model/host-notes.ts';
 import type { HostFacts } from './facts.ts';
 import type { PathOffer } from './paths/decide.ts';
-
-const byName = <S extends v.GenericSchema>(value: S) => table(v.string(), value);
-
-const copyProgress = schemaOf<CopyProgress>()(
-  v.object({
-    upTo: v.nullable(v.number()),
-    problem: v.nullable(v.string()),
-    bytes: v.number(),
-    receiver: v.optional(v.string()),
-  }),
-);
-
-const logNote = schemaOf<LogNote>()(
-  v.object({
-    live: v.optional(
-      v.object({
-        place: v.picklist(['outside', 'movable', 'inside']),
-        obstacle: v.optional(v.picklist(['disk', 'mirror', 'limit', 'returned', 'pool', 'failed'])),
-        isReplayable: v.boolean(),
-      }),
-    ),
-    shortenedAtMs: v.optional(v.number()),
-  }),
-);
-
-const kill = schemaOf<Kill>()(
-  v.object({ name: v.string(), sandbox: v.string(), process: v.string(), atMs: v.number(), timeoutMs: v.number() }),
-);
-
-const hostNotes = v.object({
-  volumes: volumeSizes,
-  /** Absent while the tree does not answer, like `kills`. */
-  copies: v.optional(volumeCopies),
-  /** By `APP/VOLUME`: what the holder knows about each copy by host, and the time of this host's own copy. */
-  copying: v.exactOptional(byName(v.object({ sent: byName(copyProgress), upTo: v.nullable(v.number()) }))),
-  /** By `APP/VOLUME`. Absent if there is none. */
-  logs: v.exactOptional(byName(logNote)),
-  refused: v.array(v.object({ app: v.string(), process: v.string(), target: v.string(), count: v.number() })),
-  kills: v.optional(v.array(kill)),
-});
 
 /** They are large and frequent, and go to the scheduler as they are. */
 const hostFacts = describedAs(v.custom<HostFacts>(isObject, 'expected an object'), v.looseObject({}));

@@ -11,7 +11,6 @@ import type { LogFacts } from '../storage/model/durability.ts';
 import type { OrderReport } from '../storage/model/orders.ts';
 import type { StopRequest } from '../storage/model/state.ts';
 import type { Branch } from '../storage/pool/lineage.ts';
-import type { ProcessLoad } from './load/series.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 
@@ -212,4 +211,26 @@ export interface RequestCounts {
   readonly refused: number;
   readonly accepted_before: number;
   readonly refused_before: number;
+}
+
+export interface ProcessLoad {
+  /** Per second, of this host's router. */
+  readonly requests?: Load;
+  /** In cores. */
+  readonly cpu?: Load;
+  readonly metric?: Load;
+  /** The values of the metric are added. Otherwise the highest one counts. */
+  readonly adds?: true;
+}
+
+/** A host's share of the load of a process. The hosts keep the past, so that a new leader knows it at once. */
+export interface Load {
+  /** The mean of the last seconds. */
+  readonly now: number;
+  /** The mean of the last half minute. */
+  readonly mean: number;
+  /** The highest load of the last minutes that would make a process grow. Absent: some of that time is unknown. */
+  readonly peak?: number;
+  /** The last sample lacks an instance, so the figures are too low. */
+  readonly partial?: true;
 }

@@ -2,7 +2,7 @@ import type { SeriesSource } from '../../cantal/query/source.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { AppsState } from '../model/state.ts';
-import type { Router } from '../router/start.ts';
+import type { Router } from '../router/api.ts';
 import type { LocalInstance } from './containers.ts';
 import type { AppFacts } from './facts.ts';
 import { LoadMeter, type LoadSources } from './load/meter.ts';

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { splitAddr } from '../../base/address.ts';
-import type { AnswerOf } from '../../http/endpoint.ts';
 import { route } from '../../http/implement.ts';
 import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
@@ -12,12 +11,10 @@ import type { Peers } from '../../verwalter/ports.ts';
 import { describeKill } from '../model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../model/names.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
+import type { HostNotes } from '../storage/model/host-notes.ts';
 import { logNotes } from '../storage/model/log-notes.ts';
 import type { KeeperList } from '../storage/pool/api.ts';
 import { hostContract as contract } from './contract.ts';
-
-/** Figures of a host that only people need. They would change the schedule too often. */
-export type HostNotes = AnswerOf<(typeof contract)['GET /v1/peer/app-notes']>;
 
 export interface NotesOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;

@@ -1,10 +1,4 @@
-/** Versions of the router's sites. */
-export interface SiteVersions {
-  /** That of the schedule. Null until its static files and pauses are in place. */
-  readonly prepared: string | null;
-  /** Null: nginx does not answer. */
-  readonly answered: string | null;
-}
+import type { SiteVersions } from '../router/host-router.ts';
 
 /** Far more than the schedules that can arrive during one reload. */
 const maxVersions = 100;

@@ -1,6 +1,6 @@
 import { type AppsState, appsOf } from '../model/state.ts';
+import type { Router } from '../router/api.ts';
 import type { Requests } from '../router/request-counts.ts';
-import type { Router } from '../router/start.ts';
 import type { AppFacts, RequestCounts } from './facts.ts';
 
 /**

@@ -97,3 +97,10 @@ export function hookDelay({ floating }: RouterView, ip: string): string | null {
 export function holdersOf(routers: readonly RouterView[], ip: string): readonly string[] {
   return routers.filter(({ holds }) => holds?.includes(ip)).map(({ hostname }) => hostname);
 }
+
+/** What the host on duty has seen last. */
+export interface IngressFacts {
+  readonly routers: readonly RouterView[];
+  readonly addresses: readonly string[];
+  readonly dns: DnsStatus | null;
+}

@@ -3,9 +3,8 @@ import { errorText } from '../../base/error-text.ts';
 import { type RequestTo, route } from '../../http/implement.ts';
 import { json, problem, RequestFailure, type Route } from '../../http/route.ts';
 import { maxFloatingAddresses } from '../../lithos/floating/api.ts';
-import type { Records } from '../certificates/catalog.ts';
-import { readSettings as readAcmeSettings } from '../certificates/settings.ts';
 import { drillOf } from '../model/drill.ts';
+import type { Records } from '../model/records.ts';
 import { whyNotFloating } from './admission.ts';
 import type { DnsPlan, IngressView } from './api.ts';
 import { ingressContract as contract } from './contract.ts';
@@ -33,6 +32,8 @@ export interface RouteOptions extends SurveyOptions, Pick<FollowerOptions, 'stan
   readonly domains: () => readonly string[];
   readonly publicKey: () => string | null;
   readonly open: OpenProvider;
+  /** Whether the orders of certificates use the credentials of this DNS provider. */
+  readonly isUsedByCertificates: (code: string) => boolean;
 }
 
 type Body<N extends keyof typeof contract> = RequestTo<typeof contract, N>['body'];
@@ -107,7 +108,7 @@ async function setProvider(body: Body<'POST /v1/ingress/dns'>, options: RouteOpt
   const others = providers.filter((each) => each !== before);
   if (body.remove === true) {
     if (before === undefined) throw new RequestFailure(404, `${code} is not configured`);
-    if (readAcmeSettings(options.records).providers.some((each) => each.code === code && each.fromIngress))
+    if (options.isUsedByCertificates(code))
       throw new RequestFailure(
         409,
         `certificates need these credentials. First give them their own, or run: stellwerk acme dns ${code} --remove`,

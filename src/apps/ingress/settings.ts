@@ -2,8 +2,8 @@
 
 import { createHash } from 'node:crypto';
 import type { FloatingAddress } from '../../lithos/floating/api.ts';
-import type { Records } from '../certificates/catalog.ts';
 import { drillOf } from '../model/drill.ts';
+import type { Records } from '../model/records.ts';
 import {
   cachedRecords,
   dnsProviderRecords,

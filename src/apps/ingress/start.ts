@@ -7,12 +7,12 @@ import type { DatacentersView } from '../../datacenters/api.ts';
 import type { SiteDns } from '../../datacenters/report.ts';
 import type { Route } from '../../http/route.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
-import type { Records } from '../certificates/catalog.ts';
 import type { HostSettings } from '../model/host-settings.ts';
+import type { Records } from '../model/records.ts';
 import type { AppsState } from '../model/state.ts';
 import { anyDomain } from '../router/names.ts';
 import { type Readiness, readinessAt } from '../router/readiness.ts';
-import type { DnsStatus, RouterView } from './api.ts';
+import type { IngressFacts } from './api.ts';
 import { type DnsFollower, dnsFollower, type FollowerOptions } from './dns/follower.ts';
 import { dnsHookOf, providerOpener } from './dns/open.ts';
 import { linksOf } from './dns/other-sites.ts';
@@ -24,11 +24,14 @@ import type { RouterReport } from './messages.ts';
 import { floatingRecords } from './records.ts';
 import { interfaceAddresses, probeMs } from './report.ts';
 import { type RouterHost, routerViews } from './routers.ts';
-import { ingressRoutes } from './routes.ts';
+import { ingressRoutes, type RouteOptions } from './routes.ts';
 import { isUsed, readSettings } from './settings.ts';
 import { probeAsker, type SurveyOptions, survey } from './survey.ts';
 
-export interface IngressOptions extends Pick<SurveyOptions, 'peers' | 'http'>, Pick<FollowerOptions, 'stanceOf'> {
+export interface IngressOptions
+  extends Pick<SurveyOptions, 'peers' | 'http'>,
+    Pick<FollowerOptions, 'stanceOf'>,
+    Pick<RouteOptions, 'isUsedByCertificates'> {
   readonly records: Records;
   readonly tree: () => Pick<TreeClient, 'floating' | 'putFloating' | 'probeVrrp'>;
   readonly settings: () => HostSettings | null;
@@ -45,13 +48,6 @@ export interface IngressOptions extends Pick<SurveyOptions, 'peers' | 'http'>, P
   /** Reports a new schedule and new settings. Returns a function that unsubscribes. */
   readonly onChange: (listener: () => void) => () => void;
   readonly log: (line: string) => void;
-}
-
-/** What the host on duty has seen last. */
-export interface IngressFacts {
-  readonly routers: readonly RouterView[];
-  readonly addresses: readonly string[];
-  readonly dns: DnsStatus | null;
 }
 
 export interface Ingress {
@@ -187,6 +183,7 @@ export function startIngress(options: IngressOptions): Ingress {
   return {
     routes: ingressRoutes({
       ...{ ...asking, routers, open },
+      isUsedByCertificates: options.isUsedByCertificates,
       shared: () => shared,
       domains: () => options.sites().filter((name) => name !== anyDomain),
       publicKey: () => settings()?.secrets_key ?? null,

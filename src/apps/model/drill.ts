@@ -1,8 +1,7 @@
 // A drill is a recovered cluster whose original may still run. A shared record marks it, so the mark outlasts restarts
 // and reaches the hosts that join.
-import type { Records } from '../certificates/catalog.ts';
 import type { Origin } from '../storage/backup/api.ts';
-import { drillRecord } from './records.ts';
+import { drillRecord, type Records } from './records.ts';
 
 export const drillKey = drillRecord.key;
 

@@ -1,5 +1,6 @@
 // The shared records that concern all parts of apps.
 import * as v from 'valibot';
+import type { Json } from '../../base/json.ts';
 import { recordKind, sealedMaxBytes, singleRecord } from '../../formats/record-kind.ts';
 
 /** By `APP:NAME`. The next release copies them, and must not lack one because its origin is unreadable. */
@@ -29,3 +30,12 @@ export const drillRecord = singleRecord(
   ),
   sealedMaxBytes,
 );
+
+/** The shared records of the cluster. */
+export interface Records {
+  all(kind: string): ReadonlyMap<string, Json>;
+  set(changes: Readonly<Record<string, Json>>): Promise<unknown>;
+  setWithoutMajority(changes: Readonly<Record<string, Json>>): Promise<unknown>;
+  isComplete(kind: string): boolean;
+  onChange(listener: () => void): () => void;
+}

@@ -2,7 +2,6 @@
 
 import { mkdirSync, readFileSync } from 'node:fs';
 import { repeater } from '../../base/repeater.ts';
-import type { SiteVersions } from '../host/route-progress.ts';
 import { type HostSettings, portsOfRouter, type RouterSettings } from '../model/host-settings.ts';
 import { routerSandbox } from '../model/names.ts';
 import type { RouterRole } from '../model/sites.ts';
@@ -230,4 +229,12 @@ export function hostRouter(settings: HostSettings, router: RouterSettings, optio
       exposures.follow([]);
     },
   };
+}
+
+/** Versions of the router's sites. */
+export interface SiteVersions {
+  /** That of the schedule. Null until its static files and pauses are in place. */
+  readonly prepared: string | null;
+  /** Null: nginx does not answer. */
+  readonly answered: string | null;
 }

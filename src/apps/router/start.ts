@@ -2,20 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '../../base/json.ts';
-import type { Route } from '../../http/route.ts';
-import type { OwnMetric } from '../../native/scanner.ts';
 import type { CertificateExchange } from '../certificates/exchange.ts';
 import { type CertificateOptions, startCertificates } from '../certificates/start.ts';
-import type { SiteVersions } from '../host/route-progress.ts';
-import type { CertificateView } from '../model/api.ts';
 import { domainsOf, type RouterRole } from '../model/sites.ts';
+import type { Router } from './api.ts';
 import { writeAuthorities } from './authorities.ts';
-import type { Exposure } from './exposure.ts';
 import { type HostRouter, type HostRouterOptions, hostRouter } from './host-router.ts';
-import type { Overload } from './overload.ts';
-import type { Requests } from './request-counts.ts';
 import { type Routing, routingOf } from './routing.ts';
-import type { Answers } from './samples.ts';
 import { type RouterFacts, routerVariables } from './variables.ts';
 
 export interface RouterOptions extends HostRouterOptions, CertificateOptions {
@@ -27,34 +20,7 @@ export interface RouterOptions extends HostRouterOptions, CertificateOptions {
   readonly onChange: (listener: () => void) => () => void;
 }
 
-export interface Router {
-  readonly routes: readonly Route[];
-  readonly certificateExchange: CertificateExchange;
-  metrics(): readonly OwnMetric[];
-  /** Of these domains, or all. */
-  certificates(domains?: readonly string[]): readonly CertificateView[];
-  /** What this host's router has answered, within the last 10 minutes. Null if it has no route to the process. */
-  requests(app: string, process: string, fromMs: number, toMs: number, knownByMs?: number): Requests | null;
-  takeAnswers(app: string, process: string): Answers | null;
-  /** Sets the files that select samples. They take effect within a second. */
-  sample(files: readonly string[]): void;
-  /** `machine.router` of the role `router`. */
-  machine(): JsonObject;
-  /** Whether nginx answers with the current sites and files. True if this host needs no nginx. */
-  isServing(): boolean;
-  /** The apps whose static files have not arrived, if nginx lacks nothing else. */
-  appsWithoutFiles(): readonly string[];
-  versions(): SiteVersions;
-  /** Complete sentences. */
-  problems(): readonly string[];
-  /** Null: it has not refused a request lately. */
-  overload(): Overload | null;
-  /** The served folders that have source or private files. */
-  exposures(): readonly Exposure[];
-  stop(): void;
-}
-
-export function startRouter(options: RouterOptions): Router {
+export function startRouter(options: RouterOptions): Router & { readonly certificateExchange: CertificateExchange } {
   let host: HostRouter | null = null;
   let routing = routingOf({});
   let seen = { settings: 'null', role: null as RouterRole | null, text: '' };

@@ -5,7 +5,6 @@ import { existsSync, lstatSync, readdirSync, readlinkSync, rmSync } from 'node:f
 import { join } from 'node:path';
 import { replaceLink } from '../../base/replace-file.ts';
 import { resolveInView } from '../../config/view.ts';
-import type { ImageGuard } from '../host/image-guard.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { RouterRole, ServedFiles } from '../model/sites.ts';
 import { inContainer, routerPath } from './layout.ts';
@@ -36,7 +35,11 @@ export interface LinkedFolder {
   readonly isConfirmed: boolean;
 }
 
-export type FileGuard = Pick<ImageGuard, 'mayServe' | 'isDamaged'>;
+export interface FileGuard {
+  /** Whether the router may begin to serve the files of an image. It asks again until that is so. */
+  mayServe(app: string, id: string): boolean;
+  isDamaged(app: string, id: string): boolean;
+}
 
 /**
  * `missing` has the images that have not arrived, or are not known to be sound. Until then, the previous files are served,

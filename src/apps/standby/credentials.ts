@@ -2,8 +2,8 @@
 
 import { hashJson } from '../../base/canonical-json.ts';
 import { isObject, type Json } from '../../base/json.ts';
-import type { Records } from '../certificates/catalog.ts';
 import type { CertificateExchange } from '../certificates/exchange.ts';
+import type { Records } from '../model/records.ts';
 import type { Release } from '../model/release.ts';
 import { domainsOf, type RouterRole } from '../model/sites.ts';
 import { secretChanges, storedSecrets } from '../model/stored-secrets.ts';

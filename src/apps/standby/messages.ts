@@ -8,8 +8,8 @@ import type { ProtocolOf } from '../../sync/channel.ts';
 import { pieceRequest, senderMessages } from '../../sync/messages.ts';
 import { plainNamePattern, secretNamePattern } from '../model/names.ts';
 import type { EndedPair, PairReport, SiteRouters, Unpaired } from '../model/standby.ts';
+import type { CopyProgress } from '../storage/model/host-notes.ts';
 import { snapshotIdPattern } from '../storage/pool/api.ts';
-import type { CopyProgress } from '../storage/replication/sender/state.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 

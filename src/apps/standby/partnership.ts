@@ -2,10 +2,10 @@
 import type { Duplex } from 'node:stream';
 import pLimit from 'p-limit';
 import type { PeerRelay } from '../../http/peers/peer-http.ts';
-import type { HostNotes } from '../host/notes.ts';
 import { sandboxOf } from '../model/names.ts';
 import { isAhead, type SiteRouters, targetOf } from '../model/standby.ts';
 import type { AppState, AppsState } from '../model/state.ts';
+import type { HostNotes } from '../storage/model/host-notes.ts';
 import { Conversation } from './conversation.ts';
 import { certificateStamp, credentialsDigest } from './credentials.ts';
 import type { Knowledge } from './facts.ts';

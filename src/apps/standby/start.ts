@@ -9,17 +9,17 @@ import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerStream } from '../../http/peers/peer-streams.ts';
 import { problem, type Route } from '../../http/route.ts';
 import { followedLeader } from '../../verwalter/leader.ts';
-import type { HostNotes } from '../host/notes.ts';
 import { readSettings } from '../ingress/settings.ts';
 import { openCredentials } from '../model/credentials.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import { imagePath } from '../model/missing-images.ts';
-import { secretRecords } from '../model/records.ts';
+import { type Records, secretRecords } from '../model/records.ts';
 import type { StandbyFacts } from '../model/standby.ts';
 import type { StandbysView } from '../model/standby-view.ts';
 import type { AppState, AppsState } from '../model/state.ts';
 import { unfinishedRecovery } from '../storage/backup/context.ts';
 import type { Lifetime, StorageOptions } from '../storage/context.ts';
+import type { HostNotes } from '../storage/model/host-notes.ts';
 import { encryptedChannel } from '../storage/replication/wire.ts';
 import { siteChannels } from './channels.ts';
 import { isCleared } from './clearance.ts';
@@ -32,8 +32,9 @@ import { ownRouters } from './routers.ts';
 import { standbyRoutes } from './routes.ts';
 
 export interface StandbyOptions
-  extends Pick<StorageOptions, 'verwalter' | 'cluster' | 'sync' | 'records' | 'http' | 'keys' | 'connector'>,
+  extends Pick<StorageOptions, 'verwalter' | 'cluster' | 'sync' | 'http' | 'keys' | 'connector'>,
     Pick<PartnershipOptions, 'secretsKeyFile' | 'certificates' | 'role' | 'release' | 'imagePart' | 'signer'> {
+  readonly records: Records;
   readonly sites: { name(): string | null; ownView(): DatacentersView; readonly direct: DirectAccess };
   readonly settings: () => HostSettings | null;
   readonly state: () => AppsState | null;

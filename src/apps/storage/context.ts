@@ -12,8 +12,6 @@ import type { Lender } from '../host/borrowed-image.ts';
 import type { AppFacts } from '../host/facts.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { AppsState } from '../model/state.ts';
-import type { BackupContext } from './backup/context.ts';
-import type { DatabaseTrial } from './backup/database-trial.ts';
 import type { Keeper } from './pool/api.ts';
 
 /** Resolves when the scheduler knows that `app` gets data of the app `from`, or of an unknown origin. */
@@ -24,7 +22,6 @@ export interface StorageOptions {
   readonly verwalter: Verwalter;
   readonly cluster: Cluster;
   readonly sync: Sync;
-  readonly records: BackupContext['records'];
   readonly http: PeerClient;
   readonly connector: PeerConnector | undefined;
   readonly tree: { readonly client: () => TreeClient };
@@ -52,7 +49,6 @@ export interface StorageHost {
   /** Whether the programs with volumes have not started since the boot. */
   readonly isBooting: () => boolean;
   readonly images: Lender['images'];
-  readonly trial: DatabaseTrial;
   /** The facts have changed. */
   readonly onChange: () => void;
 }

@@ -10,15 +10,16 @@ import type { Receiver } from './durability/receiver.ts';
 import { HostOrders } from './host-orders.ts';
 import { copyFacts, dueInspections, Inspections } from './inspections.ts';
 import { liveDamageOf } from './model/damage-view.ts';
+import type { CopyProgress } from './model/host-notes.ts';
+import { replicasOf } from './model/replicas.ts';
 import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
 import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './pool/api.ts';
 import { appOf } from './pool/context.ts';
 import { type Asked, canAsk, mayStart, preparationMs, verdictsOn } from './replication/boot-check.ts';
 import { leftSpares } from './replication/left-copies.ts';
 import type { Order } from './replication/orders.ts';
-import { cleanupOf, dueOrders, identityAt, replicasOf } from './replication/plan.ts';
+import { cleanupOf, dueOrders, identityAt } from './replication/plan.ts';
 import type { Sender } from './replication/sender/shell.ts';
-import type { CopyProgress } from './replication/sender/state.ts';
 
 export interface HostStorageOptions {
   readonly keeper: Keeper;

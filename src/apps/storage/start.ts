@@ -1,5 +1,5 @@
 import { logStart } from '../host/log-start.ts';
-import { startBackups } from './backup/start.ts';
+import { type BackupSources, startBackups } from './backup/start.ts';
 import type { Lifetime, StorageContext, StorageHost, StorageOptions } from './context.ts';
 import { diskRoutes } from './disk-routes.ts';
 import { formerCopies } from './former-copies.ts';
@@ -13,10 +13,14 @@ import { discardedTar, writtenRoutes } from './written-routes.ts';
 export type Storage = ReturnType<typeof startStorage>;
 
 /** Starts all work of the agent on volumes: promotions, snapshots, copies, leases, backups and tar streams. */
-export function startStorage(options: StorageOptions, host: StorageHost, { stops, warn }: Lifetime) {
+export function startStorage(
+  options: StorageOptions & Pick<BackupSources, 'records'>,
+  host: StorageHost & Pick<BackupSources, 'trial'>,
+  { stops, warn }: Lifetime,
+) {
   const { cluster: peers, http, keys, connector, audit, announceCopy } = options;
   const keeper = keeperOf(options.lithosMaster);
-  const context: StorageContext = { ...options, ...host, keeper, stops, warn };
+  const context: StorageContext & BackupSources = { ...options, ...host, keeper, stops, warn };
   const replication = startReplication(context);
   const backups = startBackups(context);
   const shutdown = hostShutdown(context, replication);

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type DetailsOf, type ProblemKind, problemKinds } from '../../../src/agent/problems/kinds/all.ts';
-import type { Declaration } from '../../../src/agent/problems/kinds/declaration.ts';
+import { type ProblemKind, problemKinds } from '../../../src/agent/problems/kinds/all.ts';
+import type { Declaration, DetailsOf } from '../../../src/agent/problems/kinds/declaration.ts';
 import { secretCommand } from '../../../src/apps/model/hints.ts';
 import { type Advice, type AdvisedCommand, adviceText, command, partsOf, stellwerk } from '../../../src/base/advice.ts';
 import { builtInRules } from '../../../src/cantal/alerts/built-in.ts';
@@ -11,13 +11,15 @@ import { trafficRules } from '../../../src/cantal/alerts/traffic-rules.ts';
 import { allOf, programLine } from '../../../src/cli/program/command-lines.ts';
 import { commandNames, isProgramName, programNames } from '../../../src/cli/program/names.ts';
 
-type KindWithDetails = { [Kind in ProblemKind]: DetailsOf<Kind> extends undefined ? never : Kind }[ProblemKind];
+type KindWithDetails = {
+  [Kind in ProblemKind]: DetailsOf<typeof problemKinds, Kind> extends undefined ? never : Kind;
+}[ProblemKind];
 
 const [app, site, image] = [{ app: 'shop' }, { name: 'west' }, { path: '/apps/shop/a1' }];
 const tasks = (['run', 'verify', 'prune'] as const).map((action) => ({ action, age: 'It has never succeeded' }));
 
 /** Details for each branch of an advice that has a command. */
-const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<Kind>[] } = {
+const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<typeof problemKinds, Kind>[] } = {
   'no-leader': [
     { lacksHosts: true, away: ['web2'] },
     { lacksHosts: false, away: [], removed: 'web2' },

@@ -2,6 +2,7 @@
 
 import type { KeeperFacts, StoredFacts } from '../../../src/apps/host/facts.ts';
 import { appsStateOf } from '../../../src/apps/model/state.ts';
+import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
 import { lastRemovalOf } from '../../../src/apps/storage/order-plan.ts';
 import {
   KeeperError,
@@ -13,7 +14,6 @@ import {
 } from '../../../src/apps/storage/pool/api.ts';
 import { expired, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
 import { coveredSnapshots, coversFolder, removedSnapshots } from '../../../src/apps/storage/pool/scope.ts';
-import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import type { VolumeCopy } from '../../../src/lithos/volumes/record.ts';
 import type { Disk, Folder } from './disk.ts';

@@ -1,4 +1,6 @@
 // The folders and snapshots of a simulated host. They outlast every restart. Thinning follows the keeper's own rules.
+
+import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
 import {
   type ForkPoint,
   KeeperError,
@@ -12,7 +14,6 @@ import {
 import { nextLineage } from '../../../src/apps/storage/pool/lineage.ts';
 import { expendable, expired, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
 import { marked } from '../../../src/apps/storage/pool/take.ts';
-import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
 import type { VolumeIdentity } from '../../../src/lithos/volumes/record.ts';
 import { logIdentity, volumes, type World } from './world.ts';
 

@@ -1,5 +1,6 @@
 // One seed gives one run in which the provider resets the holder to an earlier disk, or boots a clone of it.
-import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
+
+import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
 import { differenceOf, type MachineRecord } from '../../../src/lithos/machine/record.ts';
 import { Host, type Variant } from './host.ts';
 import { Scheduler } from './scheduler.ts';

@@ -2,8 +2,8 @@
 // ../data-model tests the real one.
 import type { StoredFacts } from '../../../src/apps/host/facts.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
+import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
 import type { MoveState, VolumeState } from '../../../src/apps/storage/model/state.ts';
-import { replicasOf } from '../../../src/apps/storage/replication/plan.ts';
 import type { Host } from './host.ts';
 import { volumes, type World } from './world.ts';
 

@@ -2,8 +2,9 @@
 import type { AppFacts, SentFacts } from '../../../src/apps/host/facts.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 import { dueClaims, duePromotions } from '../../../src/apps/storage/claims.ts';
+import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
 import type { KeptVolume, RetireRequest, Snapshot } from '../../../src/apps/storage/pool/api.ts';
-import { cleanupOf, holds, replicasOf } from '../../../src/apps/storage/replication/plan.ts';
+import { cleanupOf, holds } from '../../../src/apps/storage/replication/plan.ts';
 
 export const volume = 'shop/data';
 

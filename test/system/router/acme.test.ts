@@ -1,10 +1,11 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { type Records, readCatalog } from '../../../src/apps/certificates/catalog.ts';
+import { readCatalog } from '../../../src/apps/certificates/catalog.ts';
 import type { Entry } from '../../../src/apps/certificates/records.ts';
 import { type Certificates, startCertificates } from '../../../src/apps/certificates/start.ts';
 import { drillKey } from '../../../src/apps/model/drill.ts';
+import type { Records } from '../../../src/apps/model/records.ts';
 import type { Site } from '../../../src/apps/model/sites.ts';
 import { routerPath } from '../../../src/apps/router/layout.ts';
 import { peerHttp } from '../../../src/http/peers/peer-http.ts';

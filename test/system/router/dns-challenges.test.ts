@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { awaitRecord, challengeName } from '../../../src/apps/certificates/propagation.ts';
+import { usesIngressCredentials } from '../../../src/apps/certificates/settings.ts';
 import { type Certificates, startCertificates } from '../../../src/apps/certificates/start.ts';
 import { rfc2136Zones } from '../../../src/apps/ingress/dns/rfc2136.ts';
 import { ingressRoutes, type RouteOptions } from '../../../src/apps/ingress/routes.ts';
@@ -95,7 +96,11 @@ describe.skipIf(skipped(obstacle === null, 'DNS-01 without lego', obstacle ?? ''
       () => true,
     );
     // The removal of a provider needs no router.
-    const ingress = { records: agent.records, shared: () => readSettings(agent.records) } as unknown as RouteOptions;
+    const ingress = {
+      records: agent.records,
+      shared: () => readSettings(agent.records),
+      isUsedByCertificates: (code: string) => usesIngressCredentials(agent.records, code),
+    } as unknown as RouteOptions;
     const routes = [...certificates.routes, ...ingressRoutes(ingress)];
     stops.push(await agent.listen(routes, { tokens: [token] }), certificates.stop);
   });

@@ -1,5 +1,4 @@
 // What the logins on this host have shown about the provider. Nothing else asks it.
-import type { Provider } from './records.ts';
 
 export interface Outage {
   readonly issuer: string;
@@ -19,7 +18,7 @@ export interface OutageWatch {
 /** Without further logins, nobody knows whether an outage lasts. */
 const shownMs = 3_600_000;
 
-export function outageWatch(provider: () => Pick<Provider, 'issuer'> | null, nowMs: () => number): OutageWatch {
+export function outageWatch(provider: () => { readonly issuer: string } | null, nowMs: () => number): OutageWatch {
   let last: Outage | null = null;
   return {
     note(issuer, step, reason) {

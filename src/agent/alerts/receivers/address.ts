@@ -43,12 +43,6 @@ export function checkedKind(text: string, given?: ReceiverKind): ReceiverKind {
   return kind;
 }
 
-/** The part of a URL that is no secret. */
-export function originOf(text: string): string {
-  const { protocol, host } = new URL(text);
-  return `${protocol}//${host}`;
-}
-
 /** ntfy takes JSON only at its root, with the topic in the body. */
 export function ntfyTarget(text: string): { readonly url: string; readonly topic: string } {
   const url = new URL(text);

@@ -1,5 +1,6 @@
 // The routes of `stellwerk receivers`.
 import { errorText } from '../../../base/error-text.ts';
+import { originOf } from '../../../base/url-origin.ts';
 import { type ReplyOf, type RequestTo, route } from '../../../http/implement.ts';
 import { type JsonReply, json, problem, type Refusal, type Route } from '../../../http/route.ts';
 import { readPrivateKeys } from '../../../ssh/private-key.ts';
@@ -9,7 +10,6 @@ import { type NotifyAnswer, storedKeyOf, type TestResult } from '../api.ts';
 import { alertsContract as contract } from '../contract.ts';
 import type { Links } from '../links.ts';
 import { linkRecord, type ReceiverRecord, receiverRecords } from '../records.ts';
-import { originOf } from './address.ts';
 import { openReceiver, type StoredEntry } from './of-records.ts';
 import type { Receiver } from './receiver.ts';
 

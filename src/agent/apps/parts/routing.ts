@@ -1,4 +1,6 @@
 // The router of this host, the guard of the images that it serves, and the DNS records that lead to it.
+
+import { usesIngressCredentials } from '../../../apps/certificates/settings.ts';
 import { ImageGuard } from '../../../apps/host/image-guard.ts';
 import { type Ingress, startIngress } from '../../../apps/ingress/start.ts';
 import { containerName } from '../../../apps/model/state.ts';
@@ -50,6 +52,7 @@ export function startRouting(context: AppsContext): Routing {
     isRemoved: isRemovedHost,
     isServing: (hostname) => later.absences().get(hostname) === 'serving',
     links: options.links,
+    isUsedByCertificates: (code) => usesIngressCredentials(records, code),
     stanceOf: (name) => stanceOf(role(), state(), name, later.isCleared()),
     configDir: options.configDir,
     onChange: verwalter.onChange,

@@ -1,8 +1,7 @@
 // Each kind of problem is declared once, in a file of this folder. The checks only find and describe the cases.
 
-import { adviceText } from '../../../base/advice.ts';
-import type { Severity } from '../../../base/severity.ts';
 import { appKinds } from './apps.ts';
+import { backupKinds } from './backups.ts';
 import { clusterKinds } from './cluster.ts';
 import { connectionKinds } from './connections.ts';
 import { containerKinds } from './containers.ts';
@@ -10,7 +9,7 @@ import { daemonKinds } from './daemons.ts';
 import { damageKinds } from './damage.ts';
 import { databaseKinds } from './databases.ts';
 import { datacenterKinds } from './datacenters.ts';
-import type { Causes, Declaration } from './declaration.ts';
+import { type Causes, type Declaration, declaring } from './declaration.ts';
 import { diskKinds } from './disks.ts';
 import { divergedKinds } from './diverged.ts';
 import { hostKinds } from './hosts.ts';
@@ -34,6 +33,7 @@ export const problemKinds = {
   ...containerKinds,
   ...schedulingKinds,
   ...appKinds,
+  ...backupKinds,
   ...damageKinds,
   ...divergedKinds,
   ...databaseKinds,
@@ -45,37 +45,10 @@ export const problemKinds = {
 
 export type ProblemKind = keyof typeof problemKinds;
 
-/** The kind of the problems of an alert rule. The rule declares their severity, delay and advice. */
-export type RuleName = string & { readonly brand: 'rule' };
-
 /** Also the name of a rule, or a kind that only another version has. Compare it with `isKind`. */
 export type ReportedKind = ProblemKind | (string & {});
 
-export type DetailsOf<Kind extends ProblemKind> = {
-  readonly [Each in Kind]: (typeof problemKinds)[Each] extends Declaration<infer Details> ? Details : never;
-}[Kind];
-
-/** The part of a finding that follows from its kind. */
-export interface Declared {
-  readonly kind: ProblemKind;
-  readonly severity: Severity;
-  readonly afterMs: number;
-  readonly advice: string;
-}
-
-export function declared<Kind extends ProblemKind>(
-  kind: Kind,
-  ...[details]: DetailsOf<Kind> extends undefined ? [] : [DetailsOf<Kind>]
-): Declared {
-  const { severity, afterMs = 0, except, advice } = problemKinds[kind] as Declaration<unknown>;
-  const other = except?.applies(details) ? except : undefined;
-  return {
-    kind,
-    severity: other?.severity ?? severity,
-    afterMs: other?.afterMs ?? afterMs,
-    advice: adviceText(typeof advice === 'function' ? advice(details) : advice),
-  };
-}
+export const declared = declaring(problemKinds);
 
 const declarations = new Map<string, Declaration<never>>(Object.entries(problemKinds));
 

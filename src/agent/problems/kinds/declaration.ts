@@ -1,4 +1,4 @@
-import type { Advice } from '../../../base/advice.ts';
+import { type Advice, adviceText } from '../../../base/advice.ts';
 import type { Severity } from '../../../base/severity.ts';
 
 /** All that holds for every problem of a kind. `Details` is what a check must say about one of them. */
@@ -59,4 +59,33 @@ export interface Causes {
 /** Infers the type of the details. */
 export function kind<Details = undefined>(declaration: Declaration<Details>): Declaration<Details> {
   return declaration;
+}
+
+export type DetailsOf<Kinds, Kind extends keyof Kinds> = {
+  readonly [Each in Kind]: Kinds[Each] extends Declaration<infer Details> ? Details : never;
+}[Kind];
+
+/** The part of a finding that follows from its kind. */
+export interface Declared {
+  readonly kind: string;
+  readonly severity: Severity;
+  readonly afterMs: number;
+  readonly advice: string;
+}
+
+/** Returns the function with which a check begins a finding of one of these kinds. */
+export function declaring<Kinds extends Readonly<Record<string, Declaration<never>>>>(kinds: Kinds) {
+  return <Kind extends keyof Kinds & string>(
+    kind: Kind,
+    ...[details]: DetailsOf<Kinds, Kind> extends undefined ? [] : [DetailsOf<Kinds, Kind>]
+  ): Declared => {
+    const { severity, afterMs = 0, except, advice } = kinds[kind] as Declaration<unknown>;
+    const other = except?.applies(details) ? except : undefined;
+    return {
+      kind,
+      severity: other?.severity ?? severity,
+      afterMs: other?.afterMs ?? afterMs,
+      advice: adviceText(typeof advice === 'function' ? advice(details) : advice),
+    };
+  };
 }

@@ -1,5 +1,5 @@
 import type { AppState, AppsState } from '../../model/state.ts';
-import type { Router } from '../../router/start.ts';
+import type { Router } from '../../router/api.ts';
 import type { AppFacts } from '../facts.ts';
 import { Rises } from './rises.ts';
 import { Sampler } from './sampler.ts';

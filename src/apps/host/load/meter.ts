@@ -4,7 +4,8 @@ import type { OwnMetric } from '../../../native/scanner.ts';
 import type { Autoscale, MetricTarget } from '../../model/autoscale.ts';
 import { type AppsState, appsOf, specOf } from '../../model/state.ts';
 import type { LocalInstance } from '../containers.ts';
-import { LoadSeries, type ProcessLoad } from './series.ts';
+import type { ProcessLoad } from '../facts.ts';
+import { LoadSeries } from './series.ts';
 
 export interface LoadSources {
   readonly locals: readonly Pick<LocalInstance, 'app' | 'name' | 'instance'>[];

@@ -2,28 +2,7 @@
 
 import { scaled } from '../../../base/time-scale.ts';
 import { scalingRules } from '../../model/autoscale.ts';
-
-/** A host's share of the load of a process. The hosts keep the past, so that a new leader knows it at once. */
-export interface Load {
-  /** The mean of the last seconds. */
-  readonly now: number;
-  /** The mean of the last half minute. */
-  readonly mean: number;
-  /** The highest load of the last minutes that would make a process grow. Absent: some of that time is unknown. */
-  readonly peak?: number;
-  /** The last sample lacks an instance, so the figures are too low. */
-  readonly partial?: true;
-}
-
-export interface ProcessLoad {
-  /** Per second, of this host's router. */
-  readonly requests?: Load;
-  /** In cores. */
-  readonly cpu?: Load;
-  readonly metric?: Load;
-  /** The values of the metric are added. Otherwise the highest one counts. */
-  readonly adds?: true;
-}
+import type { Load } from '../facts.ts';
 
 export const loadRules = { ...scalingRules, calmMs: scaled(scalingRules.calmMs) } as const;
 const meanMs = 30_000;

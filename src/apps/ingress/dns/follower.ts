@@ -2,7 +2,7 @@
 
 import { errorText } from '../../../base/error-text.ts';
 import { repeater } from '../../../base/repeater.ts';
-import type { Records } from '../../certificates/catalog.ts';
+import type { Records } from '../../model/records.ts';
 import type { DnsStatus, RouterView } from '../api.ts';
 import type { Provider } from '../records.ts';
 import type { IngressSettings } from '../settings.ts';

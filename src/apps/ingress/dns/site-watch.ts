@@ -1,6 +1,6 @@
 // Asks the routers of linked sites. It asks only addresses that a name lists, so a site cannot direct it anywhere.
 import { errorText } from '../../../base/error-text.ts';
-import type { Records } from '../../certificates/catalog.ts';
+import type { Records } from '../../model/records.ts';
 import type { Readiness } from '../../router/readiness.ts';
 import { siteAddressRecords } from '../records.ts';
 import type { IngressSettings } from '../settings.ts';

@@ -9,8 +9,8 @@ import {
   sealedMaxBytes,
   singleRecord,
 } from '../../../formats/record-kind.ts';
-import type { Records } from '../../certificates/catalog.ts';
 import { drillOf } from '../../model/drill.ts';
+import type { Records } from '../../model/records.ts';
 import {
   type Failure,
   type LeftBackup,

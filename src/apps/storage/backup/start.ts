@@ -17,6 +17,9 @@ import { backupRoutes, backupsView } from './routes.ts';
 import { runNext } from './runner.ts';
 import { Stops } from './stops.ts';
 
+/** What backups need beside the context of storage. */
+export type BackupSources = Pick<BackupContext, 'records' | 'trial'>;
+
 export interface Backups {
   readonly stopRequest: () => StopRequest | undefined;
   readonly isDrill: () => boolean;
@@ -28,7 +31,7 @@ export interface Backups {
 }
 
 /** Starts the backups to a restic repository. Nothing runs until one is configured. */
-export function startBackups(storage: StorageContext): Backups {
+export function startBackups(storage: StorageContext & BackupSources): Backups {
   const { records, cluster, http, verwalter, keeper, sync, images, settings, state, onChange, stops, warn } = storage;
   const { configDir, syncDir, storageDir, lithosMaster } = storage;
   const stopped = new AbortController();

@@ -2,10 +2,10 @@
 import { isSameLog, type LogIdentity } from '../../databases/wal/segments.ts';
 import type { ReleaseProcess } from '../../model/release.ts';
 import { type AppState, type AppsState, appsOf, identityOf, specOf, volumesOf } from '../../model/state.ts';
+import { replicasOf } from '../model/replicas.ts';
 import type { VolumeState } from '../model/state.ts';
 import type { Snapshot } from '../pool/api.ts';
 import type { SnapshotLog } from '../pool/log/api.ts';
-import { replicasOf } from '../replication/plan.ts';
 
 export interface DurableVolume {
   readonly volume: string;

@@ -2,12 +2,12 @@
 
 import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import { utcText } from '../../../base/time-text.ts';
-import type { HostNotes } from '../../host/notes.ts';
 import type { CopyView, StorageView } from '../../model/api.ts';
 import { mayRun } from '../../model/presence.ts';
 import { type AppState, type AppsState, identityOf, storageOf } from '../../model/state.ts';
 import type { BackupsView } from '../backup/api.ts';
 import { durabilityView } from './durability-view.ts';
+import type { HostNotes } from './host-notes.ts';
 import type { MoveState, VolumeState } from './state.ts';
 
 export interface StorageWarning {

@@ -2,7 +2,7 @@
 import { type Advice, advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
 import type { AppState } from '../../model/state.ts';
 import type { DamagedFile, ErrorCounts, KeeperList, KeptVolume, Snapshot } from '../pool/api.ts';
-import { replicasOf } from '../replication/plan.ts';
+import { replicasOf } from './replicas.ts';
 
 export interface Damage {
   /** `APP/VOLUME` */

@@ -1,7 +1,6 @@
 // What people are told about volumes: those that wait for the operator, and folders that no process uses.
 
 import { advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
-import type { HostNotes } from '../../host/notes.ts';
 import type { IdleVolumeView } from '../../model/api.ts';
 import { appOfSandbox, sandboxOf } from '../../model/names.ts';
 import { mayRun } from '../../model/presence.ts';
@@ -16,6 +15,7 @@ import {
   usedVolumes,
   volumesOf,
 } from '../../model/state.ts';
+import type { HostNotes } from './host-notes.ts';
 import type { VolumeState } from './state.ts';
 import { type Evidence, groupOf, leadVolume, waysOut } from './ways-out.ts';
 import { waysAdvice } from './ways-text.ts';

@@ -1,11 +1,12 @@
 // Finds the copies that have writes which their volume lacks, because its holder has gone back in time.
 import { groupBy } from '../../../base/group-by.ts';
 import type { AppsState } from '../../model/state.ts';
+import { replicasOf } from '../model/replicas.ts';
 import type { ForkPoint, KeeperList, Snapshot } from '../pool/api.ts';
 import { appOf } from '../pool/context.ts';
 import { hasLeft, isOffBranches } from '../pool/lineage.ts';
 import type { Part } from './contract.ts';
-import { identityAt, isSpareFor, replicasOf } from './plan.ts';
+import { identityAt, isSpareFor } from './plan.ts';
 
 type Kept = KeeperList['volumes'];
 

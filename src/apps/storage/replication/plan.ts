@@ -2,7 +2,6 @@
 
 import { groupBy } from '../../../base/group-by.ts';
 import { ownEntry } from '../../../base/own-entry.ts';
-import type { Replica } from '../../host/facts.ts';
 import { targetOf } from '../../model/standby.ts';
 import { type AppsState, identityOf, storageOf } from '../../model/state.ts';
 import { isHeld, ownIdentities } from '../claims.ts';
@@ -84,15 +83,6 @@ export const holds = {
   parent: (target: string) => `parent ${target}`,
   sending: (target: string) => `sending ${target}`,
 } as const;
-
-export function replicasOf(snapshots: readonly Pick<Snapshot, 'id' | 'volume' | 'holds'>[]): readonly Replica[] {
-  return snapshots.flatMap(({ id: snapshot, volume, holds: owners }) =>
-    owners.flatMap((owner) => {
-      const at = /^copy (\d+)$/.exec(owner)?.[1];
-      return at === undefined || volume === null ? [] : [{ snapshot, ...volume, at: Number(at) }];
-    }),
-  );
-}
 
 /** Whether it is damaged, and a sound copy of the same generation has arrived since. */
 function isRepaired({ damaged, volume, atMs }: Snapshot, snapshots: readonly Snapshot[]): boolean {

@@ -1,7 +1,8 @@
 import { isIP } from 'node:net';
 import { Command, InvalidArgumentError } from 'commander';
 import { linkMs } from '../../../agent/access/sessions/api.ts';
-import { appPage, isPage } from '../../../agent/problems/pages.ts';
+import { appPage } from '../../../agent/problems/pages.ts';
+import { isPage } from '../../../agent/problems/problem.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
 import { isDomain } from '../../../apps/router/names.ts';
 import { networkOf } from '../../../apps/router/option-values.ts';

@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 import { errorText } from '../../../../base/error-text.ts';
 import { PeerError } from '../../../../http/peers/peer-http.ts';
 import type { SentFacts } from '../../../host/facts.ts';
+import type { CopyProgress } from '../../model/host-notes.ts';
 import type { Keeper, KeeperList, Snapshot } from '../../pool/api.ts';
 import type { Verdict } from '../boot-check.ts';
 import type { ReplicationClock } from '../clock.ts';
@@ -12,15 +13,7 @@ import type { Outbox } from '../outbox/shell.ts';
 import { holds } from '../plan.ts';
 import { aheadStatus, damagedStatus, fullStatus } from '../wire.ts';
 import { isOrdered, parentsOf, planBatch, withDamage } from './batch.ts';
-import {
-  type Attempt,
-  type Batch,
-  behindOf,
-  type CopyProgress,
-  idleSender,
-  type SenderEvent,
-  sentOf,
-} from './state.ts';
+import { type Attempt, type Batch, behindOf, idleSender, type SenderEvent, sentOf } from './state.ts';
 import type { stepSender } from './step.ts';
 
 export interface SenderOptions {

@@ -1,20 +1,10 @@
 // What a holder knows about its transfers. Times are of the monotonic clock, except `upTo` and `atMs`.
 import type { SentFacts } from '../../../host/facts.ts';
+import type { CopyProgress } from '../../model/host-notes.ts';
 import type { KeeperList, Snapshot } from '../../pool/api.ts';
 import type { Verdict } from '../boot-check.ts';
 import type { Part } from '../contract.ts';
 import type { Order } from '../orders.ts';
-
-/** What the holder knows about one copy. */
-export interface CopyProgress {
-  /** It has all writes up to this time. */
-  readonly upTo: number | null;
-  readonly problem: string | null;
-  /** Of the present transfer. */
-  readonly bytes: number;
-  /** That of the order. */
-  readonly receiver?: string | undefined;
-}
 
 export interface Progress extends CopyProgress {
   readonly snapshot: string | null;
