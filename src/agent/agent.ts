@@ -15,6 +15,7 @@ import type { Verwalter } from '../verwalter/verwalter.ts';
 import { providerIn } from './access/provider/accounts.ts';
 import { outageWatch } from './access/provider/outage.ts';
 import { startAlerting } from './alerts/start.ts';
+import { appApiRoutes } from './app-api/routes.ts';
 import { UnknownAddress } from './apps/machine-record.ts';
 import { type Apps, startApps } from './apps/start.ts';
 import { startBuilder } from './builder/start.ts';
@@ -140,7 +141,10 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const note = warningAudit(audit, ends.warn);
   // An operation that has begun must be able to end, so the rule for upgrades does not apply to its steps.
   const operations = startOperations(node, verwalter, { ...served, appNames, audit: note }, ends);
-  const guarded = { ...served, routes: refusingChanges([...served.routes, ...operations], upgrade.refusal) };
+  const appApi = appApiRoutes(hostname, (starter) =>
+    ownApi({ ...served, appNames, audit: note }, { id: 'api', starter }),
+  );
+  const guarded = { ...served, routes: refusingChanges([...served.routes, ...operations, ...appApi], upgrade.refusal) };
 
   await monitoring.listen({
     ...guarded,

@@ -4,9 +4,10 @@ import { json } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import type { Link } from '../../../src/client/link.ts';
 import { type Grant, mayAct, mayReadOutput, maySee } from '../../../src/http/access/rights.ts';
+import type { Method } from '../../../src/http/route.ts';
 
 export interface Index {
-  readonly routes: readonly { readonly method: 'GET' | 'POST'; readonly path: string; readonly access: string }[];
+  readonly routes: readonly { readonly method: Method; readonly path: string; readonly access: string }[];
   readonly streams: readonly { readonly path: string }[];
 }
 
@@ -23,6 +24,11 @@ const bodies: Readonly<Record<string, object>> = {
   '/v1/apps/:app/secrets': { secrets: {} },
   '/v1/apps/:app/secret-release': { secrets: {} },
   '/v1/apps/:app/verify-images': { images: [] },
+  '/v1/apps/:app/secrets/:name': { value: '' },
+  '/v1/apps/:app/deploy': { image: './none' },
+  '/v1/apps/:app/processes/:name/scale': { instances: 1 },
+  '/v1/apps/:app/restart': { process: 'none' },
+  '/v1/apps/:app/rollback': { to: 999 },
   '/v1/operations': { id: 'OPERATION_OF_APP', kind: 'db-reindex', input: { app: 'APP', name: 'none' } },
   '/v1/builds': { app: 'APP', source: { kind: 'files' }, options: {} },
   '/v1/builder/sign': { text: '' },
@@ -31,6 +37,8 @@ const bodies: Readonly<Record<string, object>> = {
   '/v1/silence': { app: 'APP', for: '1s' },
   '/graphql': { query: '{ local { processes { name command } } }' },
 };
+
+const ownSamples: Samples = { '/v1/apps/APP/secrets/:name': ['NONE'] };
 
 const streamPaths: Readonly<Record<string, string>> = {
   '/v1/logs': '/v1/logs?name=app@APP',
@@ -71,7 +79,7 @@ async function answerOf(link: Link, method: string, path: string, body: string) 
     request
       .on('response', resolve)
       .on('error', reject)
-      .end(method === 'POST' ? body : undefined),
+      .end(method === 'POST' || method === 'PUT' ? body : undefined),
   );
   const bytes = Buffer.concat(await reply.toArray());
   const isPacked = reply.headers['content-type'] === 'application/gzip';
@@ -128,13 +136,15 @@ export async function tryAll(link: Link, grant: Grant, { routes, streams }: Inde
     // These would change the cluster, or need no token.
     if ((access === 'admin' && grant.role === 'admin') || access === 'open') continue;
     const body = JSON.stringify(bodies[path] ?? {});
-    for (const pattern of pathsOf(path, samples)) {
+    for (const pattern of pathsOf(path, { ...samples, ...ownSamples })) {
       for (const app of `${pattern}${body}`.includes('APP') ? ['shop', 'blog'] : ['']) {
         const asked = forApp(pattern, app);
         const isRefused = path.includes(':app') && !maySee(grant, app);
         // Only the token of a running build gets a signature, and no person does.
         const mayAsk = access === 'act' && path !== '/v1/builder/sign' && rightFor(path, app);
         const isAllowed = access === 'read' ? (isRefused ? false : null) : mayAsk;
+        // It would restart the app. http-api.test.ts shows that it works.
+        if (mayAsk && method === 'PUT' && path.includes('/secrets/')) continue;
         // No build exists here. test/agent/builder/queue.test.ts has the rights for one that does.
         const isOfBuild = path.startsWith('/v1/builds/');
         const answer = await answerOf(link, method, asked, forApp(body, app));

@@ -1,0 +1,79 @@
+// The builder deploys a project whose only file is stellwerk.yaml. So the agent fetches and unpacks no image itself.
+import { type Answerer, followBuild, startBuild } from '../../apps/builder/client.ts';
+import { difference, hashed } from '../../apps/builder/source/entries.ts';
+import type { Surroundings } from '../../apps/builder/source/header.ts';
+import { packSource } from '../../apps/builder/source/pack.ts';
+import type { SourceEntry } from '../../apps/builder/source/read.ts';
+import { readingOf } from '../../apps/builder/source/reading.ts';
+import { stageOf } from '../../apps/model/stages.ts';
+import { ManifestError } from '../../apps/project/failure.ts';
+import type { Project } from '../../apps/project/locate.ts';
+import { manifestFile } from '../../apps/project/manifest/manifest.ts';
+import { readManifest } from '../../apps/project/manifest/read.ts';
+import { appNameProblem } from '../../apps/project/manifest/values.ts';
+import { stagedProject } from '../../apps/project/stages/manifest.ts';
+import { RequestFailure } from '../../http/route.ts';
+import { parseReference } from '../../oci/reference.ts';
+import { appOf } from './changes.ts';
+import type { Change } from './result-id.ts';
+import type { ApiSession } from './session.ts';
+
+export async function deployImage(session: ApiSession, image: string, settings: object | undefined): Promise<Change> {
+  const { app, cluster, patient, options } = session;
+  const name = stageOf(app)?.app ?? app;
+  const problem = appNameProblem(name);
+  if (problem !== null) throw new RequestFailure(400, `app: ${problem}`);
+  const reference = parseReference(image);
+  if ('problem' in reference) throw new RequestFailure(400, reference.problem);
+  if (reference.kind !== 'registry') throw new RequestFailure(400, 'image: expected the name of one in a registry');
+  // A release has the results of its settings, from which they cannot be derived.
+  if (settings === undefined && (await appOf(session)) !== undefined)
+    throw new RequestFailure(
+      409,
+      `${app} exists, and would lose its settings. Send all keys of its ${manifestFile} in "settings", or {} for none`,
+      { code: 'needs-settings' },
+    );
+  const content = Buffer.from(JSON.stringify(settings ?? {}, null, 2));
+  const surroundings: Surroundings = {
+    ...{ folder: name, named: name, selection: { image }, variables: {}, buildSecrets: {}, logins: {}, answers: {} },
+    reading: readingOf(projectOf(name, stageOf(app)?.stage, content)),
+  };
+  const file = { path: `/${name}/${manifestFile}`, mode: 0o644, size: content.length, mtimeMs: Date.now() };
+  const entries: readonly SourceEntry[] = [
+    hashed({ kind: 'folder', path: `/${name}`, mode: 0o755 }),
+    // The builder has no such digest, so it always takes the file.
+    { ...hashed({ kind: 'file', ...file }, ['new']), content },
+  ];
+  const sendSource: Answerer = async ({ text }, send) => {
+    const { dropped, added } = difference(text, entries);
+    const header = { ...surroundings, dropped, added: added.map(({ entry }) => entry) };
+    await packSource(header, added, (part) => send({ part }), ignore);
+  };
+  const { host, id } = await startBuild(cluster, {
+    app,
+    source: { kind: 'files' },
+    options: { yes: options.yes === true },
+  });
+  // The result of the build has each failure.
+  followBuild(patient, { host, id }, { write: ignore }, sendSource).catch(ignore);
+  return { kind: 'build', host, id };
+}
+
+function ignore(): void {}
+
+/** As the builder will read it. This opens no file that the settings name. */
+function projectOf(name: string, stage: string | undefined, content: Buffer): Project {
+  try {
+    const manifest = readManifest(content);
+    const project: Project = {
+      folder: name,
+      name,
+      cluster: [],
+      manifest,
+      kind: manifest.keys.static?.size ? 'static' : null,
+    };
+    return stage === undefined ? project : stagedProject(project, stage);
+  } catch (error) {
+    throw error instanceof ManifestError ? new RequestFailure(400, `settings: ${error.message}`) : error;
+  }
+}
