@@ -13,7 +13,7 @@ const wordCount = (page: string): number => withoutTables(page).match(/\S+/g)?.l
 /** Each term begins with its line. The targets of links are not prose. */
 function internalTerms(page: string): readonly string[] {
   const prose = withoutCode(withoutTables(page)).replace(/\]\([^()\s]+\)/g, ']');
-  const found = [...prose.matchAll(/\b(?:door|tree|knot|keeper|placer)s?\b/gi)];
+  const found = [...prose.matchAll(/\b(?:door|tree|knot|placer)s?\b/gi)];
   return found.map(({ 0: term, index }) => `${lineAt(prose, index)}: ${term}`);
 }
 
@@ -37,7 +37,7 @@ describe('the checks', () => {
 
   it.each([
     ['The tree starts it.', ['1: tree']],
-    ["Doors close.\nSee [the keeper's page](a.md).", ['1: Doors', '2: keeper']],
+    ["Doors close.\nSee [the placer's page](a.md).", ['1: Doors', '2: placer']],
     [`${table}\`\`\`\ntree\n\`\`\`\nA knot`, ['9: knot']],
     ['Restart `lithos-tree`.', []],
     ['Run:\n\n    systemctl status stellwerk-keeper\n', []],

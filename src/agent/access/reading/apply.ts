@@ -34,7 +34,7 @@ function isLimited(grant: Grant | undefined): grant is Grant {
 function relayedDisclosure(routes: Router, { method, params }: HttpRequest): Disclosure | undefined {
   const path = `/${(params.path ?? '').split('/').map(encodeURIComponent).join('/')}`;
   // The relay refuses these itself.
-  if (!isRelayed(method === 'GET' ? 'GET' : 'POST', path)) return {};
+  if (!isRelayed(method, path)) return {};
   if (path === '/v1') return indexContract['GET /v1'].shows;
   const match = routes.match(method, path);
   return match.kind === 'route' ? match.route.shows : undefined;
