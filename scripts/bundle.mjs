@@ -150,9 +150,9 @@ export async function bundleProgram(outdir) {
       entryPoints: {
         'bulk-worker': 'src/cantal/bulk/worker.ts',
         'front-worker': 'src/agent/http-threads/worker.ts',
-        'log-drain-worker': 'src/agent/log-drains/worker.ts',
+        'log-drain-worker': 'src/features/log-drains/worker.ts',
         'log-search-worker': 'src/agent/logs/search/worker.ts',
-        'log-worker': 'src/apps/databases/synchronous/worker.ts',
+        'log-worker': 'src/features/databases/synchronous/worker.ts',
         'reader-worker': 'src/agent/http-threads/reader.ts',
         'scheduler-worker': 'src/verwalter/scheduler/worker.ts',
         'sync-worker': 'src/sync/mover/worker.ts',

@@ -10,7 +10,7 @@ const checks = [
   'npm run --silent check:lua',
   'npm run --silent generate -- --check',
   'actionlint',
-  'shellcheck .ci/run packaging/install.sh src/apps/databases/scripts/*.sh src/lithos/floating/*.sh',
+  'shellcheck .ci/run packaging/install.sh src/features/databases/scripts/*.sh src/lithos/floating/*.sh',
 ];
 
 const lock = await lockCheckout();

@@ -6,7 +6,7 @@ import { fail, root } from './run.mjs';
 /** These types become classes or aliases, and so do all that they refer to. */
 const roots = {
   'src/apps/model/state.ts': 'AppsState',
-  'src/apps/host/facts.ts': 'HostFacts',
+  'src/apps/model/host-facts.ts': 'HostFacts',
   'src/base/codes.ts': 'RefusalCode',
 };
 

@@ -18,33 +18,23 @@ export const subjects = [
   [['native/container/'], ['vagga/']],
   [['src/lithos/sleep/'], ['deploy/sleep']],
   [
-    ['src/agent/operations/', 'src/agent/drain/', 'src/cli/remote/operations/'],
+    ['src/agent/operations/', 'src/agent/parts/operation', 'src/agent/drain/', 'src/cli/remote/operations/'],
     ['storage/drain', 'deploy/commands', 'deploy/databases', 'ingress/ingress'],
   ],
   [
-    [
-      'src/apps/builder/',
-      'src/agent/builder/',
-      'src/cli/apps/builder/',
-      'src/cli/apps/git/',
-      'src/cli/host/builder-',
-      'src/cli/host/ssh/',
-    ],
+    ['src/features/builder/', 'src/cli/host/builder-', 'src/cli/host/ssh/'],
     ['builder', 'git-push', 'apps/builder/', 'web/build-pages'],
   ],
   [['src/agent/exec/'], ['cluster/streams', 'deploy/databases']],
-  [['src/agent/events/'], ['deploy/events']],
-  [
-    ['src/agent/log-drains/', 'src/cli/cluster/log-drains'],
-    ['deploy/log-drains', 'agent/log-drains'],
-  ],
+  [['src/agent/events/', 'src/agent/parts/events'], ['deploy/events']],
+  [['src/features/log-drains/'], ['deploy/log-drains', 'agent/log-drains']],
   [['src/apps/policy/'], ['storage/standby', 'ingress/']],
   [
     ['src/lithos/doors/', 'src/lithos/dns/', 'src/lithos/netlink/', 'src/lithos/tunnel/'],
     ['network/', 'deploy/names', 'deploy/updates', 'firewalls'],
   ],
   [
-    ['src/lithos/floating/', 'src/apps/ingress/', 'src/cli/cluster/ingress/'],
+    ['src/lithos/floating/', 'src/features/ingress/'],
     ['ingress/', 'router/dns-challenges'],
   ],
   [
@@ -88,7 +78,7 @@ export const subjects = [
     ],
   ],
   [
-    ['src/datacenters/', 'src/agent/datacenters/', 'src/cli/cluster/datacenters/', 'src/apps/standby/'],
+    ['src/datacenters/', 'src/features/sites/'],
     ['datacenters/', 'cluster/datacenters', 'ingress/sites', 'storage/standby', 'web/datacenters-page'],
   ],
   [
@@ -100,19 +90,30 @@ export const subjects = [
     ['http/', 'agent/', 'readers', 'web/login', 'cli/remote-commands'],
   ],
   [['src/config/'], ['config/', 'lithos/lithos', 'vagga/project', 'deploy/examples']],
-  [['src/agent/'], ['agent/', 'cluster/', 'cli/remote-commands', 'deploy/pages']],
   [
     [
-      'src/agent/access/',
+      'src/agent/',
+      'src/features/access/',
+      'src/features/alerts/',
+      'src/features/log-drains/',
+      'src/features/builder/agent',
+      'src/features/databases/agent',
+      'src/features/sites/agent',
+    ],
+    ['agent/', 'cluster/', 'cli/remote-commands', 'deploy/pages'],
+  ],
+  [
+    [
+      'src/features/access/',
       'src/agent/records/',
       'src/agent/invitations/',
-      'src/cli/cluster/access/',
-      'src/cli/apps/ci/',
+      'src/agent/reading/',
+      'src/features/builder/command/ci/',
     ],
     ['deploy/team', 'deploy/records', 'web/login', 'setup'],
   ],
   [
-    ['src/agent/access/', 'src/cli/cluster/access/', 'src/http/access/', 'src/apps/router/', 'web/src/session/'],
+    ['src/features/access/', 'src/agent/reading/', 'src/http/access/', 'src/apps/router/', 'web/src/session/'],
     ['deploy/login', 'router/login'],
   ],
   [
@@ -125,7 +126,12 @@ export const subjects = [
       'src/apps/deployment/',
       'src/apps/usage/',
       'src/apps/simulate/',
+      'src/apps/views/',
       'src/cli/apps/',
+      'src/features/backups/command',
+      'src/features/builder/command',
+      'src/features/certificates/command',
+      'src/features/databases/command',
     ],
     [
       'deploy',
@@ -155,10 +161,10 @@ export const subjects = [
     [
       'src/apps/storage/',
       'src/cli/apps/volume/',
-      'src/cli/apps/backups/',
+      'src/features/backups/',
+      'src/agent/apps/parts/storage',
       'src/cli/apps/disk/',
       'src/cli/host/pool/',
-      'src/cli/host/backup/',
     ],
     ['storage/', 'logs/', 'cli/backup', 'backup-log', 'compose/full-disk', 'recovery', 'upgrade/'],
   ],
@@ -172,19 +178,30 @@ export const subjects = [
     ['provider.'],
   ],
   [
-    ['src/apps/databases/', 'src/agent/databases/', 'src/cli/apps/db/'],
+    ['src/features/databases/'],
     ['deploy/database', 'databases/', 'logs/', 'storage/backups', 'storage/logs', 'storage/durability', 'backup-log'],
   ],
   [
-    ['src/apps/router/', 'src/apps/certificates/'],
+    ['src/apps/router/', 'src/agent/apps/parts/router', 'src/features/certificates/'],
     ['router/', 'deploy/routing', 'deploy/updates', 'ingress/', 'proxies.'],
   ],
   [
-    ['src/cli/cluster/', 'src/cli/program/', 'src/cli/remote/', 'src/client/', 'src/terminal/'],
+    [
+      'src/features/access/command',
+      'src/features/alerts/command',
+      'src/features/ingress/command',
+      'src/features/log-drains/command',
+      'src/features/sites/command',
+      'src/cli/cluster/',
+      'src/cli/program/',
+      'src/cli/remote/',
+      'src/client/',
+      'src/terminal/',
+    ],
     ['cli/', 'deploy/commands', 'deploy/feedback', 'cluster/operate-containers', 'tutorial'],
   ],
   [
-    ['src/cli/host/', 'src/cli/install/', 'src/apps/setup/', 'src/ssh/'],
+    ['src/cli/host/', 'src/features/backups/command/host/', 'src/cli/install/', 'src/apps/setup/', 'src/ssh/'],
     [
       'cli/',
       'setup',

@@ -8,15 +8,15 @@ import { printOnce } from '../cantal/print.ts';
 import { loadSinks } from '../cantal/sinks/config.ts';
 import { UdpBindError } from '../cluster/udp.ts';
 import { formatProblem } from '../config/problem.ts';
+import { type Identity, readIdentity } from '../features/access/identity.ts';
+import { startAlerting } from '../features/alerts/agent.ts';
 import { ListenError } from '../http/listen-error.ts';
 import { incurable, isUnderSystemd, mayPass } from '../native/service-exit.ts';
-import { type Identity, readIdentity } from './access/identity.ts';
-import { startAlerting } from './alerts/start.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
+import { startCantalPart } from './node/cantal.ts';
+import { startRecords } from './node/records.ts';
 import type { CantalAgentOptions } from './options/cantal-agent.ts';
 import { nodeReport, reportRoute } from './overview/node-report.ts';
-import { startCantalPart } from './parts/cantal.ts';
-import { startRecords } from './records/start.ts';
 
 /** Runs the monitoring without verwalter. Returns the exit code (daemon.ts). */
 export async function runCantalAgent(options: CantalAgentOptions): Promise<number> {

@@ -2,10 +2,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { openLedger } from '../../src/agent/alerts/ledger.ts';
 import { keepFileWriter } from '../../src/apps/host/keep-files.ts';
 import { type Choices, readChoices, writeChoices } from '../../src/apps/setup/choices.ts';
 import { openMemory } from '../../src/cluster/memory.ts';
+import { openLedger } from '../../src/features/alerts/agent/ledger.ts';
 import { keptFilesIn } from '../../src/formats/stored-file.ts';
 import { openTlsNodes } from '../../src/http/peers/tls-nodes.ts';
 import { readSavedDoors } from '../../src/lithos/doors/saved.ts';

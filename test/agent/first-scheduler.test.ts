@@ -2,8 +2,8 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { hasOwnScheduler, removeFirstScheduler } from '../../src/agent/apps/first-scheduler.ts';
 import { ensureText } from '../../src/apps/setup/files.ts';
+import { hasOwnScheduler, removeFirstScheduler } from '../../src/apps/setup/first-scheduler.ts';
 
 const written = `-- The scheduler of a new cluster. It keeps what runs and starts nothing.
 -- Replace it by your own, the same on all hosts: docs/verwalter-scheduler.md

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readIdentity } from '../../src/agent/access/identity.ts';
+import { readIdentity } from '../../src/features/access/identity.ts';
 
 let dir = '';
 beforeEach(() => {

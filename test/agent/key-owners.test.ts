@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { keyOwners } from '../../src/agent/access/key-owners.ts';
-import { stolenName, stolenRecords } from '../../src/agent/access/records.ts';
-import { sshLogins } from '../../src/agent/access/ssh-logins.ts';
 import type { Json } from '../../src/base/json.ts';
+import { keyOwners } from '../../src/features/access/key-owners.ts';
+import { stolenName, stolenRecords } from '../../src/features/access/records.ts';
+import { sshLogins } from '../../src/features/access/ssh-logins.ts';
 import { generateKey } from '../../src/ssh/private-key.ts';
 import { fingerprintOf, keyText } from '../../src/ssh/public-key.ts';
 import { signText } from '../../src/ssh/signature.ts';

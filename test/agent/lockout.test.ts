@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { isLastAdmin, lossOf } from '../../src/agent/access/lockout.ts';
-import type { PersonView } from '../../src/agent/access/people-api.ts';
-import { loginUrl } from '../../src/cli/cluster/access/people.ts';
+import { loginUrl } from '../../src/features/access/command/people.ts';
+import { isLastAdmin, lossOf } from '../../src/features/access/lockout.ts';
+import type { PersonView } from '../../src/features/access/people-api.ts';
 
 const nora: PersonView = { name: 'nora', role: 'admin', schedulerRoles: null, at: 0, keys: ['a', 'b'] };
 

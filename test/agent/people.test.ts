@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { formerKeysOf } from '../../src/agent/access/change-person.ts';
-import { grantsOf, keysOf } from '../../src/agent/access/person.ts';
-import { grantRecords } from '../../src/agent/access/records.ts';
-import { signedBy } from '../../src/agent/access/signed-releases.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
 import type { Json } from '../../src/base/json.ts';
+import { formerKeysOf } from '../../src/features/access/agent/change-person.ts';
+import { signedBy } from '../../src/features/access/agent/signed-releases.ts';
+import { grantsOf, keysOf } from '../../src/features/access/person.ts';
+import { grantRecords } from '../../src/features/access/records.ts';
 import { generateKey } from '../../src/ssh/private-key.ts';
 import { fingerprintOf, keyText } from '../../src/ssh/public-key.ts';
 import { signText } from '../../src/ssh/signature.ts';

@@ -1,6 +1,6 @@
-import { type Circumstances, changePerson } from '../../src/agent/access/change-person.ts';
-import { accessContract } from '../../src/agent/access/contract.ts';
 import { parse } from '../../src/base/schema.ts';
+import { type Circumstances, changePerson } from '../../src/features/access/agent/change-person.ts';
+import { accessContract } from '../../src/features/access/contract.ts';
 
 /** Parses the body as the route does. */
 export function requestChange(body: object, given: Circumstances): ReturnType<typeof changePerson> {

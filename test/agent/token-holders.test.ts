@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { doubtedAtBoot } from '../../src/agent/access/boot-doubt.ts';
-import { peopleOf, tokenHolders } from '../../src/agent/access/token-holders.ts';
 import { macOf } from '../../src/agent/records/merge.ts';
 import { openRecords, type RecordStore } from '../../src/agent/records/store.ts';
+import { doubtedAtBoot } from '../../src/features/access/agent/boot-doubt.ts';
+import { peopleOf, tokenHolders } from '../../src/features/access/token-holders.ts';
 import { digestOf, readTokens } from '../../src/http/access/token.ts';
 
 const key = Buffer.alloc(32, 1);

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { NoMaster, treeOf } from '../../src/agent/containers/tree.ts';
+import { NoMaster, treeOf } from '../../src/agent/tree.ts';
 import { changeFeed } from '../../src/lithos/tree/change-feed.ts';
 import { until } from '../support/until.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { checkedVariables, secretsIn } from '../../src/apps/certificates/credentials.ts';
-import { choose, isDue, isNight } from '../../src/apps/certificates/decide.ts';
-import { byPriority, heldUntil, loadOf, mayOrder, withAttempt } from '../../src/apps/certificates/pace.ts';
-import type { Entry } from '../../src/apps/certificates/records.ts';
-import { firstRenewal, planRenewal } from '../../src/apps/certificates/renewal.ts';
-import type { Doubt } from '../../src/apps/certificates/self-check.ts';
-import { type Provider, providerOf, wildcardFor } from '../../src/apps/certificates/settings.ts';
+import { byPriority, heldUntil, loadOf, mayOrder, withAttempt } from '../../src/features/certificates/agent/pace.ts';
+import { firstRenewal, planRenewal } from '../../src/features/certificates/agent/renewal.ts';
+import type { Doubt } from '../../src/features/certificates/agent/self-check.ts';
+import { choose, isDue, isNight } from '../../src/features/certificates/decide.ts';
+import type { Entry } from '../../src/features/certificates/records.ts';
+import { type Provider, providerOf, wildcardFor } from '../../src/features/certificates/settings.ts';
+import { checkedVariables, secretsIn } from '../../src/features/ingress/dns/credentials.ts';
 import { retryAfterMs } from '../../src/http/retry-after.ts';
 
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { deployedOf } from '../../src/apps/deployment/read/compose.ts';
 import type { Session } from '../../src/apps/deployment/session.ts';
-import { appView } from '../../src/apps/model/view.ts';
+import { appView } from '../../src/apps/views/view.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 import { releaseFrom } from './data-model/sequence.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { AppAction } from '../../src/apps/model/api.ts';
 import { maxSites } from '../../src/apps/model/app-sites.ts';
+import { anyDomain } from '../../src/apps/model/domain-names.ts';
 import { appNamePattern, parseInstance, reservedAppNames, reservedProcessNames } from '../../src/apps/model/names.ts';
 import { maxInstances, releaseFile, usualStopMs } from '../../src/apps/model/release.ts';
 import { appsStateOf, containerName, type UpdateState } from '../../src/apps/model/state.ts';
 import { cronFields, cronShortcuts } from '../../src/apps/project/manifest/cron.ts';
-import { anyDomain } from '../../src/apps/router/names.ts';
 import { doorAddress, doorPorts } from '../../src/lithos/doors/api.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { valueIn } from './policy-value.ts';

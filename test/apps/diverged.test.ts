@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { divergedFindings } from '../../src/agent/problems/diverged.ts';
 import { duePromotions } from '../../src/apps/storage/claims.ts';
 import { forkOf } from '../../src/apps/storage/model/diverged.ts';
-import type { KeeperList, Snapshot } from '../../src/apps/storage/pool/api.ts';
+import type { KeeperList, Snapshot } from '../../src/apps/storage/model/keeper-api.ts';
 import { cleanupOf } from '../../src/apps/storage/replication/plan.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
-import type { InstanceFacts } from '../../src/apps/host/facts.ts';
+import type { InstanceFacts } from '../../src/apps/model/host-facts.ts';
 import type { Release, ReleaseJob } from '../../src/apps/model/release.ts';
 import { programOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop } from './scheduled.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type ByApp, keptByApp } from '../../src/apps/host/by-app.ts';
 import { type LocalInstance, localInstances } from '../../src/apps/host/containers.ts';
 import { type AppDoors, doorTable } from '../../src/apps/host/door-table.ts';
-import type { InstanceFacts } from '../../src/apps/host/facts.ts';
+import type { InstanceFacts } from '../../src/apps/model/host-facts.ts';
 import type { Release } from '../../src/apps/model/release.ts';
 import { appsStateOf } from '../../src/apps/model/state.ts';
 import { narrowRound } from '../../src/apps/policy/narrow.ts';

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { doorTable } from '../../src/apps/host/door-table.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
-import { appView } from '../../src/apps/model/view.ts';
+import { appView } from '../../src/apps/views/view.ts';
 import { inFirstFormat, ModelCluster, type ModelHost, processOf, releaseOf } from '../support/model-cluster.ts';
 import { validateAnswer, validateAppsState } from './state-schema.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { Timeline } from '../../src/agent/events/timeline.ts';
 import { watchApps } from '../../src/agent/events/watch-apps.ts';
+import type { LogFacts } from '../../src/apps/model/durability.ts';
 import { appsStateOf } from '../../src/apps/model/state.ts';
 import { waitingOf } from '../../src/apps/storage/durability/waiting.ts';
-import type { LogFacts } from '../../src/apps/storage/model/durability.ts';
 import { logWarnings, receiverHints } from '../../src/apps/storage/model/durability-view.ts';
 import { lostVolumes } from '../../src/apps/storage/model/volume-view.ts';
 import type { Machine } from './data-model/machine.ts';

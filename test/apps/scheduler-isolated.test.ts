@@ -1,10 +1,10 @@
 // The actions with which `stellwerk db upgrade` stops an app, copies its database and switches to the copy.
 
 import { describe, expect, it } from 'vitest';
-import { serverOf } from '../../src/agent/databases/server.ts';
-import { databaseIn, repairedRelease } from '../../src/apps/databases/select.ts';
 import { lastUpTo } from '../../src/apps/storage/model/choose.ts';
 import { volumesView } from '../../src/apps/storage/model/view.ts';
+import { databaseIn, repairedRelease } from '../../src/features/databases/agent/select.ts';
+import { serverOf } from '../../src/features/databases/agent/server.ts';
 import { processOf, programOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 

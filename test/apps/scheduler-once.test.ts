@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
-import type { InstanceFacts } from '../../src/apps/host/facts.ts';
+import type { InstanceFacts } from '../../src/apps/model/host-facts.ts';
 import { readyText } from '../../src/apps/model/process-text.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import { hasProblem } from '../../src/cli/apps/status-text.ts';

@@ -1,9 +1,9 @@
 // What the scheduler passes to each program: secrets, names, limits, and the knowledge whether it listens.
 import { describe, expect, it } from 'vitest';
 import { localInstances } from '../../src/apps/host/containers.ts';
-import type { InstanceFacts } from '../../src/apps/host/facts.ts';
 import { endText } from '../../src/apps/host/instance-facts.ts';
 import { hintsFor } from '../../src/apps/model/hints.ts';
+import type { InstanceFacts } from '../../src/apps/model/host-facts.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import { failedEnd } from '../../src/lithos/tree/status.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';

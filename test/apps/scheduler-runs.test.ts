@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { hideValues } from '../../src/agent/access/reading/hide-values.ts';
 import { appEvents } from '../../src/agent/events/of-apps.ts';
 import { remember } from '../../src/agent/problems/memory.ts';
+import { hideValues } from '../../src/agent/reading/hide-values.ts';
 import { endedRunsLines } from '../../src/apps/storage/model/restore-effects.ts';
 import { appLines } from '../../src/cli/apps/status-text.ts';
 import { processOf, programOf } from '../support/model-cluster.ts';

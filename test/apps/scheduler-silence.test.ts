@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import { goneFindings } from '../../src/agent/problems/cluster.ts';
 import type { Observation } from '../../src/apps/model/presence.ts';
-import { appWarnings } from '../../src/apps/model/view.ts';
 import { mayWriteOn, placesOf } from '../../src/apps/storage/model/writers.ts';
+import { appWarnings } from '../../src/apps/views/view.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { Shop } from './scheduled.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { appSiteFindings } from '../../src/agent/problems/app-sites.ts';
 import { isSameBuild, siteApps } from '../../src/apps/model/site-releases.ts';
 import { appLines } from '../../src/cli/apps/status-text.ts';
 import { readReport } from '../../src/datacenters/report.ts';
+import { appSiteFindings } from '../../src/features/sites/problems/app-sites.ts';
 import { processOf, programOf } from '../support/model-cluster.ts';
 import { JobShop, jobShop, refusal, succeeded, withReport } from './job-shop.ts';
 import { ready } from './scheduled.ts';

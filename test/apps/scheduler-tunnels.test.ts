@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { tunnelFindings } from '../../src/agent/problems/tunnels.ts';
 import { doorTable } from '../../src/apps/host/door-table.ts';
 import { tunnelFacts } from '../../src/apps/host/tunnel.ts';
-import { wayTo } from '../../src/apps/host/ways.ts';
+import { wayTo } from '../../src/apps/model/ways.ts';
 import { Shop } from './scheduled.ts';
 
 const stages = (shop: Shop) => Object.values(shop.state.hosts).map(({ tunnel }) => tunnel?.stage);

@@ -12,7 +12,7 @@ import type {
   StandbyState,
   SwitchState,
 } from '../../src/apps/model/standby.ts';
-import type { Fork } from '../../src/apps/storage/model/state.ts';
+import type { Fork } from '../../src/apps/model/volume-state.ts';
 import { reason } from './cause-schema.ts';
 import { list, number, oneOf, optional, record, table, text } from './strict-schema.ts';
 

@@ -3,6 +3,7 @@
 
 import type { UpdateStep } from '../../src/apps/model/api.ts';
 import type { EndedRun, JobState, QueuedRun, RunOrigin } from '../../src/apps/model/job-state.ts';
+import type { Branch } from '../../src/apps/model/lineage.ts';
 import type { Mark } from '../../src/apps/model/mark.ts';
 import type { Silence } from '../../src/apps/model/presence.ts';
 import type {
@@ -35,9 +36,8 @@ import type {
   TunnelState,
   UpdateState,
 } from '../../src/apps/model/state.ts';
-import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/storage/model/orders.ts';
-import type { BackupStop, MoveState, VolumeState } from '../../src/apps/storage/model/state.ts';
-import type { Branch } from '../../src/apps/storage/pool/lineage.ts';
+import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/model/volume-orders.ts';
+import type { BackupStop, MoveState, VolumeState } from '../../src/apps/model/volume-state.ts';
 import type { RefusalCode } from '../../src/base/codes.ts';
 import { reason } from './cause-schema.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { AppsState } from '../../src/apps/model/state.ts';
 import { choose, keptSince, skewText } from '../../src/apps/storage/model/choose.ts';
+import type { KeeperList, Snapshot } from '../../src/apps/storage/model/keeper-api.ts';
 import { summaryOf } from '../../src/apps/storage/model/summary.ts';
 import { volumesView } from '../../src/apps/storage/model/view.ts';
-import type { KeeperList, Snapshot } from '../../src/apps/storage/pool/api.ts';
 import { listVolumes, operationObstacle } from '../../src/apps/storage/routes.ts';
 import { listLines } from '../../src/cli/apps/volume/list.ts';
 import { shopWith, withDb } from './scheduled.ts';

@@ -2,15 +2,15 @@ import { describe, expect, it, vi } from 'vitest';
 import { lostSnapshots } from '../../src/agent/apps/lost-snapshots.ts';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import type { AppState } from '../../src/apps/model/state.ts';
-import { appView } from '../../src/apps/model/view.ts';
-import type { TaskView } from '../../src/apps/storage/backup/api.ts';
+import type { VolumeState } from '../../src/apps/model/volume-state.ts';
 import { choose } from '../../src/apps/storage/model/choose.ts';
-import type { VolumeState } from '../../src/apps/storage/model/state.ts';
 import type { SnapshotView, VolumeView } from '../../src/apps/storage/model/view.ts';
 import { lostVolumes } from '../../src/apps/storage/model/volume-view.ts';
 import { completeVolumes, type Evidence, waysOut } from '../../src/apps/storage/model/ways-out.ts';
+import { appView } from '../../src/apps/views/view.ts';
 import { adviceText } from '../../src/base/advice.ts';
 import { failoverLines, moveFirstLines, volumesOfHost, waysLines } from '../../src/cli/apps/lost-volumes.ts';
+import type { TaskView } from '../../src/features/backups/model/api.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 import { releaseFrom } from './data-model/sequence.ts';
 

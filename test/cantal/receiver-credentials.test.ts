@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { readProblems } from '../../src/agent/problems/problem.ts';
+import { readProblems } from '../../src/agent/problems/model/problem.ts';
 import { alertConfigReader } from '../../src/cantal/alerts/config.ts';
 import { startCantal } from '../../src/cantal/shell.ts';
 import { loadSinks } from '../../src/cantal/sinks/config.ts';

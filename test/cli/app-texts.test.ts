@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { movesFrom, openingText, restText, undrainedText, workOn } from '../../src/agent/drain/model/work.ts';
-import { readProblems } from '../../src/agent/problems/problem.ts';
+import { readProblems } from '../../src/agent/problems/model/problem.ts';
 import type { MeasuredApp } from '../../src/apps/deployment/cluster/requests.ts';
 import { instanceOf } from '../../src/apps/deployment/cluster/runs.ts';
 import type { InstanceView, ProcessView } from '../../src/apps/model/api.ts';

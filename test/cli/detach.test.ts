@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { ensureText } from '../../src/apps/setup/files.ts';
 import { hashJson } from '../../src/base/canonical-json.ts';
-import { detachFromLostHosts } from '../../src/cli/host/backup/detach.ts';
+import { detachFromLostHosts } from '../../src/features/backups/command/host/detach.ts';
 import { JobShop, withReport } from '../apps/job-shop.ts';
 
 it('a recovered host starts no instance of the lost one, and keeps the files of an administrator', async () => {

@@ -4,13 +4,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Command } from 'commander';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { suitsBuiltIn } from '../../src/apps/certificates/credentials.ts';
 import { choicesIn } from '../../src/apps/setup/choices.ts';
 import { isCloudflareList, shippedList } from '../../src/apps/setup/cloudflare.ts';
 import { proxyFindings, type Visit } from '../../src/cli/host/doctor/proxy-findings.ts';
 import { withAppOptions } from '../../src/cli/host/setup/app-options.ts';
 import { checkProxies, mergeChoices, routerSettingsOf } from '../../src/cli/host/setup/apps.ts';
 import { fetchCloudflareList } from '../../src/cli/host/setup/refresh-cloudflare.ts';
+import { suitsBuiltIn } from '../../src/features/ingress/dns/credentials.ts';
 
 function settingsOf(words: string, earlier = {}) {
   const command = withAppOptions(new Command().exitOverride().configureOutput({ writeErr() {} }));

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { awaitApps } from '../../src/cli/host/backup/recover-apps.ts';
+import { awaitApps } from '../../src/features/backups/command/host/recover-apps.ts';
 import { answering } from './answering.ts';
 
 it.each([

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { setPause } from '../../src/cli/apps/change.ts';
-import { awaitApps } from '../../src/cli/host/backup/recover-apps.ts';
+import { awaitApps } from '../../src/features/backups/command/host/recover-apps.ts';
 import { answering } from './answering.ts';
 
 const shop = { name: 'shop', revision: 1, release: null, processes: [], urls: [], warnings: ['shop is stopped'] };

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { whyNotOrdered } from '../../src/apps/certificates/authority.ts';
 import type { Report } from '../../src/apps/deployment/report.ts';
 import { UpdatePrinter } from '../../src/apps/deployment/start/update-printer.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../src/apps/model/api.ts';
 import { terminalReport } from '../../src/cli/apps/deploy/terminal-report.ts';
+import { whyNotOrdered } from '../../src/features/certificates/authority.ts';
 
 const view = { runs: [], urls: [], processes: [] } as unknown as AppView;
 const container = 'app@shop/web-r2-0.0';

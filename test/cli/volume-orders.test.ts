@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { followOrder } from '../../src/apps/deployment/cluster/orders.ts';
-import type { OrderedHost } from '../../src/apps/storage/model/orders.ts';
+import type { OrderedHost } from '../../src/apps/model/volume-orders.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
 import { PartlyDone } from '../../src/client/exits.ts';
 

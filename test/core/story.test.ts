@@ -1,11 +1,11 @@
 // One story on three installed hosts, with the commands of the manual. It begins with the package of the last release.
 import { afterAll, afterEach, beforeAll, describe, expect } from 'vitest';
-import type { IngressView } from '../../src/apps/ingress/api.ts';
 import type { AppView } from '../../src/apps/model/api.ts';
 import { ungrouped } from '../../src/apps/model/ungrouped-problems.ts';
-import type { BackupsView } from '../../src/apps/storage/backup/api.ts';
 import { faultsOf } from '../../src/cli/install/health.ts';
 import { type ClusterStatus, jsonIn } from '../../src/cli/install/status.ts';
+import type { BackupsView } from '../../src/features/backups/model/api.ts';
+import type { IngressView } from '../../src/features/ingress/api.ts';
 import { cannotBoot } from '../packages/booted.ts';
 import { debianPackage, ownVersion } from '../packages/place.ts';
 import { postgresVersion } from '../soak/apps/project.ts';

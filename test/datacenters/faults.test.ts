@@ -1,6 +1,6 @@
 // What must not happen however long a fault lasts. The numbers are the rows of test/acceptance/datacenters.md.
 import { describe, expect, test } from 'vitest';
-import { datacenterFindings } from '../../src/agent/problems/datacenters.ts';
+import { datacenterFindings } from '../../src/features/sites/problems/links.ts';
 import { SimulatedSites } from './simulated-sites.ts';
 
 const bothWays = [

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hideValues } from '../../src/agent/access/reading/hide-values.ts';
+import { hideValues } from '../../src/agent/reading/hide-values.ts';
 import { withQuotedOutput } from '../../src/base/quoted-output.ts';
 import { presentCheckText } from '../../src/formats/check-output.ts';
 

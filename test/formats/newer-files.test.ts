@@ -2,9 +2,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { refuseNewerPositions } from '../../src/agent/log-drains/saved.ts';
 import { startRecorder } from '../../src/cantal/archive/recorder.ts';
 import { restoreHistory } from '../../src/cantal/storage.ts';
+import { refuseNewerPositions } from '../../src/features/log-drains/saved.ts';
 import { defaultRecordKeep } from '../../src/verwalter/recording/record-keep.ts';
 import { openRecorder } from '../../src/verwalter/recording/recorder.ts';
 import { memoryScanner } from '../cantal/memory-scanner.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { factsOfImage } from '../../src/apps/databases/engines.ts';
-import { loggedVolumeOf } from '../../src/apps/databases/logged.ts';
 import { type DatabaseFacts, derivedRelease, type Release } from '../../src/apps/model/release.ts';
+import { factsOfImage } from '../../src/features/databases/engines.ts';
+import { loggedVolumeOf } from '../../src/features/databases/logged.ts';
 import { presentRelease, releaseToStore, withOccasion } from '../../src/formats/release.ts';
 import { NewerFormat } from '../../src/formats/table.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';

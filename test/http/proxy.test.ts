@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { sendMail } from '../../src/agent/alerts/receivers/mail.ts';
-import { messageOf } from '../../src/agent/alerts/receivers/message.ts';
 import { post } from '../../src/cantal/sinks/push/post.ts';
+import { sendMail } from '../../src/features/alerts/agent/receivers/mail.ts';
+import { messageOf } from '../../src/features/alerts/agent/receivers/message.ts';
 import { httpClient } from '../../src/http/download/client.ts';
 import { destinationOf, proxyFor } from '../../src/http/proxy/choose.ts';
 import { context, crash } from '../agent/alerts/examples.ts';

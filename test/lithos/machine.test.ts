@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { otherHosts } from '../../src/agent/apps/other-hosts.ts';
+import { otherHosts } from '../../src/agent/peers/other-hosts.ts';
 import { type CopyFacts, copyLines, roleOfCopy } from '../../src/cli/host/setup/copy-plan.ts';
 import { answerAt } from '../../src/lithos/machine/answers.ts';
 import { machineGuard } from '../../src/lithos/machine/guard.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diskFile, diskFolder, stateFolder } from '../../src/apps/builder/service/places.ts';
+import { diskFile, diskFolder, stateFolder } from '../../src/features/builder/model/places.ts';
 import { boot, cannotBoot } from '../packages/booted.ts';
 import { rpmPackage } from '../packages/place.ts';
 import { skipped } from '../support/skipped.ts';

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import type { BackupsView } from '../../src/apps/storage/backup/api.ts';
+import type { BackupsView } from '../../src/features/backups/model/api.ts';
 import { sha256 } from '../../src/oci/source.ts';
 import { postgresVersion } from '../soak/apps/project.ts';
 import { configFileOf, type OneLayerImage } from '../support/cluster/registry.ts';

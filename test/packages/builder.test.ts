@@ -1,7 +1,7 @@
 // A computer without the included builder deploys through two installed hosts.
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { cachesFolder } from '../../src/apps/builder/service/places.ts';
+import { cachesFolder } from '../../src/features/builder/model/places.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { story } from '../support/story.ts';
 import { cannotBoot } from './booted.ts';

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import type { HookView } from '../../src/apps/builder/git/hook-api.ts';
+import type { HookView } from '../../src/features/builder/git/hook-api.ts';
 import { writeSample } from '../support/sample.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { story } from '../support/story.ts';

@@ -69,7 +69,7 @@ describe('a change', () => {
   );
 
   it('of a small subject comes before one of a large subject', () => {
-    const selected = selectedBy('src/vagga/a.ts', 'src/apps/ingress/a.ts');
+    const selected = selectedBy('src/vagga/a.ts', 'src/features/ingress/a.ts');
     expect(selected.indexOf('test/system/ingress/sites.test.ts')).toBeLessThan(
       selected.indexOf('test/system/vagga/run.test.ts'),
     );

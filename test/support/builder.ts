@@ -4,10 +4,10 @@ import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Duplex, Readable, Writable } from 'node:stream';
-import { taskRootVariable } from '../../src/apps/builder/folders.ts';
-import { apiFd, type TaskOrder, type TaskService, taskFolders } from '../../src/apps/builder/task.ts';
 import { stageOf } from '../../src/apps/model/stages.ts';
 import { serveTunnel } from '../../src/cli/host/ssh/serve.ts';
+import { taskRootVariable } from '../../src/features/builder/folders.ts';
+import { apiFd, type TaskOrder, type TaskService, taskFolders } from '../../src/features/builder/task.ts';
 
 const program = new URL('../../bin/stellwerk', import.meta.url).pathname;
 

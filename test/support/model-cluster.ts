@@ -1,4 +1,4 @@
-import type { AppFacts, InstanceFacts, RequestCounts } from '../../src/apps/host/facts.ts';
+import type { AppFacts, InstanceFacts, RequestCounts } from '../../src/apps/model/host-facts.ts';
 import type { Program, Release, ReleaseProcess } from '../../src/apps/model/release.ts';
 import { type AppsState, appsOf, appsStateOf, specOf, stateKey } from '../../src/apps/model/state.ts';
 import { includedScheduler } from '../../src/apps/policy/library.ts';

@@ -1,9 +1,9 @@
 // What the hosts of a model cluster report about themselves. Unlike the routes of apps, these are part of the model.
 import type { Overview, OverviewNode } from '../../src/agent/overview/api.ts';
-import { ingressPath } from '../../src/apps/ingress/api.ts';
 import { type VolumesView, volumesPath } from '../../src/apps/storage/model/view.ts';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import { version } from '../../src/base/version.ts';
+import { ingressPath } from '../../src/features/ingress/api.ts';
 import { type HttpRequest, json, type Route } from '../../src/http/route.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 import type { ModelCluster } from './model-cluster.ts';

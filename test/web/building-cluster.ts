@@ -1,12 +1,12 @@
 // Serves the built UI with the real routes of builds and apps. The apps are a model, and the test plays each build's program.
 import { onTestFinished } from 'vitest';
-import { guardedRoutes } from '../../src/agent/access/reading/apply.ts';
-import { openBuilder, type RunningBuilder } from '../../src/agent/builder/builder.ts';
-import { openBuildStore } from '../../src/agent/builder/store.ts';
-import { type BuildSummary, builderRecord, defaultSettings } from '../../src/apps/builder/api.ts';
-import { type DeployMessage, messageLine } from '../../src/apps/builder/messages.ts';
-import type { TaskEnd, TaskListener, TaskOrder } from '../../src/apps/builder/task.ts';
+import { guardedRoutes } from '../../src/agent/reading/apply.ts';
 import { systemClock } from '../../src/base/clock.ts';
+import { openBuilder, type RunningBuilder } from '../../src/features/builder/agent/builder.ts';
+import { openBuildStore } from '../../src/features/builder/agent/store.ts';
+import { type BuildSummary, builderRecord, defaultSettings } from '../../src/features/builder/api.ts';
+import { type DeployMessage, messageLine } from '../../src/features/builder/messages.ts';
+import type { TaskEnd, TaskListener, TaskOrder } from '../../src/features/builder/task.ts';
 import { readTokens } from '../../src/http/access/token.ts';
 import { json, type Route, type Stream } from '../../src/http/route.ts';
 import { router } from '../../src/http/router.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { BuildSummary } from '../../src/apps/builder/api.ts';
-import { outputEvent } from '../../src/apps/builder/messages.ts';
+import type { BuildSummary } from '../../src/features/builder/api.ts';
+import { outputEvent } from '../../src/features/builder/messages.ts';
 import { withEvents } from '../../web/src/builds/log-blocks.ts';
 import { notableBuilds } from '../../web/src/builds/notable.ts';
 import { plainText } from '../../web/src/common/plain-text.ts';

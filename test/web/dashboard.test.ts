@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { majorityWarnings } from '../../src/agent/drain/model/majority.ts';
-import type { Problem } from '../../src/agent/problems/problem.ts';
+import type { Problem } from '../../src/agent/problems/model/problem.ts';
 import { problemLines } from '../../web/src/cluster/problem-lines.ts';
 import { problemLabel } from '../../web/src/cluster/problem-text.ts';
 import { drainEffects, drainResult } from '../../web/src/hosts/drain-text.ts';

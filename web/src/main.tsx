@@ -1,6 +1,6 @@
 import './style.css';
 import { render } from 'preact';
-import { callbackPage } from '../../src/agent/access/provider/api.ts';
+import { callbackPage } from '../../src/features/access/provider/api.ts';
 import { appLoginPage } from '../../src/http/access/app-login-page.ts';
 import { App } from './app.tsx';
 import { checkSession, mayRead, offerLink, showForm, watchSession } from './session/session.ts';

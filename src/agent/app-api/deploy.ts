@@ -1,10 +1,5 @@
 // The builder deploys a project whose only file is stellwerk.yaml. So the agent fetches and unpacks no image itself.
-import { type Answerer, followBuild, startBuild } from '../../apps/builder/client.ts';
-import { difference, hashed } from '../../apps/builder/source/entries.ts';
-import type { Surroundings } from '../../apps/builder/source/header.ts';
-import { packSource } from '../../apps/builder/source/pack.ts';
-import type { SourceEntry } from '../../apps/builder/source/read.ts';
-import { readingOf } from '../../apps/builder/source/reading.ts';
+
 import { stageOf } from '../../apps/model/stages.ts';
 import { ManifestError } from '../../apps/project/failure.ts';
 import type { Project } from '../../apps/project/locate.ts';
@@ -12,6 +7,12 @@ import { manifestFile } from '../../apps/project/manifest/manifest.ts';
 import { readManifest } from '../../apps/project/manifest/read.ts';
 import { appNameProblem } from '../../apps/project/manifest/values.ts';
 import { stagedProject } from '../../apps/project/stages/manifest.ts';
+import { type Answerer, followBuild, startBuild } from '../../features/builder/client.ts';
+import { difference, hashed } from '../../features/builder/source/entries.ts';
+import type { Surroundings } from '../../features/builder/source/header.ts';
+import { packSource } from '../../features/builder/source/pack.ts';
+import type { SourceEntry } from '../../features/builder/source/read.ts';
+import { readingOf } from '../../features/builder/source/reading.ts';
 import { RequestFailure } from '../../http/route.ts';
 import { parseReference } from '../../oci/reference.ts';
 import { appOf } from './changes.ts';

@@ -1,5 +1,5 @@
 // Judges a change by the rules with which its command chooses the exit code.
-import { followBuild } from '../../apps/builder/client.ts';
+
 import { appView } from '../../apps/deployment/cluster/requests.ts';
 import type { Session } from '../../apps/deployment/session.ts';
 import type { AppView, InstanceView } from '../../apps/model/api.ts';
@@ -10,6 +10,7 @@ import { ask } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
+import { followBuild } from '../../features/builder/client.ts';
 import { RequestFailure } from '../../http/route.ts';
 import type { Result } from './contract.ts';
 import type { Change, ChangeOf } from './result-id.ts';

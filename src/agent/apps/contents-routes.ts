@@ -1,7 +1,7 @@
 // What the images of a release contain. Variables often hold credentials, so their values need the right to deploy.
 
-import { containerOf, type ImageReader, imagesOf, programsOf } from '../../apps/changes/contents.ts';
 import type { ContentsView, VariablesView } from '../../apps/model/api.ts';
+import { containerOf, type ImageReader, imagesOf, programsOf } from '../../apps/model/contents.ts';
 import { imagePath } from '../../apps/model/missing-images.ts';
 import type { Release } from '../../apps/model/release.ts';
 import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';

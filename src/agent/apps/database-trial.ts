@@ -3,18 +3,18 @@ import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createGzip } from 'node:zlib';
-import { countsIn, countsText } from '../../apps/databases/counts.ts';
-import { type Database, portOf } from '../../apps/databases/of-release.ts';
-import { scriptCall, scriptExits } from '../../apps/databases/scripts.ts';
 import type { ActionAnswer, AppAction } from '../../apps/model/api.ts';
-import type { DatabaseTrial, TrialResult } from '../../apps/storage/backup/database-trial.ts';
 import type { StorageOptions } from '../../apps/storage/context.ts';
 import { formatDuration } from '../../base/durations.ts';
 import { errorText } from '../../base/error-text.ts';
 import { retry } from '../../base/retry.ts';
-import type { HostTree } from '../containers/tree.ts';
+import type { DatabaseTrial, TrialResult } from '../../features/backups/database-trial.ts';
+import { countsIn, countsText } from '../../features/databases/counts.ts';
+import { type Database, portOf } from '../../features/databases/of-release.ts';
+import { scriptCall, scriptExits } from '../../features/databases/scripts.ts';
 import { NotStarted, programOver, type RemoteProgram } from '../exec/program.ts';
 import { type ExecSink, hostSession, remoteSession } from '../exec/session.ts';
+import type { HostTree } from '../tree.ts';
 
 type Options = Pick<StorageOptions, 'verwalter' | 'cluster' | 'keys' | 'connector'> & { readonly tree: HostTree };
 

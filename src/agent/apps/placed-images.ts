@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { inflate } from 'node:zlib';
-import type { ImageReader } from '../../apps/changes/contents.ts';
+import type { ImageReader } from '../../apps/model/contents.ts';
 import { imagePath } from '../../apps/model/missing-images.ts';
 import { rootOfImage } from '../../config/layers.ts';
 import { resolveInView } from '../../config/view.ts';

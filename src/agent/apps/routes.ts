@@ -9,8 +9,6 @@ import { sandboxOf } from '../../apps/model/names.ts';
 import { copiedAccessOf, stageHints } from '../../apps/model/stage-view.ts';
 import { hasCopies, type StandbysView, unknownStandby } from '../../apps/model/standby-view.ts';
 import { type AppState, type AppsState, appsOf } from '../../apps/model/state.ts';
-import { type AppDetails, appView } from '../../apps/model/view.ts';
-import type { BackupsView } from '../../apps/storage/backup/api.ts';
 import {
   storageHints,
   storageViews,
@@ -27,8 +25,10 @@ import { idleVolumes } from '../../apps/storage/model/volume-view.ts';
 import { type Period, pointsRefusal } from '../../apps/usage/period.ts';
 import { trendPeriod, trendsView } from '../../apps/usage/trend.ts';
 import { measureUsage } from '../../apps/usage/usage.ts';
+import { type AppDetails, appView } from '../../apps/views/view.ts';
 import { isObject } from '../../base/json.ts';
 import type { Remote } from '../../cantal/remote/remote.ts';
+import type { BackupsView } from '../../features/backups/model/api.ts';
 import { precedingView } from '../../formats/preceding.ts';
 import { route } from '../../http/implement.ts';
 import { json, problem, type Reply, RequestFailure, type Route } from '../../http/route.ts';

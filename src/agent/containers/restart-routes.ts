@@ -7,9 +7,9 @@ import type { Peers } from '../../verwalter/ports.ts';
 import type { Overview } from '../overview/api.ts';
 import { askReport } from '../overview/node-report.ts';
 import type { LeaderHttp } from '../peers/leader.ts';
+import type { HostTree } from '../tree.ts';
 import { containersContract as contract } from './contract.ts';
 import { nodeWith, requireOwnApp } from './find.ts';
-import type { HostTree } from './tree.ts';
 
 export interface RestartRoutesOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;

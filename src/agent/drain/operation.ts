@@ -3,7 +3,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { allApps, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { lateHosts } from '../../apps/deployment/cluster/spread-action.ts';
-import type { Way } from '../../apps/ingress/leaving.ts';
 import type { AppView } from '../../apps/model/api.ts';
 import { shortfallLines } from '../../apps/model/process-notes.ts';
 import { formatDuration } from '../../base/durations.ts';
@@ -12,12 +11,13 @@ import type { ClusterApi } from '../../client/cluster.ts';
 import { exits, PartlyDone } from '../../client/exits.ts';
 import { observerOf } from '../../client/observer.ts';
 import { poll } from '../../client/poll.ts';
+import type { Way } from '../../features/ingress/leaving.ts';
 import { Cancelled, type OperationKind } from '../operations/kind.ts';
 import { overviewOf } from '../overview/client.ts';
 import { type Checkpoint, checkpointSchema, type Drain, drainOf, setDrained } from './context.ts';
 import { movable, refuseDiscards, withoutFiles } from './files.ts';
-import { drainInput } from './input.ts';
 import { type DrainInput, drainKind } from './model/api.ts';
+import { drainInput } from './model/input.ts';
 import { majorityWarnings } from './model/majority.ts';
 import {
   gainedHosts,

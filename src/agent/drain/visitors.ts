@@ -1,9 +1,9 @@
 // The steps of a drain that lead visitors away from the host.
 
-import { holdersOf, type IngressView } from '../../apps/ingress/api.ts';
-import { addressesOn, namesOn, removedRouterLines, type Way } from '../../apps/ingress/leaving.ts';
 import { call } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
+import { holdersOf, type IngressView } from '../../features/ingress/api.ts';
+import { addressesOn, namesOn, removedRouterLines, type Way } from '../../features/ingress/leaving.ts';
 import type { Drain } from './context.ts';
 
 const askEveryMs = 1_000;

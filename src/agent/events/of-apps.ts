@@ -5,11 +5,11 @@ import type { Adjustment } from '../../apps/model/autoscale.ts';
 import { detachedJob } from '../../apps/model/job-state.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { AppState, AppsState, KeptAction, UpdateState } from '../../apps/model/state.ts';
-import { isFinal } from '../../apps/model/view.ts';
+import { updateWords } from '../../apps/views/update-text.ts';
+import { isFinal } from '../../apps/views/view.ts';
 import { eventKinds } from './api.ts';
 import { jobEvents } from './of-jobs.ts';
 import { type EventRecord, eventId, recordOf } from './record.ts';
-import { updateWords } from './update-text.ts';
 
 /** The later versions of the event that begins an update. */
 export const described = { partly: 1, fully: 2 } as const;

@@ -3,10 +3,10 @@
 import type { Absence } from '../../apps/host/silence/decide.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import type { Member } from '../../verwalter/ports.ts';
-import { type Alert, groupIdOf } from '../alerts/alert.ts';
+import { type Alert, groupIdOf } from '../problems/alert.ts';
 import { appGroupOf } from '../problems/causes.ts';
 import { declarationOf } from '../problems/kinds/all.ts';
-import type { Problem } from '../problems/problem.ts';
+import type { Problem } from '../problems/model/problem.ts';
 import { type EventRecord, type Latest, recordOf } from './record.ts';
 
 type Draft = Parameters<typeof recordOf>[1];

@@ -1,5 +1,5 @@
 // Snapshots that a nearly full pool has lost before their time.
-import type { EarlyDeletion, KeeperList } from '../../apps/storage/pool/api.ts';
+import type { EarlyDeletion, KeeperList } from '../../apps/storage/model/keeper-api.ts';
 import { type EventRecord, recordOf } from './record.ts';
 
 export function earlyDeletionEvents(host: string, deletions: readonly EarlyDeletion[]): readonly EventRecord[] {

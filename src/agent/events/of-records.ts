@@ -1,8 +1,8 @@
 // The events that follow from the shared records.
 
-import type { Catalog } from '../../apps/certificates/catalog.ts';
 import { secretRecords } from '../../apps/model/records.ts';
 import { type AppsState, appsOf, domainOf, specOf } from '../../apps/model/state.ts';
+import type { Catalog } from '../../features/certificates/catalog.ts';
 import type { RecordKind } from '../../formats/record-kind.ts';
 import { drainedRecords } from '../peers/records.ts';
 import type { RecordStore } from '../records/store.ts';

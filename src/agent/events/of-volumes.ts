@@ -1,8 +1,8 @@
 // Failovers, moves and restores of volumes. The scheduler waits in each of them until all hosts know its state.
 import { type AppState, identityOf } from '../../apps/model/state.ts';
+import type { VolumeState } from '../../apps/model/volume-state.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
 import { endText } from '../../apps/storage/model/durability-view.ts';
-import type { VolumeState } from '../../apps/storage/model/state.ts';
 import { type EventRecord, recordOf } from './record.ts';
 
 type Change = Pick<EventRecord, 'at' | 'kind' | 'level' | 'text'>;

@@ -1,11 +1,11 @@
 import type { Cluster } from '../../cluster/shell.ts';
+import { alertsContract } from '../../features/alerts/contract.ts';
+import type { NodeAlerts } from '../../features/alerts/messages.ts';
 import { askPeer } from '../../http/peers/ask-peer.ts';
 import type { PeerClient } from '../../http/peers/peer-http.ts';
-import { alertsContract } from '../alerts/contract.ts';
-import type { NodeAlerts } from '../alerts/messages.ts';
 import type { Overview } from '../overview/api.ts';
 import { isKind } from '../problems/kinds/all.ts';
-import type { Problem } from '../problems/problem.ts';
+import type { Problem } from '../problems/model/problem.ts';
 import { type Absences, type HostsSeen, hostEvents, isolationEvents, problemEvents } from './of-conditions.ts';
 import type { EventRecord } from './record.ts';
 import type { Replica } from './replica.ts';

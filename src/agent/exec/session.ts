@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { PeerConnector } from '../../http/peers/peer-connector.ts';
 import { openPeerSocket } from '../../http/peers/peer-socket.ts';
 import { frameReader } from '../../lithos/instance/exec-frames.ts';
-import type { HostTree } from '../containers/tree.ts';
+import type { HostTree } from '../tree.ts';
 import { bytesOf, type ExecRequest, type Packet, packetOf, type ToClient } from './messages.ts';
 import { readPacket } from './read-message.ts';
 import { Relay } from './relay.ts';

@@ -7,7 +7,7 @@ import { cantalRoutes } from '../../cantal/routes.ts';
 import { startCantal } from '../../cantal/shell.ts';
 import { problem, type Route, type Stream } from '../../http/route.ts';
 import { openScanner } from '../../native/export.ts';
-import { guardedRoutes } from '../access/reading/apply.ts';
+import { guardedRoutes } from '../reading/apply.ts';
 import { owner } from './owner.ts';
 import { poster } from './poster.ts';
 import type { ToOwner } from './protocol.ts';

@@ -1,9 +1,9 @@
 import { readChoices } from '../../apps/setup/choices.ts';
+import { hasOwnScheduler } from '../../apps/setup/first-scheduler.ts';
 import { readHostSettings } from '../../apps/setup/host-files.ts';
 import { readAppKeys } from '../../apps/setup/keys.ts';
 import type { Json } from '../../base/json.ts';
 import { type Parsed, tryParse } from '../../base/schema.ts';
-import { hasOwnScheduler } from '../apps/first-scheduler.ts';
 import { welcomeSchema } from './messages.ts';
 
 /** The data that a new host receives when it joins. */

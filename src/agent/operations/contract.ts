@@ -1,10 +1,10 @@
 import * as v from 'valibot';
 import { describedAs } from '../../base/schema.ts';
+import { databaseInputs } from '../../features/databases/contract.ts';
 import { numeral, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
-import { databaseInputs } from '../databases/inputs.ts';
-import { drainInput } from '../drain/input.ts';
 import { drainKind } from '../drain/model/api.ts';
+import { drainInput } from '../drain/model/input.ts';
 import type { OperationsView } from './api.ts';
 import { callSchema, personSchema, relayedSchema, startSchema, summarySchema, viewSchema } from './messages.ts';
 

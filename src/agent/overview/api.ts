@@ -1,6 +1,6 @@
 import type { ContainerEnd, ContainerStatus } from '../../lithos/tree/status.ts';
 import type { DeclaredPlot } from '../../verwalter/schedule/plots.ts';
-import type { Problem } from '../problems/problem.ts';
+import type { Problem } from '../problems/model/problem.ts';
 
 /** Cluster data for the UI and scripts: GET /v1/overview, the stream /v1/live, GET /v1/plots. */
 

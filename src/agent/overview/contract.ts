@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { schemaOf, table, whole } from '../../base/schema.ts';
 import { flag, numeral, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
-import { readProblems } from '../problems/problem.ts';
+import { readProblems } from '../problems/model/problem.ts';
 import type { ContainerReport, NodeReport, Overview, Plots } from './api.ts';
 
 const texts = v.array(v.string());

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Leadership, Member, Peers } from '../../verwalter/ports.ts';
-import type { Problem } from '../problems/problem.ts';
+import type { Problem } from '../problems/model/problem.ts';
 import { type AskedNode, briefSilenceMs, lastingProblems } from '../problems/reports.ts';
 import type { NodeReport, Overview, OverviewNode } from './api.ts';
 

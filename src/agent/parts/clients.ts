@@ -2,24 +2,24 @@ import { join } from 'node:path';
 import { publicationOf } from '../../apps/model/published-ui.ts';
 import { appsStateOf } from '../../apps/model/state.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
+import { doubtedAtBoot } from '../../features/access/agent/boot-doubt.ts';
+import type { OutageWatch } from '../../features/access/model/outage.ts';
+import { startSessions } from '../../features/access/sessions/start.ts';
+import { peopleOf } from '../../features/access/token-holders.ts';
 import type { Audit } from '../../http/access/audit.ts';
 import { route } from '../../http/implement.ts';
 import { json } from '../../http/route.ts';
 import type { AuditLog } from '../../verwalter/log/audit-log.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
-import { doubtedAtBoot } from '../access/boot-doubt.ts';
-import type { OutageWatch } from '../access/provider/outage.ts';
-import { startSessions } from '../access/sessions/start.ts';
-import { peopleOf } from '../access/token-holders.ts';
 import type { Apps } from '../apps/start.ts';
 import { bootWaitOf } from '../containers/boot-wait.ts';
-import { treeOf } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
 import { forwardStream } from '../forward/stream.ts';
-import type { MoreToServe } from './cantal/options.ts';
+import type { MoreToServe } from '../node/cantal/options.ts';
+import type { AgentNode } from '../node/node.ts';
+import type { Served } from '../node/served.ts';
+import { treeOf } from '../tree.ts';
 import { uiContract } from './contract.ts';
-import type { AgentNode } from './node.ts';
-import type { Served } from './served.ts';
 
 /** What `stellwerk apps forward` and `stellwerk ui` need. */
 export function serveClients(verwalter: Verwalter, apps: Apps, log: AuditLog): Served {

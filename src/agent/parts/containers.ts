@@ -7,9 +7,9 @@ import { ownLogs } from '../logs/own-logs.ts';
 import { containerLogRoutes, containerLogStream } from '../logs/routes.ts';
 import { logSearch } from '../logs/search/cluster-search.ts';
 import { threadSearcher } from '../logs/search/thread.ts';
-import type { AgentNode } from './node.ts';
+import type { AgentNode } from '../node/node.ts';
+import type { Served } from '../node/served.ts';
 import type { OverviewPart } from './overview.ts';
-import type { Served } from './served.ts';
 
 /** Logs, restarts and `exec` for the containers of all hosts. */
 export function serveContainers(

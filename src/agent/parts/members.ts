@@ -1,18 +1,18 @@
 import { appsStateOf } from '../../apps/model/state.ts';
 import { mayWriteOn } from '../../apps/storage/model/writers.ts';
+import { convertRoute } from '../../features/access/agent/convert-keys.ts';
+import { peopleRoutes } from '../../features/access/agent/people.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
-import { convertRoute } from '../access/convert-keys.ts';
-import { peopleRoutes } from '../access/people.ts';
 import type { Apps } from '../apps/start.ts';
 import { invitationRoutes } from '../invitations/routes.ts';
+import type { AgentNode } from '../node/node.ts';
+import type { Served } from '../node/served.ts';
 import { commonOptionsOf } from '../options/common.ts';
 import { drainRoutes } from '../peers/drain.ts';
 import { lastWorkOf } from '../removal/last-work.ts';
 import { removalRoutes } from '../removal/remove.ts';
-import type { AgentNode } from './node.ts';
 import type { OverviewPart } from './overview.ts';
-import type { Served } from './served.ts';
 
 /** The shared records, and the routes that admit and remove hosts and people. */
 export function serveMembers(

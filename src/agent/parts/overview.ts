@@ -1,6 +1,8 @@
 import { version } from '../../base/version.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { Stops } from '../daemon.ts';
+import type { AgentNode } from '../node/node.ts';
+import type { Served } from '../node/served.ts';
 import type { NodeReport, Overview } from '../overview/api.ts';
 import { liveStream } from '../overview/live.ts';
 import { askReport, nodeReport, reportRoute } from '../overview/node-report.ts';
@@ -9,9 +11,7 @@ import { agentRoutes } from '../overview/routes.ts';
 import type { ProblemWatch } from '../problems/watch.ts';
 import { removalOf } from '../removal/follow.ts';
 import { keepReports } from '../removal/last-work.ts';
-import type { Upgrade } from '../upgrade/start.ts';
-import type { AgentNode } from './node.ts';
-import type { Served } from './served.ts';
+import type { Upgrade } from './upgrade.ts';
 
 /** The reports of all nodes. */
 export interface OverviewPart extends Served {

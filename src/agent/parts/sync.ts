@@ -1,4 +1,8 @@
 import { resolve } from 'node:path';
+import { deployKeys } from '../../features/access/deploy-key.ts';
+import { keyOwners } from '../../features/access/key-owners.ts';
+import { grantsOf, keysOf } from '../../features/access/person.ts';
+import { grantRecords } from '../../features/access/records.ts';
 import { precedingGreeting } from '../../formats/preceding.ts';
 import { fingerprintOf } from '../../ssh/public-key.ts';
 import { signText } from '../../ssh/signature.ts';
@@ -7,13 +11,9 @@ import { syncMetrics, syncRoutes, syncStream } from '../../sync/routes.ts';
 import { Sync } from '../../sync/shell.ts';
 import { acceptanceText } from '../../sync/trust/acceptance.ts';
 import type { Greeting } from '../../sync/trust/greeting.ts';
-import { deployKeys } from '../access/deploy-key.ts';
-import { keyOwners } from '../access/key-owners.ts';
-import { grantsOf, keysOf } from '../access/person.ts';
-import { grantRecords } from '../access/records.ts';
 import type { Stops } from '../daemon.ts';
-import type { AgentNode } from './node.ts';
-import type { Served } from './served.ts';
+import type { AgentNode } from '../node/node.ts';
+import type { Served } from '../node/served.ts';
 
 /** Starts the distribution of images. */
 export function startSync({ options, hostname, keys, cluster, records }: AgentNode, { stops, warn }: Stops): Sync {

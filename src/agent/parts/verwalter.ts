@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { appsPolicy } from '../../apps/policy/policy.ts';
 import { version } from '../../base/version.ts';
+import type { DatacenterPart } from '../../features/sites/agent.ts';
 import type { Route } from '../../http/route.ts';
 import { packageRoot } from '../../native/load.ts';
 import type { Sync } from '../../sync/shell.ts';
@@ -17,16 +18,15 @@ import { startVerwalter } from '../../verwalter/start.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { forecastRoute } from '../apps/forecast-route.ts';
 import type { Apps } from '../apps/start.ts';
-import { directSwitch } from '../containers/tree.ts';
 import type { Stops } from '../daemon.ts';
-import type { DatacenterPart } from '../datacenters/start.ts';
 import { verwalterMetrics } from '../metrics/verwalter.ts';
+import type { AgentNode } from '../node/node.ts';
+import type { Served } from '../node/served.ts';
 import { drainedNodes } from '../peers/drain.ts';
 import { leaderAsker, passedOnRoute } from '../peers/leader.ts';
 import { renderEverywhere, renderPeerRoute } from '../peers/render-everywhere.ts';
-import type { Upgrade } from '../upgrade/start.ts';
-import type { AgentNode } from './node.ts';
-import type { Served } from './served.ts';
+import { directSwitch } from '../tree.ts';
+import type { Upgrade } from './upgrade.ts';
 
 export interface SchedulerInputs {
   readonly sync: Sync;

@@ -2,8 +2,8 @@ import * as v from 'valibot';
 import { table, whole } from '../../base/schema.ts';
 import { flag, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
-import { rebootMarkSchema } from '../drain/input.ts';
 import type { RebootMark } from '../drain/model/api.ts';
+import { rebootMarkSchema } from '../drain/model/input.ts';
 
 export const peersContract = {
   'GET /v1/drained': {

@@ -3,7 +3,7 @@ import { isObject } from '../../base/json.ts';
 import { orNull } from '../../base/lenient.ts';
 import { presentDrain } from '../../formats/reboot-marks.ts';
 import { recordKind } from '../../formats/record-kind.ts';
-import { rebootMarkSchema } from '../drain/input.ts';
+import { rebootMarkSchema } from '../drain/model/input.ts';
 
 /** The drained hosts by machine id. Any value counts, because such a host would otherwise get work. */
 export const drainedRecords = recordKind(

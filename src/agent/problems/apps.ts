@@ -1,15 +1,15 @@
 import { jobWarnings } from '../../apps/model/job-warnings.ts';
 import { reasonsText } from '../../apps/model/process-text.ts';
 import { type AppState, type AppsState, appsOf, identityOf, isStopped, volumesOf } from '../../apps/model/state.ts';
-import { appWarnings } from '../../apps/model/view.ts';
 import { storageWarnings } from '../../apps/storage/model/copy-view.ts';
 import { logWarnings } from '../../apps/storage/model/durability-view.ts';
 import type { Evidence } from '../../apps/storage/model/ways-out.ts';
+import { appWarnings } from '../../apps/views/view.ts';
 import { hostsWithObstacle } from '../../base/codes.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 import { killedJobFindings } from './out-of-memory.ts';
-import type { Finding } from './problem.ts';
 
 /** What keeps this host from running apps. The leader also reports the problems of the apps themselves. */
 export function appFindings({

@@ -2,7 +2,7 @@
 import { groupBy } from '../../base/group-by.ts';
 import { bySeverity } from '../../base/severity.ts';
 import { causesOf } from './kinds/all.ts';
-import type { Problem } from './problem.ts';
+import type { Problem } from './model/problem.ts';
 
 /** The part that problems and alerts have in common. */
 export type Member = Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'since' | 'lostHosts' | 'from'> &

@@ -4,11 +4,11 @@ import { doubledOn, leasedOn } from '../../apps/storage/model/writers.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { parse, tryParse } from '../../base/schema.ts';
 import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
-import type { ClusterFacts, ElectionFacts, MemberFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import { plannedAbsenceMs } from './kinds/cluster.ts';
-import type { Declared } from './kinds/declaration.ts';
-import type { Finding } from './problem.ts';
+import type { Declared } from './model/declaration.ts';
+import type { ClusterFacts, ElectionFacts, MemberFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** With a larger difference, schedules may be merged in the wrong order. */
 const maxSkewMs = 1_000;

@@ -1,9 +1,9 @@
 // An app has so many connections that a host limits them, or cannot look up its names.
 import { appOfSandbox } from '../../apps/model/names.ts';
 import type { Crowding } from '../../lithos/tracking/api.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 export function routerFullFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
   if (!apps?.overload) return [];

@@ -1,11 +1,11 @@
+import type { VolumeState } from '../../apps/model/volume-state.ts';
 import { type Damage, damageOn, damageText, errorsText } from '../../apps/storage/model/damage-view.ts';
-import type { VolumeState } from '../../apps/storage/model/state.ts';
-import type { PoolState } from '../../apps/storage/pool/api.ts';
+import type { PoolState } from '../../apps/storage/model/keeper-api.ts';
 import { identityAt } from '../../apps/storage/replication/plan.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Declared } from './kinds/declaration.ts';
-import type { Finding } from './problem.ts';
+import type { Declared } from './model/declaration.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** What the keeper of this host has found in its pool. */
 export function damageFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {

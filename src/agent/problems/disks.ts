@@ -1,12 +1,12 @@
-import { engineNamed, isEntry } from '../../apps/databases/engines.ts';
 import { type AppState, type AppsState, specOf } from '../../apps/model/state.ts';
 import { keptText, totalOf } from '../../apps/storage/model/disk.ts';
-import type { KeeperList } from '../../apps/storage/pool/api.ts';
+import type { KeeperList } from '../../apps/storage/model/keeper-api.ts';
 import { worthwhileBytes } from '../../apps/storage/pool/space.ts';
 import { formatBytes } from '../../base/quantities.ts';
-import type { NodeFacts } from './facts.ts';
+import { engineNamed, isEntry } from '../../features/databases/engines.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 import { emptyShare, lowShare } from './space.ts';
 
 const mebibyte = 2 ** 20;

@@ -2,9 +2,9 @@ import { divergencesOn } from '../../apps/storage/model/diverged.ts';
 import { appOf } from '../../apps/storage/pool/context.ts';
 import { identityAt } from '../../apps/storage/replication/plan.ts';
 import { utcText } from '../../base/time-text.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 type Facts = Pick<NodeFacts, 'apps'>;
 

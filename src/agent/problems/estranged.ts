@@ -1,7 +1,8 @@
 // Causes that make running agents look like stopped ones. The usual advice to restart or remove those would do harm.
-import type { ClusterFacts } from './facts.ts';
+
 import { declared, isKind } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { ClusterFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 type Facts = Pick<ClusterFacts, 'hostname' | 'otherKeys' | 'missingAddress'>;
 

@@ -4,9 +4,9 @@ import { listText } from '../../apps/changes/settings.ts';
 import { specOf } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { shortened } from '../../base/shortened.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 const [maxNames, maxLength] = [12, 100];
 

@@ -1,8 +1,8 @@
 import { groupBy } from '../../base/group-by.ts';
 import type { DaemonName, FreezeKind } from '../../lithos/daemons/api.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 const programs: Readonly<Record<DaemonName, string>> = {
   router: 'The router (nginx)',

@@ -1,6 +1,6 @@
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** What the tree has found at its start, and what `stellwerk doctor` has told it since. */
 export function hostFaultFindings({ tree }: Pick<NodeFacts, 'tree'>): readonly Finding[] {

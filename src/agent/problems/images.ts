@@ -1,8 +1,8 @@
 import { imagePath, missingImages } from '../../apps/model/missing-images.ts';
 import { appsOf } from '../../apps/model/state.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** Serving releases whose images no living host has. A static site has no instance that could show this. */
 export function missingImageFindings({ apps, sync }: Pick<NodeFacts, 'apps' | 'sync'>): readonly Finding[] {

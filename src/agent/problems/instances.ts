@@ -6,11 +6,11 @@ import type { Program } from '../../apps/model/release.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { awaitsKeeper, type ContainerEnd } from '../../lithos/tree/status.ts';
-import type { ContainerFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
 import type { Failure } from './kinds/containers.ts';
+import type { ContainerFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 import { recentOomKillMs, shortageHints, shortageText } from './out-of-memory.ts';
-import type { Finding } from './problem.ts';
 
 /** A single exit followed by a restart is not a problem yet. */
 const downMs = 5_000;

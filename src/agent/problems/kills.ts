@@ -2,7 +2,7 @@ import { describeKill } from '../../apps/model/kill-text.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { Kill } from '../../lithos/tree/status.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { Finding } from './model/problem.ts';
 
 /** Processes whose instances were killed because they did not end in time, one finding for each. Oldest kill first. */
 export function killFindings(kills: readonly Kill[]): readonly Finding[] {

@@ -1,8 +1,8 @@
 import { appOfSandbox } from '../../apps/model/names.ts';
 import { redactCredentials } from '../../base/credentials.ts';
 import { declarationOf, type ProblemKind } from './kinds/all.ts';
+import type { Finding, Problem } from './model/problem.ts';
 import { pageOf } from './pages.ts';
-import type { Finding, Problem } from './problem.ts';
 
 /** The times at which a finding was observed. */
 interface Seen {

@@ -1,5 +1,5 @@
 // Selects the problems that `stellwerk status APP` prints.
-import type { Problem } from './problem.ts';
+import type { Problem } from './model/problem.ts';
 
 /** Leaves out the problems and symptoms of the other apps. Those of hosts and of the cluster may affect any app. */
 export function withoutOtherApps(

@@ -6,9 +6,9 @@ import { programIn } from '../../apps/model/programs.ts';
 import type { Program } from '../../apps/model/release.ts';
 import { type AppState, specOf } from '../../apps/model/state.ts';
 import { formatBytes } from '../../base/quantities.ts';
-import type { ContainerFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { ContainerFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** A program that has started again works, but somebody must have time to notice the kill. */
 const listedMs = 15 * 60_000;

@@ -1,6 +1,6 @@
 // The page of the web UI on which a person finds the cause of a problem.
 import { declarationOf, type ReportedKind } from './kinds/all.ts';
-import type { PageName } from './kinds/declaration.ts';
+import type { PageName } from './model/declaration.ts';
 
 interface Place {
   readonly kind: ReportedKind;

@@ -2,9 +2,9 @@ import type { BlockedPeer } from '../../apps/host/paths/decide.ts';
 import { doorPorts } from '../../lithos/doors/api.ts';
 import { type Blockage, blockageText } from '../../lithos/paths/api.ts';
 import { tunnelPort } from '../../lithos/tunnel/api.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** The results of the continuous path tests. */
 export function pathFindings({ tree, apps }: Pick<NodeFacts, 'tree' | 'apps'>): readonly Finding[] {

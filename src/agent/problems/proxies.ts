@@ -1,7 +1,7 @@
 import { groupBy } from '../../base/group-by.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** The leader reports it. */
 export function proxyFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {

@@ -1,7 +1,7 @@
 import type { SinkStatus } from '../../cantal/sinks/sinks.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** Receivers of metrics that cannot be reached or refuse what they get. */
 export function receiverFindings({ receivers }: Pick<NodeFacts, 'receivers'>): readonly Finding[] {

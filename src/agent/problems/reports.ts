@@ -1,5 +1,5 @@
 import { declared } from './kinds/all.ts';
-import type { Finding, Problem } from './problem.ts';
+import type { Finding, Problem } from './model/problem.ts';
 
 /** What these checks read of the report of a node. */
 interface Report {

@@ -1,9 +1,9 @@
 import { droppedText } from '../../verwalter/decide/guard.ts';
 import type { ErrorKind } from '../../verwalter/verwalter.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Declared } from './kinds/declaration.ts';
-import type { Finding } from './problem.ts';
+import type { Declared } from './model/declaration.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 export function renderFindings({ verwalter }: Pick<NodeFacts, 'verwalter'>): readonly Finding[] {
   return verwalter.roles.flatMap(({ role, state, error }): readonly Finding[] => {

@@ -1,14 +1,14 @@
-import { diskFolder as builderDisk } from '../../apps/builder/service/places.ts';
 import { appOfSandbox } from '../../apps/model/names.ts';
-import type { KeeperList } from '../../apps/storage/pool/api.ts';
+import type { KeeperList } from '../../apps/storage/model/keeper-api.ts';
 import { durationInWords } from '../../base/durations.ts';
 import { formatBytes } from '../../base/quantities.ts';
 import type { SeriesSource } from '../../cantal/query/source.ts';
 import { isBelow } from '../../config/paths.ts';
+import { diskFolder as builderDisk } from '../../features/builder/model/places.ts';
 import type { VolumeDisk } from '../../lithos/tree/status.ts';
-import type { NodeFacts, Space } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts, Space } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** The trend is computed only below this share, so that a short burst on an empty disk is no alarm. */
 const trendShare = 0.15;

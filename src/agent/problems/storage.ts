@@ -2,9 +2,9 @@ import { basename } from 'node:path';
 import { groupBy } from '../../base/group-by.ts';
 import type { KeptFile } from '../../formats/stored-file.ts';
 import type { RecordFacts } from '../records/store.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** Stored data that the agent keeps but cannot use, records that it cannot store, and keys that are half replaced. */
 export function storageFindings({

@@ -1,8 +1,8 @@
 import { type ImageView, isPending, needsAttention, stateText } from '../../sync/api.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Declared } from './kinds/declaration.ts';
-import type { Finding } from './problem.ts';
+import type { Declared } from './model/declaration.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** Shares with mistakes, and images that do not arrive. */
 export function syncFindings({ sync }: Pick<NodeFacts, 'sync'>): readonly Finding[] {

@@ -1,9 +1,9 @@
 import { formatProblem } from '../../config/problem.ts';
-import type { NodeFacts } from './facts.ts';
 import { instanceFindings } from './instances.ts';
 import { killFindings } from './kills.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 type Facts = Pick<NodeFacts, 'tree' | 'version' | 'nowMs' | 'verwalter' | 'apps'>;
 

@@ -1,8 +1,8 @@
 import { isIPv4 } from 'node:net';
 import type { AppsState, HostState } from '../../apps/model/state.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 /** The leader reports the hosts whose connections to others do not use the tunnel, although they should. */
 export function tunnelFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {

@@ -7,16 +7,16 @@ import type { Cluster } from '../../cluster/shell.ts';
 import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
-import { type Alert, alertOf, groupIdOf } from '../alerts/alert.ts';
-import { type Silence, silencedUntil } from '../alerts/silence.ts';
-import { NoMaster } from '../containers/tree.ts';
+import { NoMaster } from '../tree.ts';
+import { type Alert, alertOf, groupIdOf } from './alert.ts';
 import { groupByCause } from './causes.ts';
 import { clusterFindings, nodeFindings } from './checks.ts';
-import type { AppsFacts, NodeFacts, TreeFacts } from './facts.ts';
 import { causesOf, isKind } from './kinds/all.ts';
 import { forget, type Memory, remember } from './memory.ts';
-import { type Finding, type Problem, sortProblems } from './problem.ts';
+import type { AppsFacts, NodeFacts, TreeFacts } from './model/facts.ts';
+import { type Finding, type Problem, sortProblems } from './model/problem.ts';
 import { type AskedNode, reportFindings } from './reports.ts';
+import { type Silence, silencedUntil } from './silence.ts';
 import { readSpaces, withVolumes } from './space.ts';
 
 export interface WatchOptions {

@@ -2,9 +2,9 @@
 import { appsOf } from '../../apps/model/state.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { formatBytes } from '../../base/quantities.ts';
-import type { NodeFacts } from './facts.ts';
 import { declared } from './kinds/all.ts';
-import type { Finding } from './problem.ts';
+import type { NodeFacts } from './model/facts.ts';
+import type { Finding } from './model/problem.ts';
 
 export function overflowFindings({ tree }: Pick<NodeFacts, 'tree'>): readonly Finding[] {
   if (tree.kind !== 'answers') return [];

@@ -2,9 +2,9 @@
 // first cluster key, and `macs` has those of the others. So the records stay valid with any one of these keys.
 
 import * as v from 'valibot';
-import { builderRecord } from '../../apps/builder/api.ts';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { isObject } from '../../base/json.ts';
+import { builderRecord } from '../../features/builder/api.ts';
 import { jsonFile } from '../../formats/json-file.ts';
 import { isNewer, macOf, readRecords, type SharedRecord, type SharedRecords } from './merge.ts';
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { groupBy } from '../../base/group-by.ts';
 import { shortened } from '../../base/shortened.ts';
+import { containerOf, type ImageReader, programsOf } from '../model/contents.ts';
 import type { Program, Release } from '../model/release.ts';
-import { containerOf, type ImageReader, programsOf } from './contents.ts';
 import { compareIndexes } from './files.ts';
 import { appChanges, type Configured, listText, namesLine, programChanges } from './settings.ts';
 

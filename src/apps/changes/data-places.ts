@@ -1,8 +1,8 @@
 // Finds the programs that would start without their data, although no volume is lost.
 import { posix } from 'node:path';
 import { isBelow } from '../../config/paths.ts';
+import { containerOf, type ImageReader } from '../model/contents.ts';
 import type { Release } from '../model/release.ts';
-import { containerOf, type ImageReader } from './contents.ts';
 
 /** Where a process has its data. */
 export interface DataPlaces {

@@ -1,14 +1,14 @@
 // Decides what runs when a kept release is started again: its code and settings, with the present secrets, restrictions
 // and databases of the app.
 import { isDeepStrictEqual } from 'node:util';
+import { withKeptDatabases } from '../../features/databases/own-release.ts';
 import { obsoleteReleaseFields } from '../../formats/release.ts';
-import { withKeptDatabases } from '../databases/own-release.ts';
 import type { KeptPlan, KeptWish, SecretsView } from '../model/api.ts';
+import { programsOf } from '../model/contents.ts';
 import { derivedRelease, type Program, type Release } from '../model/release.ts';
 import { removedRestrictions, withRestrictionsOf } from '../model/restrictions.ts';
 import { hashOf } from '../model/secret-release.ts';
 import type { AppState, KeptRelease } from '../model/state.ts';
-import { programsOf } from './contents.ts';
 
 export interface KeptFacts {
   readonly app: AppState;

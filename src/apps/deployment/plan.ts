@@ -2,7 +2,7 @@
 
 import { exits } from '../../client/exits.ts';
 import { compareReleases } from '../changes/compare.ts';
-import { imagesOf } from '../changes/contents.ts';
+import { imagesOf } from '../model/contents.ts';
 import type { Checked } from './candidate.ts';
 import { knownNumber } from './candidate.ts';
 import { requireConsent } from './check/decide.ts';

@@ -1,5 +1,5 @@
 // Compares the state before and after the loss or the drain of a host.
-import type { HostFacts } from '../host/facts.ts';
+import type { HostFacts } from '../model/host-facts.ts';
 import {
   type AppState,
   type AppsState,

@@ -2,7 +2,7 @@
 import { type JsonObject, objectOf } from '../../base/json.ts';
 import { quorum } from '../../cluster/election/quorum.ts';
 import type { ElectionView } from '../../cluster/views.ts';
-import type { HostFacts } from '../host/facts.ts';
+import type { HostFacts } from '../model/host-facts.ts';
 import { appsOf, specOf } from '../model/state.ts';
 import { votersOf } from '../storage/replication/lease.ts';
 import type { Forecast, Majority, Scenario } from './api.ts';

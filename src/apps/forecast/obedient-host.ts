@@ -1,7 +1,7 @@
 // What a host reports after it has carried out a schedule without any fault.
 import { type JsonObject, objectOf } from '../../base/json.ts';
 import type { VolumeCopy } from '../../lithos/volumes/record.ts';
-import type { AppFacts, InstanceFacts, StoredFacts } from '../host/facts.ts';
+import type { AppFacts, InstanceFacts, StoredFacts } from '../model/host-facts.ts';
 import { type AppState, type AppsState, appsOf, type InstanceState, volumesOf } from '../model/state.ts';
 
 export interface Applied {

@@ -1,9 +1,9 @@
 // Adds to the scheduler's forecast what only other parts know: the ages of copies and backups, and the ways of visitors.
 
-import type { IngressView } from '../ingress/api.ts';
-import { staysInDns, takersOf } from '../ingress/leaving.ts';
+import type { BackupsView } from '../../features/backups/model/api.ts';
+import type { IngressView } from '../../features/ingress/api.ts';
+import { staysInDns, takersOf } from '../../features/ingress/leaving.ts';
 import type { AppView } from '../model/api.ts';
-import type { BackupsView } from '../storage/backup/api.ts';
 import type { Forecast, VolumeForecast } from './api.ts';
 
 export interface Surroundings {

@@ -1,7 +1,7 @@
 import { isObject, type Json, type JsonObject, objectOf } from '../../base/json.ts';
 import type { InputResult } from '../../verwalter/round/run-input.ts';
 import { timezonesFor } from '../../verwalter/round/timezones.ts';
-import type { HostFacts } from '../host/facts.ts';
+import type { HostFacts } from '../model/host-facts.ts';
 import { type AppsState, appsStateOf } from '../model/state.ts';
 import { obeyed } from './obedient-host.ts';
 

@@ -1,4 +1,4 @@
-import type { AppFacts } from './facts.ts';
+import type { AppFacts } from '../model/host-facts.ts';
 
 export interface Progress {
   /** Of the present schedule. */

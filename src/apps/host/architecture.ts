@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { machinePlatform } from '../../oci/platform.ts';
-import type { AppFacts } from './facts.ts';
+import type { AppFacts } from '../model/host-facts.ts';
 
 /** The names under which emulators register with binfmt_misc. */
 const emulators = [

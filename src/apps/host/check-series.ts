@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { Cause } from '../../base/codes.ts';
 import { redactCredentials } from '../../base/credentials.ts';
 import { withQuotedOutput } from '../../base/quoted-output.ts';
-import type { Fit } from '../databases/fit.ts';
+import type { Fit } from '../../features/databases/fit.ts';
 import type { CheckCommand } from '../model/release.ts';
 import type { CommandEnd } from './run-command.ts';
 

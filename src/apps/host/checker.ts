@@ -1,4 +1,4 @@
-import { type Fit, nextFit } from '../databases/fit.ts';
+import { type Fit, nextFit } from '../../features/databases/fit.ts';
 import type { CheckCommand } from '../model/release.ts';
 import {
   type CheckResult,

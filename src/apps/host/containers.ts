@@ -1,20 +1,25 @@
+import {
+  checkWithCompletion,
+  completionByHand,
+  completionNote,
+  engineToComplete,
+} from '../../features/databases/first-start.ts';
+import { comparedImageOf, fitCall, fitTimeoutMs } from '../../features/databases/fit.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
-import { checkWithCompletion, completionByHand, completionNote, engineToComplete } from '../databases/first-start.ts';
-import { comparedImageOf, fitCall, fitTimeoutMs } from '../databases/fit.ts';
+import type { InstanceFacts } from '../model/host-facts.ts';
 import { sandboxOf } from '../model/names.ts';
 import { programIn } from '../model/programs.ts';
 import type { Release } from '../model/release.ts';
 import { type AppState, type AppsState, appsOf, containerName, type InstanceState, specOf } from '../model/state.ts';
 import { waitingOf } from '../storage/durability/waiting.ts';
+import type { LogStart } from '../storage/log-start.ts';
 import { type ByApp, keptByApp } from './by-app.ts';
 import { type CheckPlace, type CheckRequest, checkRequestOf } from './check-request.ts';
 import type { Checker, CheckTarget } from './checker.ts';
-import type { InstanceFacts } from './facts.ts';
 import { type CheckedProcess, commandOf, instanceFacts, isAdmitted, needsNoPort, portOf } from './instance-facts.ts';
-import type { LogStart } from './log-start.ts';
 import { portWaitMs, preferredWaitMs } from './port-wait.ts';
 import { type CommandEnd, runCommand } from './run-command.ts';
 import { sleepFacts } from './sleep.ts';

@@ -3,8 +3,8 @@ import { isObject } from '../../base/json.ts';
 import { orNull } from '../../base/lenient.ts';
 import { describedAs, schemaOf, whole } from '../../base/schema.ts';
 import type { Contract } from '../../http/endpoint.ts';
+import type { HostFacts } from '../model/host-facts.ts';
 import { hostNotes } from '../storage/model/host-notes.ts';
-import type { HostFacts } from './facts.ts';
 import type { PathOffer } from './paths/decide.ts';
 
 /** They are large and frequent, and go to the scheduler as they are. */

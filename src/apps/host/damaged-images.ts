@@ -1,11 +1,11 @@
 // What damaged and repaired images mean for the instances of a host.
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import type { ImageView, SyncView } from '../../sync/api.ts';
+import type { InstanceFacts } from '../model/host-facts.ts';
 import { imagePath } from '../model/missing-images.ts';
 import { programIn } from '../model/programs.ts';
 import { type AppState, type AppsState, appsOf, type InstanceState, specOf } from '../model/state.ts';
 import type { LocalInstance } from './containers.ts';
-import type { InstanceFacts } from './facts.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 

@@ -3,11 +3,11 @@ import { type FSWatcher, watch } from 'node:fs';
 import { join } from 'node:path';
 import { scaled } from '../../base/time-scale.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
+import type { InstanceFacts } from '../model/host-facts.ts';
 import { specOf } from '../model/state.ts';
 import { dataFolders, isOfOneRun, isScratchFolder } from '../storage/model/written.ts';
 import { listWritten } from '../storage/written-files.ts';
 import type { LocalInstance } from './containers.ts';
-import type { InstanceFacts } from './facts.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 

@@ -3,11 +3,11 @@ import { hashText } from '../../base/canonical-json.ts';
 import type { Door, DoorTable, NamedProcess, Publication } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, appsOf, containerName, type InstanceState } from '../model/state.ts';
+import { isClosed, wayTo } from '../model/ways.ts';
 import { type ByApp, keptByApp } from './by-app.ts';
 import { type NameTableInput, namedProcesses, publications } from './name-table.ts';
 import { doorSleep } from './sleep.ts';
 import { tunnelTable } from './tunnel.ts';
-import { isClosed, wayTo } from './ways.ts';
 
 /** Only the agent of a lost host may have ended. Requests that are under way there get this long. */
 const resetAfterMs = 1_500;

@@ -6,8 +6,8 @@ import { askPeer } from '../../http/peers/ask-peer.ts';
 import { type PeerClient, PeerError } from '../../http/peers/peer-http.ts';
 import { json, problem, type Route } from '../../http/route.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import type { HostFacts } from '../model/host-facts.ts';
 import { hostContract as contract } from './contract.ts';
-import type { HostFacts } from './facts.ts';
 
 export interface ExchangeOptions {
   readonly peers: Pick<Peers, 'self' | 'members' | 'leadership'>;

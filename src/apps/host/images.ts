@@ -1,7 +1,7 @@
 // What sync must keep for the apps, and what the scheduler must know about sync.
 import { type SyncView, stateText } from '../../sync/api.ts';
+import type { AppFacts } from '../model/host-facts.ts';
 import { type AppsState, appsOf, type KeptRelease } from '../model/state.ts';
-import type { AppFacts } from './facts.ts';
 import { keptReleases } from './image-needs.ts';
 
 const share = '/apps/';

@@ -1,10 +1,10 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
 import type { Cause } from '../../base/codes.ts';
+import type { Engine } from '../../features/databases/engine.ts';
 import { awaitsKeeper, type ContainerEnd, type ContainerStatus } from '../../lithos/tree/status.ts';
-import type { Engine } from '../databases/engine.ts';
+import type { InstanceFacts } from '../model/host-facts.ts';
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
 import type { CheckResult } from './check-series.ts';
-import type { InstanceFacts } from './facts.ts';
 import { type PreferredWait, usualPortWaitMs } from './port-wait.ts';
 
 export interface CheckedProcess

@@ -1,10 +1,10 @@
 import type { SeriesSource } from '../../cantal/query/source.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
+import type { AppFacts } from '../model/host-facts.ts';
 import type { AppsState } from '../model/state.ts';
 import type { Router } from '../router/api.ts';
 import type { LocalInstance } from './containers.ts';
-import type { AppFacts } from './facts.ts';
 import { LoadMeter, type LoadSources } from './load/meter.ts';
 import { ResourceMetrics } from './resource-metrics.ts';
 import { Scraper } from './scrape/scraper.ts';

@@ -12,8 +12,8 @@ import { describeKill } from '../model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../model/names.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
 import type { HostNotes } from '../storage/model/host-notes.ts';
+import type { KeeperList } from '../storage/model/keeper-api.ts';
 import { logNotes } from '../storage/model/log-notes.ts';
-import type { KeeperList } from '../storage/pool/api.ts';
 import { hostContract as contract } from './contract.ts';
 
 export interface NotesOptions {

@@ -1,6 +1,6 @@
+import type { AppFacts } from '../model/host-facts.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
 import type { LocalInstance } from './containers.ts';
-import type { AppFacts } from './facts.ts';
 
 /** Pauses between passes. The tree assumes that there is no agent after 6 s. */
 const pauses = { changing: 50, busy: 250, running: 1_000, idle: 4_000 } as const;

@@ -1,9 +1,9 @@
 // What a host reports about ports, and what it tells the tree about instances that have only a name.
 import type { CheckVerdicts } from '../../lithos/doors/api.ts';
 import type { TreeStatus } from '../../lithos/tree/status.ts';
+import type { AppFacts, InstanceFacts } from '../model/host-facts.ts';
 import { portsOfRouter, type RouterSettings } from '../model/host-settings.ts';
 import type { LocalInstance } from './containers.ts';
-import type { AppFacts, InstanceFacts } from './facts.ts';
 
 type Facts = Readonly<Record<string, InstanceFacts>>;
 

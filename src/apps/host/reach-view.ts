@@ -2,7 +2,7 @@
 import { advice, adviceText, stellwerk } from '../../base/advice.ts';
 import type { PathsStatus } from '../../lithos/paths/api.ts';
 import type { AppState, AppsState } from '../model/state.ts';
-import { wayTo } from './ways.ts';
+import { wayTo } from '../model/ways.ts';
 
 export interface Reach {
   readonly hostname: string;

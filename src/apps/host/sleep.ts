@@ -1,8 +1,8 @@
 // What the agent makes of instances that sleep. The tree decides when they do.
 import type { Door } from '../../lithos/doors/api.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
+import type { InstanceFacts } from '../model/host-facts.ts';
 import { type AppState, type InstanceState, specOf } from '../model/state.ts';
-import type { InstanceFacts } from './facts.ts';
 
 /** Most starts end before this, and so cause one schedule instead of two. */
 const quietWakeMs = 2_000;

@@ -2,8 +2,8 @@
 import { isIP } from 'node:net';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TunnelStatus, TunnelTable } from '../../lithos/tunnel/api.ts';
+import type { TunnelFacts } from '../model/host-facts.ts';
 import type { AppsState } from '../model/state.ts';
-import type { TunnelFacts } from './facts.ts';
 
 /**
  * `reachedAt` has the address at which gossip reaches a host. It differs for hosts behind the same NAT, which may be unable

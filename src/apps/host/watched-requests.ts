@@ -1,7 +1,7 @@
+import type { AppFacts, RequestCounts } from '../model/host-facts.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
 import type { Router } from '../router/api.ts';
 import type { Requests } from '../router/request-counts.ts';
-import type { AppFacts, RequestCounts } from './facts.ts';
 
 /**
  * Errors during a watch are compared with this period. It ends before the update, because the 503s while a process with

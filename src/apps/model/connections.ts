@@ -1,6 +1,6 @@
 // GET /v1/connections: the entries of `reaches` that lead out of their app.
 import { advice, adviceText, stellwerk } from '../../base/advice.ts';
-import { programsOf } from '../changes/contents.ts';
+import { programsOf } from './contents.ts';
 import { stageOf } from './stages.ts';
 import { type AppsState, appsOf, type ConnectionState } from './state.ts';
 

@@ -1,6 +1,6 @@
 // A drill is a recovered cluster whose original may still run. A shared record marks it, so the mark outlasts restarts
 // and reaches the hosts that join.
-import type { Origin } from '../storage/backup/api.ts';
+import type { Origin } from '../../features/backups/model/api.ts';
 import { drillRecord, type Records } from './records.ts';
 
 export const drillKey = drillRecord.key;

@@ -1,8 +1,8 @@
 // An app that runs in one site and is kept ready in another. docs/architecture.md describes the protocol.
 import type { Cause } from '../../base/codes.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
-import type { Fork, VolumeState } from '../storage/model/state.ts';
 import type { Mark } from './mark.ts';
+import type { Fork, VolumeState } from './volume-state.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 

@@ -4,8 +4,6 @@
 import type { Cause, Misfit, ObstacleCode } from '../../base/codes.ts';
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { presentAppsState, stateKey } from '../../formats/apps-state.ts';
-import type { Removal, VolumeOrder } from '../storage/model/orders.ts';
-import type { BackupStop, VolumeState } from '../storage/model/state.ts';
 import type { AppView, JobAction, Lineage, UpdateView } from './api.ts';
 import type { AppSites } from './app-sites.ts';
 import type { Adjustment, BalanceState, SizeState } from './autoscale.ts';
@@ -18,6 +16,8 @@ import type { Silence } from './presence.ts';
 import type { Occasion, Release, VolumeStorage } from './release.ts';
 import { type Expiry, labelOf } from './stages.ts';
 import type { EndedPair, StandbyState } from './standby.ts';
+import type { Removal, VolumeOrder } from './volume-orders.ts';
+import type { BackupStop, VolumeState } from './volume-state.ts';
 
 export { stateKey };
 

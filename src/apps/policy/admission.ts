@@ -1,7 +1,7 @@
 // Finds the apps that admission reads for a release. A round with its action can omit the other settled ones.
 import { isObject, type Json, type JsonObject, objectOf } from '../../base/json.ts';
+import { anyDomain } from '../model/domain-names.ts';
 import { type AppsState, domainOf } from '../model/state.ts';
-import { anyDomain } from '../router/names.ts';
 import { sitesOf } from './settled.ts';
 
 /** The items of a list or a table. An action can have any content. */

@@ -2,7 +2,8 @@
 // The lists name what is known to be harmless. So an app with a new field runs in each round until that field is listed.
 import { isDeepStrictEqual } from 'node:util';
 import { groupBy } from '../../base/group-by.ts';
-import type { AppFacts, HostFacts } from '../host/facts.ts';
+import { anyDomain } from '../model/domain-names.ts';
+import type { AppFacts, HostFacts } from '../model/host-facts.ts';
 import {
   type AppState,
   type AppsState,
@@ -11,7 +12,6 @@ import {
   type ProcessState,
   specOf,
 } from '../model/state.ts';
-import { anyDomain } from '../router/names.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 

@@ -1,7 +1,7 @@
 // Converts the key `databases` to processes, volumes and secrets.
 
-import { afterPassword, type Engine, type ServerSettings, urlOf } from '../databases/engine.ts';
-import { engineNamed, engines, factsOfImage, isEntry, versionIn } from '../databases/engines.ts';
+import { afterPassword, type Engine, type ServerSettings, urlOf } from '../../features/databases/engine.ts';
+import { engineNamed, engines, factsOfImage, isEntry, versionIn } from '../../features/databases/engines.ts';
 import type { DatabaseFacts } from '../model/release.ts';
 import { durabilityMistakes } from './durability.ts';
 import { ManifestError } from './failure.ts';

@@ -1,7 +1,7 @@
 // The key `durability` of an entry of `databases`.
-import { engineNamed } from '../databases/engines.ts';
-import { firstLoggedVersion } from '../databases/logged.ts';
-import { postgres } from '../databases/postgres.ts';
+import { engineNamed } from '../../features/databases/engines.ts';
+import { firstLoggedVersion } from '../../features/databases/logged.ts';
+import { postgres } from '../../features/databases/postgres.ts';
 import type { VolumeStorage } from '../model/release.ts';
 import type { Declared, Manifest } from './manifest/manifest.ts';
 import type { Mistake } from './manifest/rules.ts';

@@ -2,7 +2,7 @@
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { obsoleteReleaseFields } from '../../formats/release.ts';
-import { keptImagesOf } from '../changes/contents.ts';
+import { keptImagesOf } from '../model/contents.ts';
 import type { ImageOrigin, Release } from '../model/release.ts';
 import type { BuildContext, Source } from './sources/source.ts';
 

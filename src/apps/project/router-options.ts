@@ -4,7 +4,7 @@ import { toBytes } from '../../base/byte-text.ts';
 import { isBelow } from '../../config/paths.ts';
 import type { Release } from '../model/release.ts';
 import type { RouterOptions } from '../model/router-options.ts';
-import { isPagePath, maxHeaderPaths } from '../router/option-values.ts';
+import { isPagePath, maxHeaderPaths } from '../model/router-values.ts';
 import { chooser } from './choose.ts';
 import type { Tree } from './image/tree.ts';
 import type { Manifest } from './manifest/manifest.ts';

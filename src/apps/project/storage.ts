@@ -1,7 +1,7 @@
 // Converts the key `storage` for the release.
 
 import { suggestion } from '../../config/suggest.ts';
-import { loggedVolumeOf } from '../databases/logged.ts';
+import { loggedVolumeOf } from '../../features/databases/logged.ts';
 import type { Release } from '../model/release.ts';
 import { chooser } from './choose.ts';
 import { durableStorage } from './durability.ts';

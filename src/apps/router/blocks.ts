@@ -2,9 +2,9 @@
 import { hashJson } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
 import { isBelow } from '../../config/paths.ts';
+import { quoted } from '../model/router-values.ts';
 import { stageOf } from '../model/stages.ts';
 import { exemptPattern, hasLogin, nobody } from './login.ts';
-import { quoted } from './option-values.ts';
 import type { Location } from './routing.ts';
 
 const hsts = 'strict-transport-security';

@@ -1,6 +1,7 @@
 // What the template needs for `login: team`. nginx asks the agent of its host about each request.
+
+import { isDomain, wildcardsOf } from '../model/domain-names.ts';
 import type { RouterRole } from '../model/sites.ts';
-import { isDomain, wildcardsOf } from './names.ts';
 import type { Location, Server } from './routing.ts';
 
 /** The name of a list of addresses that admits none. A template that does not know the login applies it instead. */

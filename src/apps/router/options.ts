@@ -3,8 +3,8 @@ import * as v from 'valibot';
 import { isObject } from '../../base/json.ts';
 import { type Schema, table, text, whole } from '../../base/schema.ts';
 import { generatedHashPattern } from '../model/copied-data.ts';
+import { isSitePath } from '../model/domain-names.ts';
 import type { RouterOptions } from '../model/router-options.ts';
-import { isSitePath } from './names.ts';
 import {
   errorStatuses,
   hashPattern,
@@ -17,7 +17,7 @@ import {
   maxRequests,
   networkOf,
   userPattern,
-} from './option-values.ts';
+} from '../model/router-values.ts';
 
 function textThat(test: (text: string) => boolean): v.GenericSchema<string> {
   return v.pipe(v.string(), v.check(test));

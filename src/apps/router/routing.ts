@@ -4,11 +4,11 @@ import { hashJson, hashText } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
 import { isBelow } from '../../config/paths.ts';
 import { longestWakeMs } from '../../lithos/sleep/step.ts';
+import { anyDomain, isDomain, isSitePath, wildcardsOf } from '../model/domain-names.ts';
 import { appNamePattern } from '../model/names.ts';
 import type { RouterOptions } from '../model/router-options.ts';
 import type { RouterRole, Site, SiteLocation } from '../model/sites.ts';
 import { type Forward, forwardOf } from './forward.ts';
-import { anyDomain, isDomain, isSitePath, wildcardsOf } from './names.ts';
 import { optionsProblem } from './options.ts';
 
 /** The hashes are in a file, so that their change causes no reload. */

@@ -7,11 +7,11 @@ import {
   repeatSource,
   stickyAddresses,
 } from '../../lithos/doors/api.ts';
+import { anyDomain, wildcardsOf } from '../model/domain-names.ts';
 import { appPagesOf, blocksOf, definitionsOf, isRestricted } from './blocks.ts';
 import { calmMarkOf } from './calm.ts';
 import type { RouterLimits } from './capacity.ts';
 import { hasLogin, loginVariables } from './login.ts';
-import { anyDomain, wildcardsOf } from './names.ts';
 import type { NginxFeatures } from './nginx.ts';
 import { proxyVariables } from './proxies.ts';
 import { locationsOf, type Routing, type Server } from './routing.ts';

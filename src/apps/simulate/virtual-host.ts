@@ -2,8 +2,8 @@
 import { isObject, type JsonObject } from '../../base/json.ts';
 import { rolesOfNode } from '../../verwalter/render/variables.ts';
 import type { VirtualNode } from '../../verwalter/simulate/cluster.ts';
-import type { HostFacts } from '../host/facts.ts';
 import { LoadMeter } from '../host/load/meter.ts';
+import type { HostFacts } from '../model/host-facts.ts';
 import { appsStateOf } from '../model/state.ts';
 import type { PlanApp } from './plan.ts';
 

@@ -3,13 +3,13 @@
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus, VolumeCopies } from '../../lithos/tree/status.ts';
 import type { VolumeClaim } from '../../lithos/volumes/identity.ts';
-import type { AppFacts } from '../host/facts.ts';
+import type { AppFacts } from '../model/host-facts.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
 import { type AppState, type AppsState, identityOf, storageOf, volumesOf } from '../model/state.ts';
+import type { VolumeState } from '../model/volume-state.ts';
 import { forkOf } from './model/diverged.ts';
-import type { VolumeState } from './model/state.ts';
+import type { PromoteRequest } from './model/keeper-api.ts';
 import { ownOrders } from './order-plan.ts';
-import type { PromoteRequest } from './pool/api.ts';
 
 export interface DueClaim extends VolumeClaim {
   readonly app: string;

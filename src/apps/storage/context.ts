@@ -8,11 +8,11 @@ import type { ContainerStatus } from '../../lithos/tree/status.ts';
 import type { Sync } from '../../sync/shell.ts';
 import type { AuditLog } from '../../verwalter/log/audit-log.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
-import type { Lender } from '../host/borrowed-image.ts';
-import type { AppFacts } from '../host/facts.ts';
+import type { AppFacts } from '../model/host-facts.ts';
 import type { HostSettings } from '../model/host-settings.ts';
 import type { AppsState } from '../model/state.ts';
-import type { Keeper } from './pool/api.ts';
+import type { Lender } from './borrowed-image.ts';
+import type { Keeper } from './model/keeper-api.ts';
 
 /** Resolves when the scheduler knows that `app` gets data of the app `from`, or of an unknown origin. */
 export type AnnounceCopy = (app: string, from?: string) => Promise<void>;

@@ -5,10 +5,10 @@ import { flag, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
 import { appNamePattern } from '../model/names.ts';
 import type { DisksView, HostDisk } from './model/disk.ts';
+import { snapshotIdPattern } from './model/keeper-api.ts';
 import { type OperationAnswer, type OperationRequest, operationNames } from './model/operations.ts';
 import type { VolumesView } from './model/view.ts';
 import type { DiscardedFiles, WrittenData, WrittenView } from './model/written.ts';
-import { snapshotIdPattern } from './pool/api.ts';
 import { listSchema, usageSchema } from './pool/messages.ts';
 import { poolStateEntries } from './pool/stored.ts';
 

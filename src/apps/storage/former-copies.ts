@@ -3,7 +3,7 @@ import { hasUnrecordedCopy } from '../../formats/former-copies.ts';
 import { stageOf } from '../model/stages.ts';
 import { appsOf } from '../model/state.ts';
 import type { StorageContext } from './context.ts';
-import type { KeeperList } from './pool/api.ts';
+import type { KeeperList } from './model/keeper-api.ts';
 
 const retryMs = 30_000;
 

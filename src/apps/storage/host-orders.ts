@@ -1,9 +1,9 @@
 // Carries out the scheduler's orders through the keeper, and remembers the results until the scheduler has them.
 import { errorText } from '../../base/error-text.ts';
 import type { AppsState } from '../model/state.ts';
-import type { OrderReport } from './model/orders.ts';
+import type { OrderReport } from '../model/volume-orders.ts';
+import { type Keeper, KeeperError, type KeeperList } from './model/keeper-api.ts';
 import { mustWait, type OwnOrder, ownOrders, stepsOf } from './order-plan.ts';
-import { type Keeper, KeeperError, type KeeperList } from './pool/api.ts';
 
 export type OrderKeeper = Pick<Keeper, 'rename' | 'remove' | 'unremove' | 'discard'> & {
   list(): Promise<Pick<KeeperList, 'volumes'> & Partial<KeeperList>>;

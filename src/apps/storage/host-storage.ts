@@ -2,18 +2,18 @@
 
 import { errorText } from '../../base/error-text.ts';
 import { groupBy } from '../../base/group-by.ts';
-import type { KeeperFacts, StoredFacts } from '../host/facts.ts';
-import { awaitsLog } from '../host/log-start.ts';
+import type { KeeperFacts, StoredFacts } from '../model/host-facts.ts';
 import { type AppsState, appsOf, storageOf } from '../model/state.ts';
 import { duePromotions, dueSnapshots, ownIdentities } from './claims.ts';
 import type { Receiver } from './durability/receiver.ts';
 import { HostOrders } from './host-orders.ts';
 import { copyFacts, dueInspections, Inspections } from './inspections.ts';
+import { awaitsLog } from './log-start.ts';
 import { liveDamageOf } from './model/damage-view.ts';
 import type { CopyProgress } from './model/host-notes.ts';
+import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './model/keeper-api.ts';
 import { replicasOf } from './model/replicas.ts';
 import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
-import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './pool/api.ts';
 import { appOf } from './pool/context.ts';
 import { type Asked, canAsk, mayStart, preparationMs, verdictsOn } from './replication/boot-check.ts';
 import { leftSpares } from './replication/left-copies.ts';

@@ -1,8 +1,8 @@
 // Reads the snapshots that the scheduler is about to promote without their source: for a restore or a rollback, or after a loss.
-import type { StoredFacts } from '../host/facts.ts';
+import type { StoredFacts } from '../model/host-facts.ts';
 import type { AppsState } from '../model/state.ts';
+import type { Keeper, KeeperList, Snapshot } from './model/keeper-api.ts';
 import { replicasOf } from './model/replicas.ts';
-import type { Keeper, KeeperList, Snapshot } from './pool/api.ts';
 import { identityAt } from './replication/plan.ts';
 
 export interface DueInspection {

@@ -1,10 +1,10 @@
 // Decides what the keeper of a host does for the scheduler's orders.
 
 import { adviceText, stellwerk } from '../../base/advice.ts';
-import type { StoredFacts } from '../host/facts.ts';
+import type { StoredFacts } from '../model/host-facts.ts';
 import { type AppState, type AppsState, volumesOf } from '../model/state.ts';
-import type { OrderedHost, VolumeOrder } from './model/orders.ts';
-import type { KeeperList, KeptVolume, Scope, Snapshot } from './pool/api.ts';
+import type { OrderedHost, VolumeOrder } from '../model/volume-orders.ts';
+import type { KeeperList, KeptVolume, Scope, Snapshot } from './model/keeper-api.ts';
 import { removedSnapshots } from './pool/scope.ts';
 
 export interface OwnOrder {

@@ -10,6 +10,7 @@ import { askHosts, livingHost, valueOrReason } from '../../verwalter/ask-hosts.t
 import type { Peers } from '../../verwalter/ports.ts';
 import { type AppsState, volumesOf } from '../model/state.ts';
 import { storageContract as contract } from './contract.ts';
+import { type Keeper, KeeperError, type KeeperList } from './model/keeper-api.ts';
 import {
   type OperationAnswer,
   type OperationName,
@@ -18,7 +19,6 @@ import {
   type SnapshotPlace,
 } from './model/operations.ts';
 import { type VolumesView, volumesView } from './model/view.ts';
-import { type Keeper, KeeperError, type KeeperList } from './pool/api.ts';
 import { slowWork } from './slow-work.ts';
 
 export interface VolumeRoutesOptions {

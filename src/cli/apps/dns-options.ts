@@ -1,8 +1,9 @@
 // The names and the credentials of `acme dns` and `ingress dns`.
-import { checkedVariables } from '../../apps/certificates/credentials.ts';
+
 import { readTextFile } from '../../base/text-file.ts';
 import { call } from '../../client/call.ts';
 import { UsageError } from '../../client/exits.ts';
+import { checkedVariables } from '../../features/ingress/dns/credentials.ts';
 import { askLine, canAsk } from '../../terminal/ask.ts';
 import type { Session } from '../remote/session.ts';
 

@@ -1,13 +1,13 @@
 // What `forget` and `move` say about volumes that are lost, or are about to be.
 import type { AppsView } from '../../apps/model/api.ts';
 import { type AppState, type AppsState, appsStateOf, identityOf, storageOf } from '../../apps/model/state.ts';
-import type { BackupsView } from '../../apps/storage/backup/api.ts';
 import type { VolumesView } from '../../apps/storage/model/view.ts';
 import { completeVolumes, groupOf, leadVolume, waysOut } from '../../apps/storage/model/ways-out.ts';
 import { waysAdvice } from '../../apps/storage/model/ways-text.ts';
 import { adviceText, stellwerk } from '../../base/advice.ts';
 import { callOrNull } from '../../client/call.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import type { BackupsView } from '../../features/backups/model/api.ts';
 
 export interface Holdings {
   readonly state: AppsState;

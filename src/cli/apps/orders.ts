@@ -1,12 +1,12 @@
 // Follows and describes the orders of certificates.
 
 import type { Command } from 'commander';
-import type { AcmeView, OrderView } from '../../apps/certificates/acme-api.ts';
 import { timeText } from '../../base/time-text.ts';
 import type { AgentClient } from '../../client/agent.ts';
 import { call } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import { poll } from '../../client/poll.ts';
+import type { AcmeView, OrderView } from '../../features/certificates/acme-api.ts';
 import { progressLine } from '../../terminal/progress-line.ts';
 import { duration } from '../remote/duration-option.ts';
 import { certificateText } from './status-text.ts';

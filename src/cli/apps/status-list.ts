@@ -1,6 +1,6 @@
 // What `stellwerk status` prints about all apps of a cluster.
 
-import type { Problem } from '../../agent/problems/problem.ts';
+import type { Problem } from '../../agent/problems/model/problem.ts';
 import type { MeasuredApp } from '../../apps/deployment/cluster/requests.ts';
 import { healthOf } from '../../apps/model/health.ts';
 import { hasFailed } from '../../apps/model/job-view.ts';

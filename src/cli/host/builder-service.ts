@@ -1,7 +1,7 @@
 // `stellwerk _builder serve`, the program of stellwerk-builder@.service. Its standard input is the connection of the agent.
 import { fstatSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { serve } from '../../apps/builder/service/serve.ts';
+import { serve } from '../../features/builder/service/serve.ts';
 import { serveTunnel } from './ssh/serve.ts';
 
 export async function serveBuilder(): Promise<never> {

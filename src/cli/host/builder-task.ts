@@ -3,8 +3,9 @@ import { exits } from '../../client/exits.ts';
 
 export async function runTask(program: string | undefined): Promise<void> {
   if (program === 'deploy')
-    process.exitCode = await (await import('../../apps/builder/deploy/task.ts')).runDeployTask();
-  else if (program === 'git') process.exitCode = await (await import('../../apps/builder/git/task.ts')).runGitTask();
+    process.exitCode = await (await import('../../features/builder/deploy/task.ts')).runDeployTask();
+  else if (program === 'git')
+    process.exitCode = await (await import('../../features/builder/git/task.ts')).runGitTask();
   else {
     process.stderr.write('stellwerk _task: only the builder runs this command\n');
     process.exitCode = exits.usage;

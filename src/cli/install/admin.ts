@@ -2,10 +2,10 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { userInfo } from 'node:os';
-import type { PeopleView } from '../../agent/access/people-api.ts';
 import { errorText } from '../../base/error-text.ts';
 import { readTextFile } from '../../base/text-file.ts';
 import { UsageError } from '../../client/exits.ts';
+import type { PeopleView } from '../../features/access/people-api.ts';
 import { isValidName } from '../../http/access/token.ts';
 import { blobOf, fingerprintOf } from '../../ssh/public-key.ts';
 import { parseSigningKey, type SigningKey } from '../../ssh/signing-key.ts';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { OverviewNode } from '../../agent/overview/api.ts';
-import type { Problem } from '../../agent/problems/problem.ts';
+import type { Problem } from '../../agent/problems/model/problem.ts';
 import type { AppView, JobView, ProcessView, StorageView } from '../../apps/model/api.ts';
 import { isObject } from '../../base/json.ts';
 import { tryParse } from '../../base/schema.ts';

@@ -63,47 +63,47 @@ async function definition(name: CommandName): Promise<Command> {
     case 'jobs':
       return (await import('../apps/jobs/command.ts')).jobsCommand();
     case 'db':
-      return (await import('../apps/db/command.ts')).dbCommand();
+      return (await import('../../features/databases/command/command.ts')).dbCommand();
     case 'volumes':
       return (await import('../apps/volume/command.ts')).volumesCommand();
     case 'backups':
-      return (await import('../apps/backups/command.ts')).backupsCommand();
+      return (await import('../../features/backups/command/command.ts')).backupsCommand();
     case 'domains':
       return (await import('../apps/domains.ts')).domainsCommand();
     case 'hosts':
       return (await import('../cluster/nodes/hosts-command.ts')).hostsCommand();
     case 'users':
-      return (await import('../cluster/access/users-command.ts')).usersCommand();
+      return (await import('../../features/access/command/users-command.ts')).usersCommand();
     case 'alerts':
-      return (await import('../cluster/alerts/commands.ts')).alertsCommand();
+      return (await import('../../features/alerts/command/alerts.ts')).alertsCommand();
     case 'sites':
-      return (await import('../cluster/datacenters/sites-command.ts')).sitesCommand();
+      return (await import('../../features/sites/command/sites-command.ts')).sitesCommand();
     case 'clusters':
       return (await import('../remote/clusters/command.ts')).clustersCommand();
     case 'events':
       return (await import('../cluster/events/command.ts')).eventsCommand();
     case 'builds':
-      return (await import('../apps/builder/builds.ts')).buildsCommand();
+      return (await import('../../features/builder/command/builds.ts')).buildsCommand();
     case 'builder':
-      return (await import('../apps/builder/builder.ts')).builderCommand();
+      return (await import('../../features/builder/command/builder.ts')).builderCommand();
     case 'operations':
       return (await import('../remote/operations/command.ts')).operationsCommand();
     case 'certificates':
-      return (await import('../apps/certificate.ts')).certificatesCommand();
+      return (await import('../../features/certificates/command/certificates.ts')).certificatesCommand();
     case 'ingress':
-      return (await import('../cluster/ingress/command.ts')).ingressCommand();
+      return (await import('../../features/ingress/command/command.ts')).ingressCommand();
     case 'acme':
-      return (await import('../apps/acme.ts')).acmeCommand();
+      return (await import('../../features/certificates/command/acme.ts')).acmeCommand();
     case 'receivers':
-      return (await import('../cluster/alerts/notify.ts')).receiversCommand();
+      return (await import('../../features/alerts/command/receivers.ts')).receiversCommand();
     case 'log-drains':
-      return (await import('../cluster/log-drains.ts')).logDrainsCommand();
+      return (await import('../../features/log-drains/command/log-drains.ts')).logDrainsCommand();
     case 'connections':
       return (await import('../apps/connections.ts')).connectionsCommand();
     case 'git':
-      return (await import('../apps/git/command.ts')).gitCommand();
+      return (await import('../../features/builder/command/git/command.ts')).gitCommand();
     case 'ci':
-      return (await import('../apps/ci/command.ts')).ciCommand();
+      return (await import('../../features/builder/command/ci/command.ts')).ciCommand();
     case 'keys':
       return (await import('../install/keys/command.ts')).keysCommand();
     case 'sync':

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Alert } from '../../../src/agent/alerts/alert.ts';
-import { maskedAlert, secretsOfApp } from '../../../src/agent/alerts/app-secrets.ts';
+import type { Alert } from '../../../src/agent/problems/alert.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
-import { AppSeals } from '../../../src/apps/standby/seals.ts';
 import { secretMask } from '../../../src/base/secret-mask.ts';
+import { maskedAlert, secretsOfApp } from '../../../src/features/alerts/agent/app-secrets.ts';
+import { AppSeals } from '../../../src/features/sites/standby/seals.ts';
 import { generateKey, privateKeyText } from '../../../src/ssh/private-key.ts';
 import { scratchFolder } from '../../support/scratch.ts';
 

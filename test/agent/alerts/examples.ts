@@ -1,8 +1,8 @@
-import type { Alert } from '../../../src/agent/alerts/alert.ts';
-import type { Notification } from '../../../src/agent/alerts/decide.ts';
-import { linksOf } from '../../../src/agent/alerts/links.ts';
-import type { Context } from '../../../src/agent/alerts/receivers/message.ts';
-import type { Receiver } from '../../../src/agent/alerts/receivers/receiver.ts';
+import type { Alert } from '../../../src/agent/problems/alert.ts';
+import type { Notification } from '../../../src/features/alerts/agent/decide.ts';
+import type { Context } from '../../../src/features/alerts/agent/receivers/message.ts';
+import type { Receiver } from '../../../src/features/alerts/agent/receivers/receiver.ts';
+import { linksOf } from '../../../src/features/alerts/links.ts';
 
 const nowMs = Date.UTC(2026, 11, 24, 3);
 

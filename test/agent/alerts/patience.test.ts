@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { type Alert, groupIdOf } from '../../../src/agent/alerts/alert.ts';
-import { delaysEnd, delaysStart, noPatience, patienceAfter } from '../../../src/agent/alerts/patience.ts';
+import { type Alert, groupIdOf } from '../../../src/agent/problems/alert.ts';
+import { delaysEnd, delaysStart, noPatience, patienceAfter } from '../../../src/features/alerts/agent/patience.ts';
 import { crash } from './examples.ts';
 
 const failedJob = crash({ kind: 'job-failing' }).alert;

@@ -3,10 +3,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { checkedKind, mailSettings } from '../../../src/agent/alerts/receivers/address.ts';
-import { chatRequests } from '../../../src/agent/alerts/receivers/chats.ts';
-import { messageOf } from '../../../src/agent/alerts/receivers/message.ts';
-import { type Outcome, pacedSender, sendOnce } from '../../../src/agent/alerts/receivers/send.ts';
+import { chatRequests } from '../../../src/features/alerts/agent/receivers/chats.ts';
+import { messageOf } from '../../../src/features/alerts/agent/receivers/message.ts';
+import { type Outcome, pacedSender, sendOnce } from '../../../src/features/alerts/agent/receivers/send.ts';
+import { checkedKind, mailSettings } from '../../../src/features/alerts/receivers/address.ts';
 import { context, crash, receiverOf } from './examples.ts';
 
 const telegram = 'https://api.telegram.org/bot12:TOKEN-a/sendMessage?chat_id=-34&message_thread_id=5';

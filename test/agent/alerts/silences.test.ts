@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { activeSilences } from '../../../src/agent/alerts/records.ts';
-import { type AlertRoutesOptions, alertRoutes } from '../../../src/agent/alerts/routes.ts';
 import type { Json } from '../../../src/base/json.ts';
+import { type AlertRoutesOptions, alertRoutes } from '../../../src/features/alerts/agent/routes.ts';
+import { activeSilences } from '../../../src/features/alerts/records.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 
 function agent(stored: Record<string, Json> = {}) {

@@ -1,10 +1,10 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { pageOf } from '../../../src/agent/builder/log.ts';
-import { signingRefusal } from '../../../src/agent/builder/rights.ts';
-import { openBuildStore } from '../../../src/agent/builder/store.ts';
-import { messageLine, outputEvent, readMessage } from '../../../src/apps/builder/messages.ts';
+import { pageOf } from '../../../src/features/builder/agent/log.ts';
+import { signingRefusal } from '../../../src/features/builder/agent/rights.ts';
+import { openBuildStore } from '../../../src/features/builder/agent/store.ts';
+import { messageLine, outputEvent, readMessage } from '../../../src/features/builder/messages.ts';
 import { scratchFolder } from '../../support/scratch.ts';
 
 it('the half message of a killed build is output', () => {

@@ -1,16 +1,16 @@
 // The routes of builds on two hosts. The tests play the program of each build.
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { clientWaitMs } from '../../../src/agent/builder/build.ts';
-import { openBuilder } from '../../../src/agent/builder/builder.ts';
-import { logLimits } from '../../../src/agent/builder/log.ts';
-import { queueLimits } from '../../../src/agent/builder/queue.ts';
-import { keptBuilds, openBuildStore } from '../../../src/agent/builder/store.ts';
-import { type BuildName, buildPath } from '../../../src/apps/builder/api.ts';
-import { followBuild } from '../../../src/apps/builder/client.ts';
-import { messageLine } from '../../../src/apps/builder/messages.ts';
-import type { TaskListener } from '../../../src/apps/builder/task.ts';
 import { systemClock } from '../../../src/base/clock.ts';
+import { clientWaitMs } from '../../../src/features/builder/agent/build.ts';
+import { openBuilder } from '../../../src/features/builder/agent/builder.ts';
+import { logLimits } from '../../../src/features/builder/agent/log.ts';
+import { queueLimits } from '../../../src/features/builder/agent/queue.ts';
+import { keptBuilds, openBuildStore } from '../../../src/features/builder/agent/store.ts';
+import { type BuildName, buildPath } from '../../../src/features/builder/api.ts';
+import { followBuild } from '../../../src/features/builder/client.ts';
+import { messageLine } from '../../../src/features/builder/messages.ts';
+import type { TaskListener } from '../../../src/features/builder/task.ts';
 import { PeerError } from '../../../src/http/peers/peer-http.ts';
 import { router } from '../../../src/http/router.ts';
 import { scratchFolder } from '../../support/scratch.ts';

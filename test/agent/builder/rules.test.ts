@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { signedBy } from '../../../src/agent/access/signed-releases.ts';
-import { cacheKeeper } from '../../../src/agent/builder/caches.ts';
-import { ranked } from '../../../src/agent/builder/placement.ts';
-import { settingsOf } from '../../../src/agent/builder/records.ts';
-import { buildGrant, signingRefusal } from '../../../src/agent/builder/rights.ts';
 import { idLength } from '../../../src/apps/model/missing-images.ts';
+import { signedBy } from '../../../src/features/access/agent/signed-releases.ts';
+import { cacheKeeper } from '../../../src/features/builder/agent/caches.ts';
+import { ranked } from '../../../src/features/builder/agent/placement.ts';
+import { buildGrant, signingRefusal } from '../../../src/features/builder/agent/rights.ts';
+import { settingsOf } from '../../../src/features/builder/records.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { fingerprintOf, keyText } from '../../../src/ssh/public-key.ts';
 import { ticketText } from '../../../src/sync/trust/ticket.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { load } from '../../../src/agent/databases/load.ts';
+import { load } from '../../../src/features/databases/agent/load.ts';
 import { type Faults, Model } from './model.ts';
 
 const input = { app: 'shop', name: 'db', token: '0123456789abcdef', file: 'shop.sql', takesSnapshot: true };

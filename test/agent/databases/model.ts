@@ -2,18 +2,18 @@
 
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { Change } from '../../../src/agent/databases/change.ts';
 import type { RemoteProgram } from '../../../src/agent/exec/program.ts';
 import { Deposed, type OperationContext, type OperationKind } from '../../../src/agent/operations/kind.ts';
-import type { Verb } from '../../../src/apps/databases/scripts.ts';
 import { specOf } from '../../../src/apps/model/state.ts';
-import { appView } from '../../../src/apps/model/view.ts';
+import type { KeptLog } from '../../../src/apps/storage/model/log-api.ts';
 import type { OperationAnswer, OperationName, OperationRequest } from '../../../src/apps/storage/model/operations.ts';
 import { volumesPath, volumesView } from '../../../src/apps/storage/model/view.ts';
-import type { KeptLog } from '../../../src/apps/storage/pool/log/api.ts';
+import { appView } from '../../../src/apps/views/view.ts';
 import { parse } from '../../../src/base/schema.ts';
 import type { ClusterApi } from '../../../src/client/cluster.ts';
 import { exits, PartlyDone } from '../../../src/client/exits.ts';
+import type { Change } from '../../../src/features/databases/agent/change.ts';
+import type { Verb } from '../../../src/features/databases/scripts.ts';
 import { OrderCluster } from '../../apps/data-model/order-cluster.ts';
 import { ModelClock } from '../../support/model-clock.ts';
 import { processOf, releaseOf } from '../../support/model-cluster.ts';

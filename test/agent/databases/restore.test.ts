@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { restore } from '../../../src/agent/databases/restore.ts';
 import type { OperationAnswer, OperationRequest } from '../../../src/apps/storage/model/operations.ts';
 import { parse } from '../../../src/base/schema.ts';
+import { restore } from '../../../src/features/databases/agent/restore.ts';
 import type { Machine } from '../../apps/data-model/machine.ts';
 import { type Faults, Model, withVersion } from './model.ts';
 

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { ask } from '../../../src/agent/databases/server.ts';
+import { ask } from '../../../src/features/databases/agent/server.ts';
 
 it.each(['gzip: stdout: Broken pipe', 'zstd: error 70 : Write error : cannot write block : Broken pipe '])(
   'the error of a tool comes without its consequence "%s"',

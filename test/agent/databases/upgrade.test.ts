@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { undo } from '../../../src/agent/databases/undo.ts';
-import { type Upgrade, upgrade } from '../../../src/agent/databases/upgrade.ts';
 import { parse } from '../../../src/base/schema.ts';
+import { undo } from '../../../src/features/databases/agent/undo.ts';
+import { type Upgrade, upgrade } from '../../../src/features/databases/agent/upgrade.ts';
 import { type Faults, Model, withVersion } from './model.ts';
 
 const [old, upgraded] = ['pg17 web; db-17', 'pg18 web; db-18'];

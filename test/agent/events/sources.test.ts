@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { recentDeployments } from '../../../src/agent/alerts/events.ts';
 import { appEvents, uiEvents } from '../../../src/agent/events/of-apps.ts';
 import { type Absences, hostEvents, isolationEvents, problemEvents } from '../../../src/agent/events/of-conditions.ts';
 import { type Container, containerEvents } from '../../../src/agent/events/of-containers.ts';
 import { certificateEvents, datedEvents, undrainEvents } from '../../../src/agent/events/of-records.ts';
 import { Timeline } from '../../../src/agent/events/timeline.ts';
-import { type Problem, readProblems } from '../../../src/agent/problems/problem.ts';
-import type { Entry } from '../../../src/apps/certificates/records.ts';
+import { type Problem, readProblems } from '../../../src/agent/problems/model/problem.ts';
 import type { AppState } from '../../../src/apps/model/state.ts';
+import { recentDeployments } from '../../../src/features/alerts/agent/events.ts';
+import type { Entry } from '../../../src/features/certificates/records.ts';
 import { failedEnd } from '../../../src/lithos/tree/status.ts';
 import { ready, shopWith } from '../../apps/scheduled.ts';
 import { releaseOf } from '../../support/model-cluster.ts';

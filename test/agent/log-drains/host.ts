@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import { openSender, type SenderOptions } from '../../../src/agent/log-drains/sender.ts';
-import type { Sink } from '../../../src/agent/log-drains/sending/step.ts';
-import { sealTarget } from '../../../src/agent/log-drains/target.ts';
 import { routerPath } from '../../../src/apps/router/layout.ts';
+import { openSender, type SenderOptions } from '../../../src/features/log-drains/sender.ts';
+import type { Sink } from '../../../src/features/log-drains/sending/step.ts';
+import { sealTarget } from '../../../src/features/log-drains/target.ts';
 import { generateKey, privateKeyText } from '../../../src/ssh/private-key.ts';
 import { publicKeyLine } from '../../../src/ssh/public-key.ts';
 

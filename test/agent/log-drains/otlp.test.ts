@@ -5,10 +5,10 @@ import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import protobuf from 'protobufjs';
 import { expect, it, onTestFinished } from 'vitest';
-import { logsUrl } from '../../../src/agent/log-drains/sending/otlp.ts';
-import { sinkTo } from '../../../src/agent/log-drains/sending/sink.ts';
-import { checkedProtocol } from '../../../src/agent/log-drains/target.ts';
 import { post } from '../../../src/cantal/sinks/push/post.ts';
+import { logsUrl } from '../../../src/features/log-drains/sending/otlp.ts';
+import { sinkTo } from '../../../src/features/log-drains/sending/sink.ts';
+import { checkedProtocol } from '../../../src/features/log-drains/target.ts';
 
 /** The fields of opentelemetry/proto that a drain uses. */
 const request = protobuf

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { storedDrains } from '../../../src/agent/log-drains/records.ts';
-import { type DrainRoutesOptions, drainRoutes } from '../../../src/agent/log-drains/routes.ts';
 import { drillKey } from '../../../src/apps/model/drill.ts';
 import type { Json } from '../../../src/base/json.ts';
+import { type DrainRoutesOptions, drainRoutes } from '../../../src/features/log-drains/agent/routes.ts';
+import { storedDrains } from '../../../src/features/log-drains/records.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 import { logHost, sealedUrl } from './host.ts';
 

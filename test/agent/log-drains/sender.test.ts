@@ -2,12 +2,12 @@ import { mkdirSync, readdirSync, renameSync, rmSync, statSync, truncateSync, wri
 import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../../../src/agent/log-drains/reading/entry.ts';
-import { compareFiles } from '../../../src/agent/log-drains/reading/position.ts';
-import type { Outcome } from '../../../src/agent/log-drains/sending/step.ts';
-import { syslogFrames } from '../../../src/agent/log-drains/sending/syslog.ts';
-import { logDrainFindings } from '../../../src/agent/problems/log-drains.ts';
 import { requestLogs } from '../../../src/apps/router/request-logs.ts';
+import { logDrainFindings } from '../../../src/features/log-drains/problems.ts';
+import type { Entry } from '../../../src/features/log-drains/reading/entry.ts';
+import { compareFiles } from '../../../src/features/log-drains/reading/position.ts';
+import type { Outcome } from '../../../src/features/log-drains/sending/step.ts';
+import { syslogFrames } from '../../../src/features/log-drains/sending/syslog.ts';
 import { addedAt, logHost, numbered } from './host.ts';
 
 const down: Outcome = { kind: 'later', reason: 'ECONNREFUSED', afterMs: null };

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import type { OperationKind } from '../../../src/agent/operations/kind.ts';
-import { ownApi } from '../../../src/agent/operations/own-api.ts';
 import { operationRoutes } from '../../../src/agent/operations/routes.ts';
 import { operationRunner } from '../../../src/agent/operations/runner.ts';
+import { ownApi } from '../../../src/agent/parts/own-api.ts';
 import { openRecords } from '../../../src/agent/records/store.ts';
 import type { Session } from '../../../src/cli/remote/session.ts';
 import { realTime } from '../../../src/client/clock.ts';

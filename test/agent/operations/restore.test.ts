@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { continueState } from '../../../src/apps/storage/backup/state/state-folder.ts';
+import { continueState } from '../../../src/features/backups/state/state-folder.ts';
 
 it.each([[[]], [[{ key: 'people/ada', at: 2 }]]])(
   'a restore drops the operations of the backup and of the host, and keeps %j',

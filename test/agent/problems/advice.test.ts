@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type ProblemKind, problemKinds } from '../../../src/agent/problems/kinds/all.ts';
-import type { Declaration, DetailsOf } from '../../../src/agent/problems/kinds/declaration.ts';
+import type { Declaration, DetailsOf } from '../../../src/agent/problems/model/declaration.ts';
 import { secretCommand } from '../../../src/apps/model/hints.ts';
 import { type Advice, type AdvisedCommand, adviceText, command, partsOf, stellwerk } from '../../../src/base/advice.ts';
 import { builtInRules } from '../../../src/cantal/alerts/built-in.ts';

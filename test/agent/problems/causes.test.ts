@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { alertOf } from '../../../src/agent/alerts/alert.ts';
+import { alertOf } from '../../../src/agent/problems/alert.ts';
 import { appFindings } from '../../../src/agent/problems/apps.ts';
 import { groupByCause, type Member, symptomLines } from '../../../src/agent/problems/causes.ts';
-import type { ContainerFacts } from '../../../src/agent/problems/facts.ts';
 import { freezeFindings } from '../../../src/agent/problems/freezes.ts';
 import { instanceFindings } from '../../../src/agent/problems/instances.ts';
 import { remember } from '../../../src/agent/problems/memory.ts';
+import type { ContainerFacts } from '../../../src/agent/problems/model/facts.ts';
+import { readProblems } from '../../../src/agent/problems/model/problem.ts';
 import { withoutOtherApps } from '../../../src/agent/problems/of-app.ts';
-import { readProblems } from '../../../src/agent/problems/problem.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 import { ungrouped } from '../../../src/apps/model/ungrouped-problems.ts';
 

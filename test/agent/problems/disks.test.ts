@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { earlyDeletionEvents } from '../../../src/agent/events/of-pool.ts';
 import { diskFindings } from '../../../src/agent/problems/disks.ts';
 import { spaceFindings } from '../../../src/agent/problems/space.ts';
-import type { KeeperList, VolumeUsage } from '../../../src/apps/storage/pool/api.ts';
+import type { KeeperList, VolumeUsage } from '../../../src/apps/storage/model/keeper-api.ts';
 
 const mebibyte = 2 ** 20;
 const pool = {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { loginFindings } from '../../../src/agent/problems/login.ts';
 import { proxyFindings } from '../../../src/agent/problems/proxies.ts';
 import { proxiesText } from '../../../src/apps/router/proxies.ts';
+import { loginFindings } from '../../../src/features/access/problems.ts';
 
 describe('an app with a login', () => {
   function messagesOf({ spec = {}, app = {}, ui = 'ui.test' as string | null, bare = '', trusted = [] as string[] }) {

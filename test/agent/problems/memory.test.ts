@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { noAnswers, silentAgents } from '../../../src/agent/alerts/silent-agents.ts';
 import { type Memory, remember } from '../../../src/agent/problems/memory.ts';
-import { type Finding, type Problem, readProblems, sortProblems } from '../../../src/agent/problems/problem.ts';
+import { type Finding, type Problem, readProblems, sortProblems } from '../../../src/agent/problems/model/problem.ts';
+import { noAnswers, silentAgents } from '../../../src/features/alerts/agent/silent-agents.ts';
 
 const fault: Finding = { kind: 'disk-full', severity: 'warning', subject: '/', message: 'full', advice: 'delete' };
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import { sortedFor } from '../../../src/agent/problems/of-app.ts';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
 
 function problem(message: string, app: string | null, symptoms: readonly Problem[] = []): Problem {
   return { message, app, role: null, symptoms } as Problem;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Overview } from '../../../src/agent/overview/api.ts';
+import { isPage, type Problem, readProblems } from '../../../src/agent/problems/model/problem.ts';
 import { pageOf } from '../../../src/agent/problems/pages.ts';
-import { isPage, type Problem, readProblems } from '../../../src/agent/problems/problem.ts';
 import { pagesOf } from '../../../web/src/cluster/problem-page.ts';
 
 const overview = {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { datacenterFindings } from '../../../src/agent/problems/datacenters.ts';
+import { datacenterFindings } from '../../../src/features/sites/problems/links.ts';
 
 it.each([
   ['standby', 'sites takeover shop'],

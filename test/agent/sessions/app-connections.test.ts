@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isStillAdmitted } from '../../../src/agent/access/sessions/app-connections.ts';
+import { isStillAdmitted } from '../../../src/features/access/sessions/app-connections.ts';
 import { noSessionRules } from '../../../src/http/access/browser-sessions.ts';
 import type { KeptToken } from '../../../src/http/access/token.ts';
 

@@ -1,9 +1,9 @@
 // Two HTTP servers with sessions and shared records. They reach each other through function calls.
 import { onTestFinished } from 'vitest';
-import { startSessions } from '../../../src/agent/access/sessions/start.ts';
 import { openRecords } from '../../../src/agent/records/store.ts';
 import type { PublishedUi } from '../../../src/apps/model/published-ui.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
+import { startSessions } from '../../../src/features/access/sessions/start.ts';
 import { keptTokens } from '../../../src/http/access/token.ts';
 import { json, type Route } from '../../../src/http/route.ts';
 import { startHttp } from '../../../src/http/server.ts';

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { browserName } from '../../../src/agent/access/sessions/browser-name.ts';
-import { endingOf, maxEnded, maxOpen, merged, readLedger } from '../../../src/agent/access/sessions/ledger.ts';
-import type { Entry } from '../../../src/agent/access/sessions/records.ts';
 import { newRecord } from '../../../src/agent/records/merge.ts';
+import { browserName } from '../../../src/features/access/sessions/browser-name.ts';
+import { endingOf, maxEnded, maxOpen, merged, readLedger } from '../../../src/features/access/sessions/ledger.ts';
+import type { Entry } from '../../../src/features/access/sessions/records.ts';
 import { isEnded } from '../../../src/http/access/session.ts';
 
 const nowMs = Date.UTC(2030, 0);

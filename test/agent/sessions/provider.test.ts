@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { type PeopleOptions, peopleRoutes } from '../../../src/agent/access/people.ts';
-import { accountIn, matchOf, peopleIn, providerTokens } from '../../../src/agent/access/provider/accounts.ts';
 import type { Json } from '../../../src/base/json.ts';
+import { type PeopleOptions, peopleRoutes } from '../../../src/features/access/agent/people.ts';
+import { accountIn, matchOf, peopleIn, providerTokens } from '../../../src/features/access/provider/accounts.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 import { requestChange } from '../person-change.ts';
 

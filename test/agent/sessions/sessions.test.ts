@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { linkMs } from '../../../src/agent/access/sessions/api.ts';
-import { linksOf } from '../../../src/agent/alerts/links.ts';
+import { linkMs } from '../../../src/features/access/sessions/api.ts';
+import { linksOf } from '../../../src/features/alerts/links.ts';
 import { WebSocket } from '../../http/websocket.ts';
 import { untilPasses } from '../../support/until.ts';
 import { domain, published, twoHosts } from './hosts.ts';

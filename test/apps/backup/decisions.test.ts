@@ -3,12 +3,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { backupFindings } from '../../../src/agent/problems/backups.ts';
 import type { StorageView } from '../../../src/apps/model/api.ts';
 import type { AppState, AppsState } from '../../../src/apps/model/state.ts';
-import { checkedAccess, locationOf } from '../../../src/apps/storage/backup/access.ts';
-import { lastNumbered, nextAncestry, undecidedSubjects } from '../../../src/apps/storage/backup/ancestry.ts';
-import { type LeftBackup, usualPolicy } from '../../../src/apps/storage/backup/api.ts';
+import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
+import { parse } from '../../../src/base/schema.ts';
+import { checkedAccess, locationOf } from '../../../src/features/backups/access.ts';
+import { Comparisons, numberBackup } from '../../../src/features/backups/agent/comparison.ts';
+import { confirmation } from '../../../src/features/backups/agent/confirmation.ts';
+import { noteFetched } from '../../../src/features/backups/agent/fetches.ts';
+import { backupRoutes, backupsView } from '../../../src/features/backups/agent/routes.ts';
+import { runNext } from '../../../src/features/backups/agent/runner.ts';
+import { originOfNewSeries } from '../../../src/features/backups/agent/setup.ts';
+import { combined, recordOf } from '../../../src/features/backups/agent/upkeep.ts';
+import { lastNumbered, nextAncestry, undecidedSubjects } from '../../../src/features/backups/ancestry.ts';
 import {
   type Backup,
   type Catalog,
@@ -16,31 +23,24 @@ import {
   readCatalog,
   receiptTags,
   viewOf,
-} from '../../../src/apps/storage/backup/catalog.ts';
-import { chooseBackups, lastSaved } from '../../../src/apps/storage/backup/choose.ts';
-import { Comparisons, numberBackup } from '../../../src/apps/storage/backup/comparison.ts';
-import { confirmation } from '../../../src/apps/storage/backup/confirmation.ts';
-import { backupsContract } from '../../../src/apps/storage/backup/contract.ts';
-import { noteFetched } from '../../../src/apps/storage/backup/fetches.ts';
-import { isTaskOf, planTasks, setRulesOf, type Task } from '../../../src/apps/storage/backup/plan.ts';
-import { type Ancestry, type Result, readShared, type Shared } from '../../../src/apps/storage/backup/records.ts';
-import { chooseVolumes } from '../../../src/apps/storage/backup/recovery-point.ts';
-import { versionProblem } from '../../../src/apps/storage/backup/restic-version.ts';
+} from '../../../src/features/backups/catalog.ts';
+import { chooseBackups, lastSaved } from '../../../src/features/backups/choose.ts';
+import { chooseState, olderStateLines } from '../../../src/features/backups/command/host/choose-state.ts';
+import { wishesOf } from '../../../src/features/backups/command/host/recover.ts';
+import { dueText } from '../../../src/features/backups/command/show.ts';
+import { backupsContract } from '../../../src/features/backups/contract.ts';
+import { type LeftBackup, usualPolicy } from '../../../src/features/backups/model/api.ts';
+import { isTaskOf, planTasks, setRulesOf, type Task } from '../../../src/features/backups/plan.ts';
+import { backupFindings } from '../../../src/features/backups/problems.ts';
+import { type Ancestry, type Result, readShared, type Shared } from '../../../src/features/backups/records.ts';
+import { chooseVolumes } from '../../../src/features/backups/recovery-point.ts';
+import { versionProblem } from '../../../src/features/backups/restic-version.ts';
 import {
   expiredBackups,
   expiredDespiteForgery,
   silentStages,
   snapshotsToForget,
-} from '../../../src/apps/storage/backup/retention.ts';
-import { backupRoutes, backupsView } from '../../../src/apps/storage/backup/routes.ts';
-import { runNext } from '../../../src/apps/storage/backup/runner.ts';
-import { originOfNewSeries } from '../../../src/apps/storage/backup/setup.ts';
-import { combined, recordOf } from '../../../src/apps/storage/backup/upkeep.ts';
-import { unprotectedNotes } from '../../../src/apps/storage/model/copy-view.ts';
-import { parse } from '../../../src/base/schema.ts';
-import { dueText } from '../../../src/cli/apps/backups/show.ts';
-import { chooseState, olderStateLines } from '../../../src/cli/host/backup/choose-state.ts';
-import { wishesOf } from '../../../src/cli/host/backup/recover.ts';
+} from '../../../src/features/backups/retention.ts';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 /** A Monday, at midnight. */

@@ -2,34 +2,28 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { backupFindings } from '../../../src/agent/problems/backups.ts';
-import { encodePiece } from '../../../src/apps/databases/wal/pieces.ts';
-import { type BackupsView, type LogView, usualPolicy } from '../../../src/apps/storage/backup/api.ts';
-import {
-  type Backup,
-  type Catalog,
-  encodedTag,
-  readCatalog,
-  viewOf,
-} from '../../../src/apps/storage/backup/catalog.ts';
-import { chooseBackups, replayWarnings } from '../../../src/apps/storage/backup/choose.ts';
-import { historyOf, type LogPart, logTag } from '../../../src/apps/storage/backup/log/parts.ts';
-import { logEnds, pathOf } from '../../../src/apps/storage/backup/log/path.ts';
-import { backupReaching } from '../../../src/apps/storage/backup/log/replay.ts';
-import { expiredParts, repeatedParts, withoutLogBases } from '../../../src/apps/storage/backup/log/retention.ts';
+import { type Backup, type Catalog, encodedTag, readCatalog, viewOf } from '../../../src/features/backups/catalog.ts';
+import { chooseBackups, replayWarnings } from '../../../src/features/backups/choose.ts';
+import { backupsCommand } from '../../../src/features/backups/command/command.ts';
+import { historyOf, type LogPart, logTag } from '../../../src/features/backups/log/parts.ts';
+import { logEnds, pathOf } from '../../../src/features/backups/log/path.ts';
+import { backupReaching } from '../../../src/features/backups/log/replay.ts';
+import { expiredParts, repeatedParts, withoutLogBases } from '../../../src/features/backups/log/retention.ts';
 import {
   baseDueMs,
   groupStep,
   inheritedGap,
   nextSaveMs,
   unseenRecord,
-} from '../../../src/apps/storage/backup/log/state.ts';
-import { endOf, extentOf, within } from '../../../src/apps/storage/backup/log/transfer.ts';
-import { gapAfter, gapsBefore, logTestOf } from '../../../src/apps/storage/backup/log/trial.ts';
-import type { LogRecord } from '../../../src/apps/storage/backup/records.ts';
-import { replayOf } from '../../../src/apps/storage/backup/recovery-point.ts';
-import { expiredBackups } from '../../../src/apps/storage/backup/retention.ts';
-import { backupsCommand } from '../../../src/cli/apps/backups/command.ts';
+} from '../../../src/features/backups/log/state.ts';
+import { endOf, extentOf, within } from '../../../src/features/backups/log/transfer.ts';
+import { gapAfter, gapsBefore, logTestOf } from '../../../src/features/backups/log/trial.ts';
+import { type BackupsView, type LogView, usualPolicy } from '../../../src/features/backups/model/api.ts';
+import { backupFindings } from '../../../src/features/backups/problems.ts';
+import type { LogRecord } from '../../../src/features/backups/records.ts';
+import { replayOf } from '../../../src/features/backups/recovery-point.ts';
+import { expiredBackups } from '../../../src/features/backups/retention.ts';
+import { encodePiece } from '../../../src/features/databases/model/wal/pieces.ts';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 const log = { system: '7', timeline: 1, segmentBytes: 2 ** 24 };

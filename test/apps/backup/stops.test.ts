@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Rises } from '../../../src/apps/host/feedback/rises.ts';
-import { MustWait, Stops } from '../../../src/apps/storage/backup/stops.ts';
+import { MustWait, Stops } from '../../../src/features/backups/stops.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { ready, shopWith } from '../scheduled.ts';
 

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { imagesInDockerfile, loginsOf } from '../../../src/apps/builder/source/logins.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
+import { imagesInDockerfile, loginsOf } from '../../../src/features/builder/source/logins.ts';
 import { parseReference } from '../../../src/oci/reference.ts';
 import { findLogin } from '../../../src/oci/registry/credentials.ts';
 import { folder, top, useProjectFolder, write } from '../project/project-folder.ts';

@@ -1,5 +1,5 @@
 // A host with a disk in memory. It uses the product's decisions about records, claims and names.
-import type { AppFacts } from '../../../src/apps/host/facts.ts';
+import type { AppFacts } from '../../../src/apps/model/host-facts.ts';
 import { appsStateOf, specOf, volumesOf } from '../../../src/apps/model/state.ts';
 import { dueClaims, duePromotions } from '../../../src/apps/storage/claims.ts';
 import { leaseStopMs, type Vote } from '../../../src/apps/storage/replication/lease.ts';

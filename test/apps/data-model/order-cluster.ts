@@ -1,7 +1,7 @@
 // Simulated hosts whose agents carry out the scheduler's orders with the product's code.
 import { appsStateOf } from '../../../src/apps/model/state.ts';
 import { HostOrders, type OrderKeeper } from '../../../src/apps/storage/host-orders.ts';
-import { KeeperError } from '../../../src/apps/storage/pool/api.ts';
+import { KeeperError } from '../../../src/apps/storage/model/keeper-api.ts';
 import { type Answer, Violation } from './cluster.ts';
 import type { Machine } from './machine.ts';
 import { PoolCluster } from './pool-cluster.ts';

@@ -1,9 +1,7 @@
 // The snapshots of a simulated host, with the keeper's own rules for thinning.
 
-import type { KeeperFacts, StoredFacts } from '../../../src/apps/host/facts.ts';
+import type { KeeperFacts, StoredFacts } from '../../../src/apps/model/host-facts.ts';
 import { appsStateOf } from '../../../src/apps/model/state.ts';
-import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
-import { lastRemovalOf } from '../../../src/apps/storage/order-plan.ts';
 import {
   KeeperError,
   type KeptVolume,
@@ -11,8 +9,10 @@ import {
   type Scope,
   type Snapshot,
   type SnapshotReason,
-} from '../../../src/apps/storage/pool/api.ts';
-import { expired, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
+} from '../../../src/apps/storage/model/keeper-api.ts';
+import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
+import { expired, withoutHold } from '../../../src/apps/storage/model/retention.ts';
+import { lastRemovalOf } from '../../../src/apps/storage/order-plan.ts';
 import { coveredSnapshots, coversFolder, removedSnapshots } from '../../../src/apps/storage/pool/scope.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import type { VolumeCopy } from '../../../src/lithos/volumes/record.ts';

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { scriptCall } from '../../../src/apps/databases/scripts.ts';
 import { dataFolderIn } from '../../../src/apps/storage/pool/log/files.ts';
+import { scriptCall } from '../../../src/features/databases/scripts.ts';
 
 /** The folder on which a test restore starts its server. */
 function triedFolderIn(top: string): string {

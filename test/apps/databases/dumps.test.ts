@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import { adapted } from '../../../src/apps/databases/dumps/adapt.ts';
-import { formatOf } from '../../../src/apps/databases/dumps/format.ts';
-import type { Dialect } from '../../../src/apps/databases/dumps/statements.ts';
-import { mariadb } from '../../../src/apps/databases/mysql.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
-import { valkey } from '../../../src/apps/databases/redis.ts';
+import { adapted } from '../../../src/features/databases/dumps/adapt.ts';
+import { formatOf } from '../../../src/features/databases/dumps/format.ts';
+import type { Dialect } from '../../../src/features/databases/dumps/statements.ts';
+import { mariadb } from '../../../src/features/databases/mysql.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
+import { valkey } from '../../../src/features/databases/redis.ts';
 
 async function adapt(dialect: Dialect, text: string, chunkBytes = 2 ** 16): Promise<string> {
   const bytes = Buffer.from(text);

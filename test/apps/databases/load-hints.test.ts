@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { loadHints } from '../../../src/apps/databases/load-hints.ts';
+import { loadHints } from '../../../src/features/databases/load-hints.ts';
 
 it.each([
   ['pg_restore: error: unsupported version (1.16) in file header', 'pg_restore -f'],

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { mysql } from '../../../src/apps/databases/mysql.ts';
-import { originOf } from '../../../src/apps/databases/origin.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
-import { valkey } from '../../../src/apps/databases/redis.ts';
+import { mysql } from '../../../src/features/databases/mysql.ts';
+import { originOf } from '../../../src/features/databases/origin.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
+import { valkey } from '../../../src/features/databases/redis.ts';
 
 it.each([
   [

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { otherVersionRefusal } from '../../../src/apps/databases/other-versions.ts';
 import { adviceInStage } from '../../../src/apps/project/stages/names.ts';
-import { requireSameVersions } from '../../../src/apps/storage/backup/choose.ts';
+import { requireSameVersions } from '../../../src/features/backups/choose.ts';
+import { otherVersionRefusal } from '../../../src/features/databases/other-versions.ts';
 import { processOf, releaseOf } from '../../support/model-cluster.ts';
 
 const withVersion = (version: string, password: object = { password: 'DB_PASSWORD' }) => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { completeAction } from '../../../src/agent/apps/kept-actions.ts';
-import { nextFit } from '../../../src/apps/databases/fit.ts';
-import { databasesFirst, withKeptDatabases } from '../../../src/apps/databases/own-release.ts';
 import type { Release } from '../../../src/apps/model/release.ts';
+import { nextFit } from '../../../src/features/databases/fit.ts';
+import { databasesFirst, withKeptDatabases } from '../../../src/features/databases/own-release.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 import { Shop } from '../scheduled.ts';
 

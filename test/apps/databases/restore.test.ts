@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
 import { shortenedLogEvents } from '../../../src/agent/events/of-pool.ts';
-import { destinationOf, rangeLines, timeRefusal } from '../../../src/apps/databases/restore.ts';
+import type { Keeper, Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
+import type { TimeRange } from '../../../src/apps/storage/model/log-api.ts';
 import { logHints } from '../../../src/apps/storage/model/log-notes.ts';
 import { hostsReaching, type LogGrounds, logView, wholeSeconds } from '../../../src/apps/storage/model/log-view.ts';
 import type { VolumeView } from '../../../src/apps/storage/model/view.ts';
-import type { Keeper, Snapshot } from '../../../src/apps/storage/pool/api.ts';
-import type { TimeRange } from '../../../src/apps/storage/pool/log/api.ts';
 import { type VolumeRoutesOptions, volumeRoutes } from '../../../src/apps/storage/routes.ts';
 import { slowWork } from '../../../src/apps/storage/slow-work.ts';
-import { parseInstant } from '../../../src/cli/apps/db/time.ts';
+import { parseInstant } from '../../../src/features/databases/command/time.ts';
+import { destinationOf, rangeLines, timeRefusal } from '../../../src/features/databases/restore.ts';
 import { readTokens } from '../../../src/http/access/token.ts';
 import type { HttpRequest } from '../../../src/http/route.ts';
 

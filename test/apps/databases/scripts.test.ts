@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { maxMessageBytes } from '../../../src/agent/exec/messages.ts';
-import { engines } from '../../../src/apps/databases/engines.ts';
-import common from '../../../src/apps/databases/scripts/common.sh';
-import { scriptCall, type Verb } from '../../../src/apps/databases/scripts.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
+import { engines } from '../../../src/features/databases/engines.ts';
+import common from '../../../src/features/databases/scripts/common.sh';
+import { scriptCall, type Verb } from '../../../src/features/databases/scripts.ts';
 
 const largeVerbs = [
   'stage',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { completionNote } from '../../../src/apps/databases/first-start.ts';
-import { unfinishedStart } from '../../../src/apps/databases/unfinished-start.ts';
+import { completionNote } from '../../../src/features/databases/first-start.ts';
+import { unfinishedStart } from '../../../src/features/databases/unfinished-start.ts';
 
 const later = ['PostgreSQL Database directory appears to contain a database; Skipping initialization'];
 

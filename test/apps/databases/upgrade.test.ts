@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { countDifferences, countsIn } from '../../../src/apps/databases/counts.ts';
-import { factsOfImage, startsServer } from '../../../src/apps/databases/engines.ts';
-import { databasesOf } from '../../../src/apps/databases/of-release.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
+import type { Release } from '../../../src/apps/model/release.ts';
+import { databaseAndWords } from '../../../src/features/databases/command/select.ts';
+import { countDifferences, countsIn } from '../../../src/features/databases/counts.ts';
+import { factsOfImage, startsServer } from '../../../src/features/databases/engines.ts';
+import { databasesOf } from '../../../src/features/databases/of-release.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
 import {
   copiedVolumes,
   copiesOf,
@@ -12,10 +14,8 @@ import {
   switchMarks,
   wasUndone,
   withDatabaseOf,
-} from '../../../src/apps/databases/upgrade.ts';
-import { entriesWithOtherImages, versionRefusal } from '../../../src/apps/databases/versions.ts';
-import type { Release } from '../../../src/apps/model/release.ts';
-import { databaseAndWords } from '../../../src/cli/apps/db/select.ts';
+} from '../../../src/features/databases/upgrade.ts';
+import { entriesWithOtherImages, versionRefusal } from '../../../src/features/databases/versions.ts';
 import { processOf, programOf, releaseOf } from '../../support/model-cluster.ts';
 
 const withImage = (pulled: string) => ({

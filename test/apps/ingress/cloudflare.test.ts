@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { cloudflareZones } from '../../../src/apps/ingress/dns/cloudflare.ts';
-import { changeOf } from '../../../src/apps/ingress/dns/plan.ts';
+import { cloudflareZones } from '../../../src/features/ingress/dns/cloudflare.ts';
+import { changeOf } from '../../../src/features/ingress/dns/plan.ts';
 
 const record = (id: string, name: string, type: string, content: string, more = {}) => ({
   id,

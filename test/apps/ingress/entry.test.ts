@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { entryOf } from '../../../src/apps/ingress/entry.ts';
-import type { Observed } from '../../../src/apps/ingress/routers.ts';
-import { type AskProbe, blockedAmong } from '../../../src/apps/ingress/vrrp-paths.ts';
+import { entryOf } from '../../../src/features/ingress/agent/entry.ts';
+import type { Observed } from '../../../src/features/ingress/routers.ts';
+import { type AskProbe, blockedAmong } from '../../../src/features/ingress/vrrp-paths.ts';
 import type { FloatingStatus } from '../../../src/lithos/floating/api.ts';
 
 const waiting: FloatingStatus = {

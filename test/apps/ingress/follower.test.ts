@@ -1,12 +1,12 @@
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import type { RouterView } from '../../../src/apps/ingress/api.ts';
-import { dnsFollower } from '../../../src/apps/ingress/dns/follower.ts';
-import type { DnsRecord, Stance } from '../../../src/apps/ingress/dns/plan.ts';
-import type { Zones } from '../../../src/apps/ingress/dns/provider.ts';
-import { readSettings } from '../../../src/apps/ingress/settings.ts';
-import { stanceOf } from '../../../src/apps/standby/clearance.ts';
 import type { Json } from '../../../src/base/json.ts';
+import type { RouterView } from '../../../src/features/ingress/api.ts';
+import { dnsFollower } from '../../../src/features/ingress/dns/follower.ts';
+import type { DnsRecord, Stance } from '../../../src/features/ingress/dns/plan.ts';
+import type { Zones } from '../../../src/features/ingress/dns/provider.ts';
+import { readSettings } from '../../../src/features/ingress/settings.ts';
+import { stanceOf } from '../../../src/features/sites/standby/clearance.ts';
 import { router } from './router.ts';
 
 const [one, two] = [router(1), router(2)];

@@ -1,12 +1,12 @@
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { dnsFollower } from '../../../src/apps/ingress/dns/follower.ts';
-import type { DnsRecord } from '../../../src/apps/ingress/dns/plan.ts';
-import type { Zones } from '../../../src/apps/ingress/dns/provider.ts';
-import { siteWatch } from '../../../src/apps/ingress/dns/site-watch.ts';
-import { readSettings } from '../../../src/apps/ingress/settings.ts';
 import type { Json } from '../../../src/base/json.ts';
+import { dnsFollower } from '../../../src/features/ingress/dns/follower.ts';
+import type { DnsRecord } from '../../../src/features/ingress/dns/plan.ts';
+import type { Zones } from '../../../src/features/ingress/dns/provider.ts';
+import { siteWatch } from '../../../src/features/ingress/dns/site-watch.ts';
+import { readSettings } from '../../../src/features/ingress/settings.ts';
 import { router } from './router.ts';
 
 const [ams, fra, stranger] = ['192.0.2.1', '192.0.2.2', '192.0.2.9'];

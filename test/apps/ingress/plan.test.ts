@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { changeOf, choiceOf } from '../../../src/apps/ingress/dns/plan.ts';
-import { healthAfter, unknownHealth } from '../../../src/apps/ingress/dns/router-health.ts';
 import type { Readiness } from '../../../src/apps/router/readiness.ts';
+import { changeOf, choiceOf } from '../../../src/features/ingress/dns/plan.ts';
+import { healthAfter, unknownHealth } from '../../../src/features/ingress/dns/router-health.ts';
 
 describe('the health of a router', () => {
   const readinessOf: Record<string, Readiness> = { '+': 'ready', '-': 'down', x: 'down', d: 'drained' };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { providerOf, readSettings as readAcmeSettings } from '../../../src/apps/certificates/settings.ts';
-import { readSettings } from '../../../src/apps/ingress/settings.ts';
 import type { Json } from '../../../src/base/json.ts';
+import { providerOf, readSettings as readAcmeSettings } from '../../../src/features/certificates/settings.ts';
+import { readSettings } from '../../../src/features/ingress/settings.ts';
 
 const cloudflare = { code: 'cloudflare', names: ['shop.test'], ttl: 60, sealed: 'v2:x' };
 const lent = {

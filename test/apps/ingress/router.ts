@@ -1,4 +1,4 @@
-import type { RouterView } from '../../../src/apps/ingress/api.ts';
+import type { RouterView } from '../../../src/features/ingress/api.ts';
 
 /** The ready router webN at 192.0.2.N. */
 export function router(number: number, changed: Partial<RouterView> = {}): RouterView {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { KeeperError } from '../../../src/apps/storage/pool/api.ts';
+import { KeeperError } from '../../../src/apps/storage/model/keeper-api.ts';
 import { run, start } from '../../../src/apps/storage/pool/programs.ts';
 import { mayContinue } from '../../../src/apps/storage/pool/transfer.ts';
 

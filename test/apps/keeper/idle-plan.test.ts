@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { KeeperList, PoolState } from '../../../src/apps/storage/pool/api.ts';
+import type { KeeperList, PoolState } from '../../../src/apps/storage/model/keeper-api.ts';
 import { isBlank, isSettled, listAfter } from '../../../src/apps/storage/pool/idle-plan.ts';
 
 const gibibyte = 2 ** 30;

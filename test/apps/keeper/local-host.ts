@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import type { Keeper, Snapshot } from '../../../src/apps/storage/pool/api.ts';
+import type { Keeper, Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import { keeperClient } from '../../../src/apps/storage/pool/client.ts';
 import type { KeeperHost } from '../../../src/apps/storage/pool/context.ts';
 import { cgroupsWith } from '../../../src/apps/storage/pool/freeze.ts';

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Snapshot, SnapshotReason } from '../../../src/apps/storage/pool/api.ts';
-import { expendable, expired, type History, weekMs, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
+import type { Snapshot, SnapshotReason } from '../../../src/apps/storage/model/keeper-api.ts';
+import { expendable, expired, type History, weekMs, withoutHold } from '../../../src/apps/storage/model/retention.ts';
 import { growthOf } from '../../../src/apps/storage/pool/space.ts';
 
 const [minute, hour, gibibyte] = [60_000, 3_600_000, 2 ** 30];

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
-import { expired } from '../../../src/apps/storage/pool/retention.ts';
-import { keptMembers, leadOf } from '../../../src/apps/storage/pool/sets.ts';
+import type { Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
+import { expired } from '../../../src/apps/storage/model/retention.ts';
+import { keptMembers, leadOf } from '../../../src/apps/storage/model/sets.ts';
 
 const minute = 60_000;
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { VolumeUsage } from '../../../src/apps/storage/pool/api.ts';
+import type { VolumeUsage } from '../../../src/apps/storage/model/keeper-api.ts';
 import { extentOf } from '../../../src/apps/storage/pool/extents.ts';
 import {
   type Calm,

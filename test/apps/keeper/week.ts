@@ -1,6 +1,6 @@
 // A week of timed snapshots of a database that rewrites its pages. bench/README.md has the results.
-import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
-import { expired, weekMs } from '../../../src/apps/storage/pool/retention.ts';
+import type { Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
+import { expired, weekMs } from '../../../src/apps/storage/model/retention.ts';
 
 const [minuteMs, dayMs] = [60_000, 86_400_000];
 

@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import { healthOf } from '../../../src/apps/model/health.ts';
 import { failuresOf } from '../../../web/src/apps/overview/failures.ts';

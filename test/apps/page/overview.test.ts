@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterEvent } from '../../../src/agent/events/api.ts';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import type { AppView, CopyView, StorageView } from '../../../src/apps/model/api.ts';
-import type { BackupsView, TaskView } from '../../../src/apps/storage/backup/api.ts';
 import type { VolumeSummary } from '../../../src/apps/storage/model/summary.ts';
+import type { BackupsView, TaskView } from '../../../src/features/backups/model/api.ts';
 import { crashWatch, processLines } from '../../../web/src/apps/actions/results.ts';
 import { type Storage, safetyOf } from '../../../web/src/apps/data/safety.ts';
 import { graphOf } from '../../../web/src/apps/overview/graph.ts';

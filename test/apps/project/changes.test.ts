@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { placedImages } from '../../../src/agent/apps/placed-images.ts';
 import { compareReleases } from '../../../src/apps/changes/compare.ts';
-import type { ImageReader } from '../../../src/apps/changes/contents.ts';
+import type { ImageReader } from '../../../src/apps/model/contents.ts';
 import type { Release } from '../../../src/apps/model/release.ts';
 import type { Sync } from '../../../src/sync/shell.ts';
 import { writeArchive } from './oci-archive.ts';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { hideValues } from '../../../src/agent/access/reading/hide-values.ts';
-import { versionRefusal } from '../../../src/apps/databases/versions.ts';
+import { hideValues } from '../../../src/agent/reading/hide-values.ts';
 import { withDatabases } from '../../../src/apps/project/databases.ts';
 import { newApp, withProjectDefaults } from '../../../src/apps/project/defaults.ts';
 import { projectAt } from '../../../src/apps/project/locate.ts';
 import { secretsOf } from '../../../src/apps/project/program/secrets.ts';
 import type { BuildContext } from '../../../src/apps/project/sources/source.ts';
 import { keptDigest } from '../../../src/apps/project/sources/tags.ts';
+import { versionRefusal } from '../../../src/features/databases/versions.ts';
 import { filledIn } from '../../../src/lithos/secrets/references.ts';
 import { databaseRefusal } from '../../../web/src/apps/actions/database-refusal.ts';
 import { processOf, releaseOf } from '../../support/model-cluster.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
-import type { KeeperList, KeptVolume, Snapshot } from '../../../src/apps/storage/pool/api.ts';
+import type { KeeperList, KeptVolume, Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import { newErrors, unexplainedOf } from '../../../src/apps/storage/pool/scrub-plan.ts';
 import { emptyInbox, parentOf } from '../../../src/apps/storage/replication/inbox/step.ts';
 import { cleanupOf, dueOrders } from '../../../src/apps/storage/replication/plan.ts';

@@ -1,10 +1,10 @@
 // A database with `durability`, and the files of its receivers. A position counts the writes of the first volume.
 import { Readable } from 'node:stream';
+import type { ReceptionFailure } from '../../../src/apps/model/durability.ts';
 import type { Primary } from '../../../src/apps/storage/durability/guard.ts';
 import { continues, type DurableVolume, keyText, type LogKey } from '../../../src/apps/storage/durability/plan.ts';
 import type { LogStore, Reception } from '../../../src/apps/storage/durability/receiver.ts';
-import type { ReceptionFailure } from '../../../src/apps/storage/model/durability.ts';
-import type { SnapshotLog } from '../../../src/apps/storage/pool/log/api.ts';
+import type { SnapshotLog } from '../../../src/apps/storage/model/log-api.ts';
 import type { Disk } from './disk.ts';
 import { logIdentity, volumes, type World } from './world.ts';
 

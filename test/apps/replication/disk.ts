@@ -1,6 +1,6 @@
 // The folders and snapshots of a simulated host. They outlast every restart. Thinning follows the keeper's own rules.
 
-import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
+import { nextLineage } from '../../../src/apps/model/lineage.ts';
 import {
   type ForkPoint,
   KeeperError,
@@ -10,9 +10,9 @@ import {
   type Snapshot,
   type SnapshotMeta,
   type SnapshotReason,
-} from '../../../src/apps/storage/pool/api.ts';
-import { nextLineage } from '../../../src/apps/storage/pool/lineage.ts';
-import { expendable, expired, withoutHold } from '../../../src/apps/storage/pool/retention.ts';
+} from '../../../src/apps/storage/model/keeper-api.ts';
+import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
+import { expendable, expired, withoutHold } from '../../../src/apps/storage/model/retention.ts';
 import { marked } from '../../../src/apps/storage/pool/take.ts';
 import type { VolumeIdentity } from '../../../src/lithos/volumes/record.ts';
 import { logIdentity, volumes, type World } from './world.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { LogState } from '../../../src/apps/model/durability.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 import {
   type GuardState,
@@ -8,7 +9,6 @@ import {
   unguarded,
 } from '../../../src/apps/storage/durability/guard-step.ts';
 import { releasedOf, stepRelease, storedReleases } from '../../../src/apps/storage/durability/releases.ts';
-import type { LogState } from '../../../src/apps/storage/model/durability.ts';
 
 function step(log: Partial<LogState>, sight: Partial<Sight>, state: Partial<GuardState> = {}, nowMs = 0) {
   return stepGuard(

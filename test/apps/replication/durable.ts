@@ -1,8 +1,8 @@
 // One seed gives one run of a database with `durability`. Its scheduler fails over whenever the schedule says that the log is
 // synchronous, also if hosts report otherwise, because safety must rest on their votes. ../scheduler-durability.test.ts
 // tests the real one.
-import type { LogBasis, LogFacts, LogReplay, LogState } from '../../../src/apps/storage/model/durability.ts';
-import type { VolumeState } from '../../../src/apps/storage/model/state.ts';
+import type { LogBasis, LogFacts, LogReplay, LogState } from '../../../src/apps/model/durability.ts';
+import type { VolumeState } from '../../../src/apps/model/volume-state.ts';
 import { type Fault, faultsOf, maxFaultMs } from './faults.ts';
 import { Host, type Variant } from './host.ts';
 import { completeCopyOn, Scheduler } from './scheduler.ts';

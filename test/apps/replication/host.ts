@@ -1,7 +1,7 @@
 // A simulated host: the product's replication and leases, a program that writes, and what the tree does for them.
 import { type AppsState, identityOf } from '../../../src/apps/model/state.ts';
-import type { VolumeState } from '../../../src/apps/storage/model/state.ts';
-import type { Keeper } from '../../../src/apps/storage/pool/api.ts';
+import type { VolumeState } from '../../../src/apps/model/volume-state.ts';
+import type { Keeper } from '../../../src/apps/storage/model/keeper-api.ts';
 import type { ReplicationClock } from '../../../src/apps/storage/replication/clock.ts';
 import { leaseStopMs } from '../../../src/apps/storage/replication/lease.ts';
 import {

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
-import type { Keeper } from '../../../src/apps/storage/pool/api.ts';
+import type { Keeper } from '../../../src/apps/storage/model/keeper-api.ts';
 import { hostClock } from '../../../src/apps/storage/replication/clock.ts';
 import { Inbox } from '../../../src/apps/storage/replication/inbox/shell.ts';
 import { abandonedOf, stepInbox } from '../../../src/apps/storage/replication/inbox/step.ts';

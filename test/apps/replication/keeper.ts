@@ -1,7 +1,7 @@
 // A keeper on a simulated disk. Its calls take time, and a restart fails them before or after their effect.
 import { Readable } from 'node:stream';
-import { type Keeper, KeeperError, type ReceiveRequest } from '../../../src/apps/storage/pool/api.ts';
-import type { LogKeeper } from '../../../src/apps/storage/pool/log/api.ts';
+import { type Keeper, KeeperError, type ReceiveRequest } from '../../../src/apps/storage/model/keeper-api.ts';
+import type { LogKeeper } from '../../../src/apps/storage/model/log-api.ts';
 import { metaSchema } from '../../../src/apps/storage/pool/stored.ts';
 import { parse } from '../../../src/base/schema.ts';
 import type { Disk } from './disk.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { type Descendant, hasLeft, maxBranches, nextLineage } from '../../../src/apps/model/lineage.ts';
 import { divergencesOn } from '../../../src/apps/storage/model/diverged.ts';
-import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
-import { type Descendant, hasLeft, maxBranches, nextLineage } from '../../../src/apps/storage/pool/lineage.ts';
+import type { Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import { marked } from '../../../src/apps/storage/pool/take.ts';
 import type { Part } from '../../../src/apps/storage/replication/contract.ts';
 import { leftCopies } from '../../../src/apps/storage/replication/left-copies.ts';

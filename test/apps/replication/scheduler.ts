@@ -1,9 +1,9 @@
 // Writes the schedules of the simulation. It fails over without waiting, because safety must not depend on the scheduler.
 // ../data-model tests the real one.
-import type { StoredFacts } from '../../../src/apps/host/facts.ts';
+import type { StoredFacts } from '../../../src/apps/model/host-facts.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
+import type { MoveState, VolumeState } from '../../../src/apps/model/volume-state.ts';
 import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
-import type { MoveState, VolumeState } from '../../../src/apps/storage/model/state.ts';
 import type { Host } from './host.ts';
 import { volumes, type World } from './world.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { KeeperList, Snapshot } from '../../../src/apps/storage/pool/api.ts';
+import type { KeeperList, Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import type { Order } from '../../../src/apps/storage/replication/orders.ts';
 import { planBatch } from '../../../src/apps/storage/replication/sender/batch.ts';
 import {

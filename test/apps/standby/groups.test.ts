@@ -1,7 +1,7 @@
 // Volumes that share a program. The scheduler, the orders, the holds of the inbox and their cleanup are real.
 import { describe, expect, it } from 'vitest';
+import type { Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
-import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
 import { emptyInbox, stepInbox } from '../../../src/apps/storage/replication/inbox/step.ts';
 import { cleanupOf, dueOrders } from '../../../src/apps/storage/replication/plan.ts';
 import { processOf } from '../../support/model-cluster.ts';

@@ -1,9 +1,9 @@
 // One host of the simulation: a model of its keeper and tree, which carries out the real plans of the agent.
-import type { AppFacts, SentFacts } from '../../../src/apps/host/facts.ts';
+import type { AppFacts, SentFacts } from '../../../src/apps/model/host-facts.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
 import { dueClaims, duePromotions } from '../../../src/apps/storage/claims.ts';
+import type { KeptVolume, RetireRequest, Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import { replicasOf } from '../../../src/apps/storage/model/replicas.ts';
-import type { KeptVolume, RetireRequest, Snapshot } from '../../../src/apps/storage/pool/api.ts';
 import { cleanupOf, holds } from '../../../src/apps/storage/replication/plan.ts';
 
 export const volume = 'shop/data';

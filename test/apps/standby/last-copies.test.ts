@@ -3,13 +3,13 @@
 import { describe, expect, it } from 'vitest';
 import { copiesOn, openCopies } from '../../../src/agent/drain/model/copies.ts';
 import type { AppsState } from '../../../src/apps/model/state.ts';
-import { partnerFacts } from '../../../src/apps/standby/facts.ts';
 import { divergencesOn } from '../../../src/apps/storage/model/diverged.ts';
 import { volumesView } from '../../../src/apps/storage/model/view.ts';
 import { lostVolumes } from '../../../src/apps/storage/model/volume-view.ts';
 import { idleSender } from '../../../src/apps/storage/replication/sender/state.ts';
 import { stepSender } from '../../../src/apps/storage/replication/sender/step.ts';
 import { standbyCleanup } from '../../../src/apps/storage/replication/standby-plan.ts';
+import { partnerFacts } from '../../../src/features/sites/standby/facts.ts';
 import { processOf } from '../../support/model-cluster.ts';
 import { withDb } from '../scheduled.ts';
 import { type SimulatedHost, volume } from './host.ts';

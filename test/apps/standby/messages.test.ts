@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { unknownStandby } from '../../../src/apps/model/standby-view.ts';
-import { standbyContract } from '../../../src/apps/standby/contract.ts';
-import { siteMessages } from '../../../src/apps/standby/messages.ts';
 import { parse } from '../../../src/base/schema.ts';
+import { standbyContract } from '../../../src/features/sites/standby/contract.ts';
+import { siteMessages } from '../../../src/features/sites/standby/messages.ts';
 
 it('a malformed request or answer of the other site is refused', () => {
   const { image, volume, piece } = siteMessages;

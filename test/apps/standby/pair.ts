@@ -3,8 +3,8 @@
 import type { ActionAnswer } from '../../../src/apps/model/api.ts';
 import type { Release } from '../../../src/apps/model/release.ts';
 import { type PairReport, targetOf } from '../../../src/apps/model/standby.ts';
-import { isServing } from '../../../src/apps/standby/report.ts';
 import { awaitedIdentity, dueOrders } from '../../../src/apps/storage/replication/plan.ts';
+import { isServing } from '../../../src/features/sites/standby/report.ts';
 import type { Defects } from '../data-model/cluster.ts';
 import { withDb } from '../scheduled.ts';
 import { volume } from './host.ts';

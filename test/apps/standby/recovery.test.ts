@@ -1,15 +1,15 @@
 // A site that `backups recover` brings back with an earlier state and earlier data than its standby has.
 
 import { describe, expect, it, vi } from 'vitest';
-import type { AppsFacts } from '../../../src/agent/problems/facts.ts';
-import { standbyFindings } from '../../../src/agent/problems/standby.ts';
-import { changeIn } from '../../../src/apps/ingress/dns/plan.ts';
+import type { AppsFacts } from '../../../src/agent/problems/model/facts.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
 import { isAhead } from '../../../src/apps/model/standby.ts';
 import { hasCopies } from '../../../src/apps/model/standby-view.ts';
-import { stanceOf } from '../../../src/apps/standby/clearance.ts';
 import { hasProblem } from '../../../src/cli/apps/status-text.ts';
-import { awaitApps } from '../../../src/cli/host/backup/recover-apps.ts';
+import { awaitApps } from '../../../src/features/backups/command/host/recover-apps.ts';
+import { changeIn } from '../../../src/features/ingress/dns/plan.ts';
+import { standbyFindings } from '../../../src/features/sites/problems/standby.ts';
+import { stanceOf } from '../../../src/features/sites/standby/clearance.ts';
 import { answering } from '../../cli/answering.ts';
 import { modelCommands } from '../../support/model-commands.ts';
 import { edited } from '../data-model/defects.ts';

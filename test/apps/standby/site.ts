@@ -2,11 +2,11 @@
 
 import type { PartnerLimits, StandbysView } from '../../../src/apps/model/standby-view.ts';
 import { appsStateOf } from '../../../src/apps/model/state.ts';
-import { isCleared } from '../../../src/apps/standby/clearance.ts';
-import { type Knowledge, pairView, partnerFacts } from '../../../src/apps/standby/facts.ts';
-import { readSiteReport, type SiteReport } from '../../../src/apps/standby/messages.ts';
-import { originOf, ownReport, pairsOf, refusalsOf } from '../../../src/apps/standby/report.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
+import { isCleared } from '../../../src/features/sites/standby/clearance.ts';
+import { type Knowledge, pairView, partnerFacts } from '../../../src/features/sites/standby/facts.ts';
+import { readSiteReport, type SiteReport } from '../../../src/features/sites/standby/messages.ts';
+import { originOf, ownReport, pairsOf, refusalsOf } from '../../../src/features/sites/standby/report.ts';
 import { bootWaitMs } from '../../../src/lithos/tree/boot-wait.ts';
 import { Shop } from '../scheduled.ts';
 import { SimulatedHost } from './host.ts';

@@ -1,9 +1,11 @@
 import { PassThrough } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { describe, expect, it } from 'vitest';
-import { installedService } from '../../../src/agent/builder/service.ts';
-import { cachesOfTask, maxUnusedMs, nextToEvict, staleCaches } from '../../../src/apps/builder/service/eviction.ts';
-import { type HostFiles, lackOf } from '../../../src/apps/builder/service/lack.ts';
+import { allowedBytes, builderShareBytes, spareBytes } from '../../../src/base/disk-budget.ts';
+import { installedService } from '../../../src/features/builder/agent/service.ts';
+import { socketPath } from '../../../src/features/builder/model/places.ts';
+import { cachesOfTask, maxUnusedMs, nextToEvict, staleCaches } from '../../../src/features/builder/service/eviction.ts';
+import { type HostFiles, lackOf } from '../../../src/features/builder/service/lack.ts';
 import {
   type Disks,
   endOf,
@@ -13,11 +15,9 @@ import {
   isMemoryShort,
   needsRoom,
   spareMemoryBytes,
-} from '../../../src/apps/builder/service/limits.ts';
-import { socketPath } from '../../../src/apps/builder/service/places.ts';
-import { parseRequest, readLines } from '../../../src/apps/builder/service/protocol.ts';
-import type { TaskOrder } from '../../../src/apps/builder/task.ts';
-import { allowedBytes, builderShareBytes, spareBytes } from '../../../src/base/disk-budget.ts';
+} from '../../../src/features/builder/service/limits.ts';
+import { parseRequest, readLines } from '../../../src/features/builder/service/protocol.ts';
+import type { TaskOrder } from '../../../src/features/builder/task.ts';
 
 const [mebibyte, gibibyte] = [2 ** 20, 2 ** 30];
 const limits = { memoryBytes: null, diskBytes: null, timeMs: 1000 };

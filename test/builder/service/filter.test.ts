@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { localNetworksIn, resolverAddress, rulesOf, verdictsOf } from '../../../src/apps/builder/service/filter.ts';
-import { connectionLimits } from '../../../src/apps/builder/service/limits.ts';
+import { localNetworksIn, resolverAddress, rulesOf, verdictsOf } from '../../../src/features/builder/service/filter.ts';
+import { connectionLimits } from '../../../src/features/builder/service/limits.ts';
 import { contains } from '../../../src/lithos/doors/networks.ts';
 
 function isOpen(address: string, reaches: readonly string[] = []): boolean {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { isAccountedFor, sealedAgain, signedAgain } from '../../../src/agent/access/convert-keys.ts';
 import { newRecord } from '../../../src/agent/records/merge.ts';
 import { storedText } from '../../../src/agent/records/stored.ts';
 import { barsJoining, phasesOf, replaceableKeys } from '../../../src/apps/setup/key-change.ts';
-import { neighboursOf } from '../../../src/apps/storage/backup/password.ts';
 import { keysAfter, recordsOutlast } from '../../../src/cli/host/keys/key-files.ts';
 import { closingLines, memberProblems, planChange } from '../../../src/cli/install/keys/plan.ts';
+import { isAccountedFor, sealedAgain, signedAgain } from '../../../src/features/access/agent/convert-keys.ts';
+import { neighboursOf } from '../../../src/features/backups/agent/password.ts';
 import { openSecret, sealSecret } from '../../../src/lithos/secrets/secret.ts';
 import { generateKey } from '../../../src/ssh/private-key.ts';
 import { keyText } from '../../../src/ssh/public-key.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Silence } from '../../../src/agent/alerts/silence.ts';
 import type { RebootMark } from '../../../src/agent/drain/model/api.ts';
 import type { Work } from '../../../src/agent/drain/model/work.ts';
+import type { Silence } from '../../../src/agent/problems/silence.ts';
 import type { CopyView } from '../../../src/apps/model/api.ts';
 import { newFaults } from '../../../src/cli/install/health.ts';
 import { drainProgress, drainResult } from '../../../src/cli/install/reboot/drain-result.ts';

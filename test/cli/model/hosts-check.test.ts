@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Forecast } from '../../../src/apps/forecast/api.ts';
 import { outlookOf, survives } from '../../../src/apps/forecast/outlook.ts';
-import type { IngressView, RouterView } from '../../../src/apps/ingress/api.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
-import type { BackupsView } from '../../../src/apps/storage/backup/api.ts';
 import { outlookLines } from '../../../src/cli/cluster/nodes/check/text.ts';
+import type { BackupsView } from '../../../src/features/backups/model/api.ts';
+import type { IngressView, RouterView } from '../../../src/features/ingress/api.ts';
 import { shopWith, web } from '../../apps/scheduled.ts';
 import { programOf, releaseOf } from '../../support/model-cluster.ts';
 import { modelCommands } from '../../support/model-commands.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { providerPath } from '../../../src/agent/access/provider/api.ts';
 import { publishedUi } from '../../../src/apps/model/published-ui.ts';
 import { appLines } from '../../../src/cli/apps/status-text.ts';
+import { providerPath } from '../../../src/features/access/provider/api.ts';
 import { json, type Route } from '../../../src/http/route.ts';
 import { ModelCluster } from '../../support/model-cluster.ts';
 import { modelCommands } from '../../support/model-commands.ts';

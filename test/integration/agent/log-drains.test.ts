@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { sendTestLine, sinkTo } from '../../../src/agent/log-drains/sending/sink.ts';
+import { sendTestLine, sinkTo } from '../../../src/features/log-drains/sending/sink.ts';
 import { addedAt, logHost, numbered } from '../../agent/log-drains/host.ts';
 import { collector, noCollector, rsyslog } from '../../agent/log-drains/receivers.ts';
 import { skippedWithout } from '../../support/skipped.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { HostOrders, type OrderKeeper } from '../../../src/apps/storage/host-orders.ts';
+import { KeeperError } from '../../../src/apps/storage/model/keeper-api.ts';
 import { isPremature, orderProblem, ownOrders, stepsOf } from '../../../src/apps/storage/order-plan.ts';
-import { KeeperError } from '../../../src/apps/storage/pool/api.ts';
 import { dueOrders } from '../../../src/apps/storage/replication/plan.ts';
 import { OrderCluster } from '../../apps/data-model/order-cluster.ts';
 import { playOrderSequence } from '../../apps/data-model/order-sequence.ts';

@@ -18,13 +18,13 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { machineIdOf, rootsOf } from '../../../src/apps/storage/backup/state/host.ts';
-import { readManifest } from '../../../src/apps/storage/backup/state/manifest.ts';
-import { checkBackup, needsPassphrase } from '../../../src/apps/storage/backup/state/read.ts';
-import { restoreBackup } from '../../../src/apps/storage/backup/state/restore.ts';
-import { noServices, type Services } from '../../../src/apps/storage/backup/state/services.ts';
-import { type Swap, undoInterrupted } from '../../../src/apps/storage/backup/state/swap.ts';
-import { writeBackup } from '../../../src/apps/storage/backup/state/write.ts';
+import { machineIdOf, rootsOf } from '../../../src/features/backups/state/host.ts';
+import { readManifest } from '../../../src/features/backups/state/manifest.ts';
+import { checkBackup, needsPassphrase } from '../../../src/features/backups/state/read.ts';
+import { restoreBackup } from '../../../src/features/backups/state/restore.ts';
+import { noServices, type Services } from '../../../src/features/backups/state/services.ts';
+import { type Swap, undoInterrupted } from '../../../src/features/backups/state/swap.ts';
+import { writeBackup } from '../../../src/features/backups/state/write.ts';
 import { runAsAgent } from '../../support/as-agent.ts';
 import { skipped } from '../../support/skipped.ts';
 

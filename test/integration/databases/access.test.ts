@@ -2,11 +2,11 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ask } from '../../../src/agent/databases/server.ts';
-import { afterPassword, type Engine } from '../../../src/apps/databases/engine.ts';
-import { checkWithCompletion, completionByHand, completionNote } from '../../../src/apps/databases/first-start.ts';
-import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
+import { ask } from '../../../src/features/databases/agent/server.ts';
+import { afterPassword, type Engine } from '../../../src/features/databases/engine.ts';
+import { checkWithCompletion, completionByHand, completionNote } from '../../../src/features/databases/first-start.ts';
+import { mariadb, mysql } from '../../../src/features/databases/mysql.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
 import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
 

@@ -6,10 +6,10 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { ask, outputOf } from '../../../src/agent/databases/server.ts';
-import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
-import { redis, valkey } from '../../../src/apps/databases/redis.ts';
+import { ask, outputOf } from '../../../src/features/databases/agent/server.ts';
+import { mariadb, mysql } from '../../../src/features/databases/mysql.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
+import { redis, valkey } from '../../../src/features/databases/redis.ts';
 import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
 

@@ -3,9 +3,9 @@ import { chmodSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ask } from '../../../src/agent/databases/server.ts';
-import { fitCall, nextFit, type Occasion } from '../../../src/apps/databases/fit.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
+import { ask } from '../../../src/features/databases/agent/server.ts';
+import { fitCall, nextFit, type Occasion } from '../../../src/features/databases/fit.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
 import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
 

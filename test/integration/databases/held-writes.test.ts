@@ -1,10 +1,10 @@
 // The result of a load lacks whatever is written during it, so no such write may be acknowledged.
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ask } from '../../../src/agent/databases/server.ts';
-import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
-import { redis, valkey } from '../../../src/apps/databases/redis.ts';
+import { ask } from '../../../src/features/databases/agent/server.ts';
+import { mariadb, mysql } from '../../../src/features/databases/mysql.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
+import { redis, valkey } from '../../../src/features/databases/redis.ts';
 import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
 

@@ -1,8 +1,8 @@
 // The steps of a load continue without their connection, so that another leader can ask for their result.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { ask } from '../../../src/agent/databases/server.ts';
-import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
+import { ask } from '../../../src/features/databases/agent/server.ts';
+import { mariadb, mysql } from '../../../src/features/databases/mysql.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
 import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
 

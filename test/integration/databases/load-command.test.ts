@@ -1,8 +1,8 @@
 // The command `db load`, with a model cluster whose database container is a real server.
 import { readdirSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { engines } from '../../../src/apps/databases/engines.ts';
 import { startProgram } from '../../../src/cli/cluster/containers/cp/program.ts';
+import { engines } from '../../../src/features/databases/engines.ts';
 import { json, type Route } from '../../../src/http/route.ts';
 import { freePort } from '../../support/free-port.ts';
 import { ModelCluster, processOf, releaseOf } from '../../support/model-cluster.ts';

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { mebibyte } from '../../../src/apps/databases/engine.ts';
-import { mariadb, mysql } from '../../../src/apps/databases/mysql.ts';
-import { postgres } from '../../../src/apps/databases/postgres.ts';
-import { redis, valkey } from '../../../src/apps/databases/redis.ts';
+import { mebibyte } from '../../../src/features/databases/engine.ts';
+import { mariadb, mysql } from '../../../src/features/databases/mysql.ts';
+import { postgres } from '../../../src/features/databases/postgres.ts';
+import { redis, valkey } from '../../../src/features/databases/redis.ts';
 import { installed, LocalServer } from './local-server.ts';
 
 describe('a load that does not fit', () => {

@@ -5,8 +5,8 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
-import type { SnapshotLog } from '../../../src/apps/storage/pool/log/api.ts';
+import type { Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
+import type { SnapshotLog } from '../../../src/apps/storage/model/log-api.ts';
 import { mountPool, spaceOf } from '../../../src/apps/storage/pool/pool.ts';
 import { lowBytes } from '../../../src/apps/storage/pool/space.ts';
 import { logsFolderOf } from '../../../src/lithos/volumes/pool.ts';

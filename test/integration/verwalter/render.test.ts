@@ -15,7 +15,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { directSwitch } from '../../../src/agent/containers/tree.ts';
+import { directSwitch } from '../../../src/agent/tree.ts';
 import { hashJson } from '../../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../../src/base/json.ts';
 import { compileTemplates } from '../../../src/verwalter/render/handlebars.ts';

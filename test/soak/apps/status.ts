@@ -1,5 +1,5 @@
 // Reads the output of `stellwerk status --json`: what is wrong, and what it advises.
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import type { AppView, IdleVolumeView } from '../../../src/apps/model/api.ts';
 
 export type Reported = Pick<Problem, 'kind' | 'message'> &

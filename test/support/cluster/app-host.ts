@@ -6,7 +6,7 @@ import { createServer, type Server } from 'node:net';
 import { parse, stringify } from 'yaml';
 import { ensureFile, ensureText, type Owner } from '../../../src/apps/setup/files.ts';
 import type { HostSetup } from '../../../src/apps/setup/host-files.ts';
-import { type Keeper, keeperSocketOf } from '../../../src/apps/storage/pool/api.ts';
+import { type Keeper, keeperSocketOf } from '../../../src/apps/storage/model/keeper-api.ts';
 import { keeperClient } from '../../../src/apps/storage/pool/client.ts';
 import { writtenOptions } from '../../../src/cli/host/setup/written-options.ts';
 import { tunnelInterface } from '../../../src/lithos/tunnel/api.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { AlertsAnswer } from '../../../src/agent/alerts/api.ts';
+import type { AlertsAnswer } from '../../../src/features/alerts/api.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
 import { remoteCommands } from '../../cli/remote-samples.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';

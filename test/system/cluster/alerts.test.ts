@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import { newAppKeys, writeAppKeys } from '../../../src/apps/setup/keys.ts';
 import { mailLogin, noMailServer, startMailServer } from '../../agent/alerts/mail-server.ts';
 import { freePort } from '../../support/free-port.ts';

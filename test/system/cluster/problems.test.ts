@@ -2,7 +2,7 @@ import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import { Cluster, hostsObstacle } from '../../support/cluster/cluster.ts';
 import { installSandboxes, putFile, quickAgent } from '../../support/cluster/sandboxes.ts';
 import { skipped } from '../../support/skipped.ts';

@@ -5,12 +5,12 @@ import { chmodSync, mkdirSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { dirname, join, relative } from 'node:path';
 import { Duplex } from 'node:stream';
-import { taskFolder, taskRootVariable } from '../../../src/apps/builder/folders.ts';
-import { openConnection } from '../../../src/apps/builder/service/connection.ts';
-import { socketPath } from '../../../src/apps/builder/service/places.ts';
-import { marks, parseRequest } from '../../../src/apps/builder/service/protocol.ts';
-import { apiFd } from '../../../src/apps/builder/task.ts';
 import { serveTunnel } from '../../../src/cli/host/ssh/serve.ts';
+import { taskFolder, taskRootVariable } from '../../../src/features/builder/folders.ts';
+import { socketPath } from '../../../src/features/builder/model/places.ts';
+import { openConnection } from '../../../src/features/builder/service/connection.ts';
+import { marks, parseRequest } from '../../../src/features/builder/service/protocol.ts';
+import { apiFd } from '../../../src/features/builder/task.ts';
 import { type Host, stellwerk } from '../../support/cluster/host.ts';
 import { follow, succeed } from '../../support/running.ts';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { ensureText } from '../../../src/apps/setup/files.ts';
-import { type BackupsView, backupsPath } from '../../../src/apps/storage/backup/api.ts';
+import { type BackupsView, backupsPath } from '../../../src/features/backups/model/api.ts';
 import { postgresVersion } from '../../soak/apps/project.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import { type AppsState, appsStateOf } from '../../../src/apps/model/state.ts';
 import { findProgram } from '../../../src/base/find-program.ts';
 import type { JsonObject } from '../../../src/base/json.ts';

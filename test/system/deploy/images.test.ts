@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import { tarOf, writeArchive } from '../../apps/project/oci-archive.ts';
 import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';

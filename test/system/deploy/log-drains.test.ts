@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, onTestFinished } from 'vitest';
-import type { DrainsAnswer } from '../../../src/agent/log-drains/api.ts';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import { recordsFileName } from '../../../src/apps/model/records-files.ts';
 import { agentClient } from '../../../src/client/agent.ts';
+import type { DrainsAnswer } from '../../../src/features/log-drains/api.ts';
 import { collector, noCollector, rsyslog } from '../../agent/log-drains/receivers.ts';
 import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';
 import { succeed } from '../../support/running.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect } from 'vitest';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import type { CertificateView, SecretsView } from '../../../src/apps/model/api.ts';
 import { selfSigned } from '../../apps/self-signed.ts';
 import { clusterObstacle } from '../../support/cluster/deploy-cluster.ts';

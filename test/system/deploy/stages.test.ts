@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { WebSocket } from 'ws';
 import { parse } from 'yaml';
-import { keptImagesOf } from '../../../src/apps/changes/contents.ts';
+import { keptImagesOf } from '../../../src/apps/model/contents.ts';
 import type { Release } from '../../../src/apps/model/release.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import type { VolumesView } from '../../../src/apps/storage/model/view.ts';

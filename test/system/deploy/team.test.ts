@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest';
 import { parse } from 'yaml';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import type { SecretsView } from '../../../src/apps/model/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { agentClient } from '../../../src/client/agent.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import type { IngressView } from '../../../src/apps/ingress/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
+import type { IngressView } from '../../../src/features/ingress/api.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { hostsObstacle } from '../../support/cluster/cluster.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';

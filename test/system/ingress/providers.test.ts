@@ -1,11 +1,11 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hookZones } from '../../../src/apps/ingress/dns/hook.ts';
-import { changeOf } from '../../../src/apps/ingress/dns/plan.ts';
-import type { Zones } from '../../../src/apps/ingress/dns/provider.ts';
-import { rfc2136Zones } from '../../../src/apps/ingress/dns/rfc2136.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
+import { hookZones } from '../../../src/features/ingress/dns/hook.ts';
+import { changeOf } from '../../../src/features/ingress/dns/plan.ts';
+import type { Zones } from '../../../src/features/ingress/dns/provider.ts';
+import { rfc2136Zones } from '../../../src/features/ingress/dns/rfc2136.ts';
 import { hostsObstacle } from '../../support/cluster/cluster.ts';
 import { type Scratch, scratchFolder } from '../../support/scratch.ts';
 import { skipped } from '../../support/skipped.ts';

@@ -2,10 +2,10 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import type { IngressView } from '../../../src/apps/ingress/api.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import { newAppKeys } from '../../../src/apps/setup/keys.ts';
 import { type DatacentersView, datacentersPath } from '../../../src/datacenters/api.ts';
+import type { IngressView } from '../../../src/features/ingress/api.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { hostsObstacle } from '../../support/cluster/cluster.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';

@@ -1,7 +1,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { Problem } from '../../../src/agent/problems/problem.ts';
+import type { Problem } from '../../../src/agent/problems/model/problem.ts';
 import { testFrom } from '../../../src/lithos/paths/guests.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import type { Host } from '../../support/cluster/host.ts';

@@ -1,13 +1,13 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { readCatalog } from '../../../src/apps/certificates/catalog.ts';
-import type { Entry } from '../../../src/apps/certificates/records.ts';
-import { type Certificates, startCertificates } from '../../../src/apps/certificates/start.ts';
 import { drillKey } from '../../../src/apps/model/drill.ts';
 import type { Records } from '../../../src/apps/model/records.ts';
 import type { Site } from '../../../src/apps/model/sites.ts';
 import { routerPath } from '../../../src/apps/router/layout.ts';
+import { type Certificates, startCertificates } from '../../../src/features/certificates/agent.ts';
+import { readCatalog } from '../../../src/features/certificates/catalog.ts';
+import type { Entry } from '../../../src/features/certificates/records.ts';
 import { peerHttp } from '../../../src/http/peers/peer-http.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { missingPrograms, skipped } from '../../support/skipped.ts';

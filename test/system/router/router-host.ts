@@ -2,12 +2,12 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import type { RequestOptions } from 'node:https';
 import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
+import { type RouterOptions, startRouter } from '../../../src/agent/apps/parts/router.ts';
 import type { HostSettings, RouterSettings } from '../../../src/apps/model/host-settings.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
 import { installRouter } from '../../../src/apps/router/install.ts';
 import { routerPath } from '../../../src/apps/router/layout.ts';
 import { featureReader, nginxProblem } from '../../../src/apps/router/nginx.ts';
-import { type RouterOptions, startRouter } from '../../../src/apps/router/start.ts';
 import { masterOf } from '../../../src/apps/setup/host-files.ts';
 import { hashJson } from '../../../src/base/canonical-json.ts';
 import type { JsonObject } from '../../../src/base/json.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { damageFindings } from '../../../src/agent/problems/damage.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
-import type { Snapshot } from '../../../src/apps/storage/pool/api.ts';
+import type { Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import { mountPool, poolFileOf, unmountPool } from '../../../src/apps/storage/pool/pool.ts';
 import { dropCache } from '../../../src/apps/storage/pool/read-files.ts';
 import { scrubEveryMs } from '../../../src/apps/storage/pool/scrub-plan.ts';

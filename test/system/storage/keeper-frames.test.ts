@@ -4,7 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { KeeperError, type Snapshot } from '../../../src/apps/storage/pool/api.ts';
+import { KeeperError, type Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import { deleteTree } from '../../../src/apps/storage/pool/btrfs.ts';
 import { Frames } from '../../../src/apps/storage/pool/frames.ts';
 import { Incoming } from '../../../src/apps/storage/pool/incoming.ts';

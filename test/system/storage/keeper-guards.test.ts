@@ -6,7 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { type Header, pack } from 'tar-stream';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { Snapshot, SnapshotMeta } from '../../../src/apps/storage/pool/api.ts';
+import type { Snapshot, SnapshotMeta } from '../../../src/apps/storage/model/keeper-api.ts';
 import { describeSubvolume } from '../../../src/apps/storage/pool/btrfs.ts';
 import {
   attributes,

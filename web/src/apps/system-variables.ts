@@ -1,6 +1,6 @@
-import { factsOf } from '../../../src/apps/databases/engines.ts';
 import type { VariablesView } from '../../../src/apps/model/api.ts';
 import type { Release } from '../../../src/apps/model/release.ts';
+import { factsOf } from '../../../src/features/databases/engines.ts';
 
 /** Those of the system, and those in which the official images of languages describe themselves. */
 const usual =

@@ -1,4 +1,4 @@
-import type { BuildName } from '../../../src/apps/builder/api.ts';
+import type { BuildName } from '../../../src/features/builder/api.ts';
 
 export function buildHref({ host, id }: BuildName): string {
   return `/build?${new URLSearchParams({ host, id })}`;

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
-import type { BuildSummary } from '../../../src/apps/builder/api.ts';
-import { timeTakenText } from '../../../src/apps/builder/text.ts';
+import type { BuildSummary } from '../../../src/features/builder/api.ts';
+import { timeTakenText } from '../../../src/features/builder/text.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { appHref } from '../apps/address.ts';
 import { ConnectionState } from '../client/connection-state.tsx';

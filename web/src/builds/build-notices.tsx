@@ -1,5 +1,5 @@
 import './builds.css';
-import { buildStateOf } from '../../../src/apps/builder/api.ts';
+import { buildStateOf } from '../../../src/features/builder/api.ts';
 import { Mark } from '../common/mark.tsx';
 import { plainText } from '../common/plain-text.ts';
 import { lazyPage } from '../navigation/lazy-page.tsx';

@@ -1,6 +1,6 @@
 import '../apps/apps.css';
 import './builds.css';
-import type { BuildName, BuildView } from '../../../src/apps/builder/api.ts';
+import type { BuildName, BuildView } from '../../../src/features/builder/api.ts';
 import { useServes } from '../client/served.ts';
 import { plainText } from '../common/plain-text.ts';
 import { ScrolledText } from '../common/scrolled-text.tsx';

@@ -1,4 +1,4 @@
-import type { BuildSummary } from '../../../src/apps/builder/api.ts';
+import type { BuildSummary } from '../../../src/features/builder/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { plainText } from '../common/plain-text.ts';
 import { useVisible } from '../common/use-visible.ts';

@@ -1,6 +1,6 @@
 import './builds.css';
-import type { BuildSummary } from '../../../src/apps/builder/api.ts';
-import { timeTakenText } from '../../../src/apps/builder/text.ts';
+import type { BuildSummary } from '../../../src/features/builder/api.ts';
+import { timeTakenText } from '../../../src/features/builder/text.ts';
 import { Table, type TableColumn } from '../apps/table.tsx';
 import { Mark } from '../common/mark.tsx';
 import { plainText } from '../common/plain-text.ts';

@@ -1,4 +1,4 @@
-import { type BuildSummary, buildStateOf } from '../../../src/apps/builder/api.ts';
+import { type BuildSummary, buildStateOf } from '../../../src/features/builder/api.ts';
 import { type Action, commandLine } from '../actions/action.ts';
 import { post } from '../actions/requests.ts';
 

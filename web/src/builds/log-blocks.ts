@@ -1,4 +1,4 @@
-import type { BuildEvent } from '../../../src/apps/builder/api.ts';
+import type { BuildEvent } from '../../../src/features/builder/api.ts';
 import { plainText } from '../common/plain-text.ts';
 
 /** Consecutive lines of a log, each with its line end. The browser lays out only the blocks in sight. */

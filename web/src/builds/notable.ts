@@ -1,5 +1,5 @@
-import type { BuildSummary } from '../../../src/apps/builder/api.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
+import type { BuildSummary } from '../../../src/features/builder/api.ts';
 import { hasFailed, isActive } from './state.ts';
 
 export type Serving = Pick<AppView, 'name' | 'release' | 'since'>;

@@ -1,4 +1,4 @@
-import { type BuildSummary, buildStateOf } from '../../../src/apps/builder/api.ts';
+import { type BuildSummary, buildStateOf } from '../../../src/features/builder/api.ts';
 import type { Tone } from '../common/mark.tsx';
 import { isActive } from './state.ts';
 

@@ -1,5 +1,5 @@
-import type { BuildSummary } from '../../../src/apps/builder/api.ts';
-import { sourceText } from '../../../src/apps/builder/text.ts';
+import type { BuildSummary } from '../../../src/features/builder/api.ts';
+import { sourceText } from '../../../src/features/builder/text.ts';
 import { plainText } from '../common/plain-text.ts';
 
 export function Source({ build }: { build: BuildSummary }) {

@@ -1,4 +1,4 @@
-import { type BuildSummary, buildStateOf } from '../../../src/apps/builder/api.ts';
+import { type BuildSummary, buildStateOf } from '../../../src/features/builder/api.ts';
 
 export function isActive({ exit }: BuildSummary): boolean {
   return exit === null;

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { BuildSummary, BuildsView } from '../../../src/apps/builder/api.ts';
+import type { BuildSummary, BuildsView } from '../../../src/features/builder/api.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { useServes } from '../client/served.ts';
 import { useVisible } from '../common/use-visible.ts';

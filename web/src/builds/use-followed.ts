@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { BuildName, BuildView } from '../../../src/apps/builder/api.ts';
+import type { BuildName, BuildView } from '../../../src/features/builder/api.ts';
 import { sleep } from '../actions/requests.ts';
 import { retryDelayMs } from '../client/connection.ts';
 import { ask, unreachable } from '../client/request.ts';

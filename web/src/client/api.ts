@@ -1,5 +1,5 @@
 import type * as agent from '../../../src/agent/overview/api.ts';
-import type * as problems from '../../../src/agent/problems/problem.ts';
+import type * as problems from '../../../src/agent/problems/model/problem.ts';
 import type { EndpointName, Target } from '../../../src/http/endpoint.ts';
 
 /** Local aliases for the agent's response types. */

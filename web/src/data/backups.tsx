@@ -1,4 +1,4 @@
-import type { BackupsView, LogView, TaskView } from '../../../src/apps/storage/backup/api.ts';
+import type { BackupsView, LogView, TaskView } from '../../../src/features/backups/model/api.ts';
 import { Table } from '../apps/table.tsx';
 import { formatDuration } from '../common/format.ts';
 import { Pill } from '../common/pill.tsx';

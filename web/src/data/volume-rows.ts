@@ -1,7 +1,7 @@
 import type { AppView } from '../../../src/apps/model/api.ts';
-import type { BackupsView } from '../../../src/apps/storage/backup/api.ts';
 import { stateText, summaryOf, type VolumeSummary } from '../../../src/apps/storage/model/summary.ts';
 import type { VolumesView } from '../../../src/apps/storage/model/view.ts';
+import type { BackupsView } from '../../../src/features/backups/model/api.ts';
 import { isInUse, safetyOf } from '../apps/data/safety.ts';
 import { type Verdict, worstFirst } from '../apps/verdict.ts';
 import type { Problem } from '../client/api.ts';

@@ -1,5 +1,5 @@
 // Asks a running server for its exact version and its connections, through the client of `db console`.
-import type { Engine } from '../../../src/apps/databases/engine.ts';
+import type { Engine } from '../../../src/features/databases/engine.ts';
 
 export interface Activity {
   readonly version: string;

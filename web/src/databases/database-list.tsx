@@ -1,7 +1,7 @@
-import { titleOf } from '../../../src/apps/databases/engines.ts';
-import { databasesOf } from '../../../src/apps/databases/of-release.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import { readyText } from '../../../src/apps/model/process-text.ts';
+import { titleOf } from '../../../src/features/databases/engines.ts';
+import { databasesOf } from '../../../src/features/databases/of-release.ts';
 import { TableSection } from '../apps/table.tsx';
 import { useRelease } from '../apps/use-release.ts';
 import { formatBytes, unknown } from '../common/format.ts';

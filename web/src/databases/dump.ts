@@ -1,5 +1,5 @@
-import { formatFor } from '../../../src/apps/databases/dumps/format.ts';
 import { timeText } from '../../../src/base/time-text.ts';
+import { formatFor } from '../../../src/features/databases/dumps/format.ts';
 import { type Action, commandLine } from '../actions/action.ts';
 import { formatBytes } from '../common/format.ts';
 import { outputOf } from '../terminal/output.ts';

@@ -1,6 +1,6 @@
-import { type Database, portOf } from '../../../src/apps/databases/of-release.ts';
-import { scriptCall, type Verb } from '../../../src/apps/databases/scripts.ts';
 import type { InstanceView } from '../../../src/apps/model/api.ts';
+import { type Database, portOf } from '../../../src/features/databases/of-release.ts';
+import { scriptCall, type Verb } from '../../../src/features/databases/scripts.ts';
 import type { Asked } from '../terminal/connect.ts';
 
 export interface Server extends Database {

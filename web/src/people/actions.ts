@@ -1,8 +1,8 @@
 // `stellwerk users add` and `users remove`.
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, randomBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import { type ChangeAnswer, type PersonView, sharedKeyText } from '../../../src/agent/access/people-api.ts';
-import { type RightsOptions, wishedRights } from '../../../src/agent/access/wished-rights.ts';
+import { type ChangeAnswer, type PersonView, sharedKeyText } from '../../../src/features/access/people-api.ts';
+import { type RightsOptions, wishedRights } from '../../../src/features/access/wished-rights.ts';
 import { rightsText } from '../../../src/http/access/rights.ts';
 import { type Action, commandLine, Unconfirmed } from '../actions/action.ts';
 import { get, post } from '../actions/requests.ts';

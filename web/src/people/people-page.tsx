@@ -1,7 +1,7 @@
 import '../common/list.css';
 import { useState } from 'preact/hooks';
-import { isLastAdmin } from '../../../src/agent/access/lockout.ts';
-import { othersWith, type PeopleView, type PersonView } from '../../../src/agent/access/people-api.ts';
+import { isLastAdmin } from '../../../src/features/access/lockout.ts';
+import { othersWith, type PeopleView, type PersonView } from '../../../src/features/access/people-api.ts';
 import { rightsText } from '../../../src/http/access/rights.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { Table } from '../apps/table.tsx';

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { readCode } from '../../../src/agent/access/sessions/api.ts';
+import { readCode } from '../../../src/features/access/sessions/api.ts';
 import { logIn } from './log-in.ts';
 import { useSession } from './session.ts';
 

@@ -1,5 +1,5 @@
-import { endingDoubts, type SessionView } from '../../../src/agent/access/sessions/api.ts';
 import { counted } from '../../../src/base/quantities.ts';
+import { endingDoubts, type SessionView } from '../../../src/features/access/sessions/api.ts';
 import { type Action, commandLine } from '../actions/action.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { post } from '../actions/requests.ts';

@@ -1,26 +1,27 @@
 // What all parts of apps in the agent share.
-import type { AppFacts } from '../../../apps/host/facts.ts';
+
 import type { Absence } from '../../../apps/host/silence/decide.ts';
-import type { IngressOptions } from '../../../apps/ingress/start.ts';
+import type { AppFacts } from '../../../apps/model/host-facts.ts';
 import { type HostSettings, hostSettingsOf } from '../../../apps/model/host-settings.ts';
 import type { RouterRole } from '../../../apps/model/sites.ts';
 import { type AppsState, appsStateOf } from '../../../apps/model/state.ts';
-import type { StandbyOptions } from '../../../apps/standby/start.ts';
 import type { StorageOptions } from '../../../apps/storage/context.ts';
-import type { Storage } from '../../../apps/storage/start.ts';
 import { isObject } from '../../../base/json.ts';
 import type { Remote } from '../../../cantal/remote/remote.ts';
 import type { Cantal } from '../../../cantal/shell.ts';
 import type { Cluster } from '../../../cluster/shell.ts';
+import type { IngressOptions } from '../../../features/ingress/agent.ts';
+import type { StandbyOptions } from '../../../features/sites/standby/start.ts';
 import type { ContainerStatus } from '../../../lithos/tree/status.ts';
 import { nameInSchedule, rolesOfNode } from '../../../verwalter/render/variables.ts';
 import type { Verwalter } from '../../../verwalter/verwalter.ts';
-import type { TreeAccess } from '../../containers/tree.ts';
 import type { Stops } from '../../daemon.ts';
 import type { AgentPorts } from '../../options/ports.ts';
 import { drainedKind } from '../../peers/drain.ts';
 import type { RecordStore } from '../../records/store.ts';
 import { removalOf, removedKind } from '../../removal/follow.ts';
+import type { TreeAccess } from '../../tree.ts';
+import type { Storage } from './storage.ts';
 
 export interface AppsOptions
   extends StorageOptions,

@@ -3,8 +3,8 @@ import { isIP } from 'node:net';
 import { isWildcard } from '../../../base/address.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import { hasAddress } from '../../../lithos/machine/present.ts';
-import type { AppsFacts } from '../../problems/facts.ts';
-import { otherHosts } from '../other-hosts.ts';
+import { otherHosts } from '../../peers/other-hosts.ts';
+import type { AppsFacts } from '../../problems/model/facts.ts';
 import type { AppsContext } from './context.ts';
 import type { Parts } from './parts.ts';
 

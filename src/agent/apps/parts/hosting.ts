@@ -5,10 +5,10 @@ import { HostImages } from '../../../apps/host/host-images.ts';
 import { keepFileWriter } from '../../../apps/host/keep-files.ts';
 import { Witness } from '../../../apps/host/silence/witness.ts';
 import { hasDamagedSchedule } from '../../../verwalter/schedule/storage.ts';
+import { otherHosts } from '../../peers/other-hosts.ts';
 import { type OtherKeys, otherKeys, refusesKeys } from '../../peers/other-keys.ts';
 import { isShutOut } from '../../problems/estranged.ts';
 import { removedKind } from '../../removal/follow.ts';
-import { otherHosts } from '../other-hosts.ts';
 import type { AppsContext } from './context.ts';
 import type { Routing } from './routing.ts';
 

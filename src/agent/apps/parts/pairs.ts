@@ -1,7 +1,7 @@
 // Gives the standbys the releases, images and certificates that they copy between sites.
 import { keyFileOf } from '../../../apps/setup/keys.ts';
-import { type Standbys, startStandbys } from '../../../apps/standby/start.ts';
-import { deployAuthority } from '../../access/deploy-key.ts';
+import { deployAuthority } from '../../../features/access/deploy-key.ts';
+import { type Standbys, startStandbys } from '../../../features/sites/standby/start.ts';
 import { imageParts } from '../image-routes.ts';
 import type { AppsContext } from './context.ts';
 import type { ReleaseAccess } from './release-access.ts';

@@ -1,5 +1,5 @@
-import type { Standbys } from '../../../apps/standby/start.ts';
 import type { Repeater } from '../../../base/repeater.ts';
+import type { Standbys } from '../../../features/sites/standby/start.ts';
 import type { Hosting } from './hosting.ts';
 import type { PathTests } from './path-tests.ts';
 import type { ReleaseAccess } from './release-access.ts';

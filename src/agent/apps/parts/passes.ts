@@ -1,11 +1,11 @@
 // A pass brings this host in line with the schedule, and tells the leader its facts.
 import { availableParallelism, totalmem } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { HostFacts } from '../../../apps/host/facts.ts';
+import type { HostFacts } from '../../../apps/model/host-facts.ts';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import { type Repeater, repeater } from '../../../base/repeater.ts';
-import { machineRecorder } from '../machine-record.ts';
-import { otherHosts } from '../other-hosts.ts';
+import { machineRecorder } from '../../node/machine-record.ts';
+import { otherHosts } from '../../peers/other-hosts.ts';
 import { hasBetterLeader } from '../rounds.ts';
 import type { AppsContext } from './context.ts';
 import type { Hosting } from './hosting.ts';

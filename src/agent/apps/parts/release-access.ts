@@ -1,5 +1,5 @@
 // Reads the kept releases of apps, and uploads those that the agent makes from them.
-import { deployAuthority } from '../../access/deploy-key.ts';
+import { deployAuthority } from '../../../features/access/deploy-key.ts';
 import { type DerivedReleaseOptions, uploadDerived } from '../derived-release.ts';
 import type { KeptActionOptions } from '../kept-actions.ts';
 import { placedImages } from '../placed-images.ts';

@@ -1,15 +1,15 @@
 // The router of this host, the guard of the images that it serves, and the DNS records that lead to it.
 
-import { usesIngressCredentials } from '../../../apps/certificates/settings.ts';
 import { ImageGuard } from '../../../apps/host/image-guard.ts';
-import { type Ingress, startIngress } from '../../../apps/ingress/start.ts';
 import { containerName } from '../../../apps/model/state.ts';
-import { startRouter } from '../../../apps/router/start.ts';
 import { keyFileOf } from '../../../apps/setup/keys.ts';
-import { stanceOf } from '../../../apps/standby/clearance.ts';
 import { joinAddr, localIpOf } from '../../../base/address.ts';
-import { drainsRequestsOf } from '../../log-drains/records.ts';
+import { usesIngressCredentials } from '../../../features/certificates/settings.ts';
+import { type Ingress, startIngress } from '../../../features/ingress/agent.ts';
+import { drainsRequestsOf } from '../../../features/log-drains/records.ts';
+import { stanceOf } from '../../../features/sites/standby/clearance.ts';
 import type { AppsContext } from './context.ts';
+import { startRouter } from './router.ts';
 
 export interface Routing {
   readonly guard: ImageGuard;

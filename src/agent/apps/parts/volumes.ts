@@ -1,10 +1,10 @@
 // The volumes of apps, and the notes that hosts exchange about them.
 import { clusterNotes, ownNotes } from '../../../apps/host/notes.ts';
-import { type Storage, startStorage } from '../../../apps/storage/start.ts';
 import { bootWaitOf } from '../../containers/boot-wait.ts';
 import { databaseTrial } from '../database-trial.ts';
 import type { AppsContext } from './context.ts';
 import type { Hosting } from './hosting.ts';
+import { type Storage, startStorage } from './storage.ts';
 
 export interface Volumes {
   readonly storage: Storage;

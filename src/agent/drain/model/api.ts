@@ -1,5 +1,5 @@
-import type { Way } from '../../../apps/ingress/leaving.ts';
 import type { MoveRuns } from '../../../apps/model/move-view.ts';
+import type { Way } from '../../../features/ingress/leaving.ts';
 import type { Work } from './work.ts';
 
 export const drainKind = 'drain';

@@ -1,25 +1,25 @@
 // Each kind of problem is declared once, in a file of this folder. The checks only find and describe the cases.
 
+import { loginKinds } from '../../../features/access/problems/kinds.ts';
+import { backupKinds } from '../../../features/backups/problems/kinds.ts';
+import { databaseKinds } from '../../../features/databases/problems.ts';
+import { ingressKinds } from '../../../features/ingress/problems/kinds.ts';
+import { datacenterKinds } from '../../../features/sites/problems/link-kinds.ts';
+import { standbyKinds } from '../../../features/sites/problems/standby-kinds.ts';
+import { type Causes, type Declaration, declaring } from '../model/declaration.ts';
 import { appKinds } from './apps.ts';
-import { backupKinds } from './backups.ts';
 import { clusterKinds } from './cluster.ts';
 import { connectionKinds } from './connections.ts';
 import { containerKinds } from './containers.ts';
 import { daemonKinds } from './daemons.ts';
 import { damageKinds } from './damage.ts';
-import { databaseKinds } from './databases.ts';
-import { datacenterKinds } from './datacenters.ts';
-import { type Causes, type Declaration, declaring } from './declaration.ts';
 import { diskKinds } from './disks.ts';
 import { divergedKinds } from './diverged.ts';
 import { hostKinds } from './hosts.ts';
 import { imageKinds } from './images.ts';
-import { ingressKinds } from './ingress.ts';
-import { loginKinds } from './login.ts';
 import { monitoringKinds, ruleCauses } from './monitoring.ts';
 import { networkKinds } from './network.ts';
 import { schedulingKinds } from './scheduling.ts';
-import { standbyKinds } from './standby.ts';
 
 export const problemKinds = {
   ...clusterKinds,

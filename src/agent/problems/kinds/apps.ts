@@ -1,6 +1,6 @@
 import type { JobCause } from '../../../apps/model/job-warnings.ts';
 import { advice, stellwerk } from '../../../base/advice.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 
 interface OfApp {
   readonly app: string;

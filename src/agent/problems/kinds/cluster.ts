@@ -1,6 +1,6 @@
 import { advice, command, stellwerk } from '../../../base/advice.ts';
+import { kind } from '../model/declaration.ts';
 import { reloadTree } from './containers.ts';
-import { kind } from './declaration.ts';
 
 /** Enough for the reboot of a server. */
 export const plannedAbsenceMs = 15 * 60_000;

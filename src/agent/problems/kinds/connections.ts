@@ -1,5 +1,5 @@
 import { advice, command, stellwerk } from '../../../base/advice.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 
 export const connectionKinds = {
   'router-full': kind<{ readonly app: string }>({

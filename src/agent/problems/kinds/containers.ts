@@ -1,6 +1,6 @@
 import { killAdvice } from '../../../apps/model/kill-text.ts';
 import { advice, command, stellwerk } from '../../../base/advice.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 
 export const reloadTree = command('systemctl', 'reload', 'lithos-tree');
 

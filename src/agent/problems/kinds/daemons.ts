@@ -1,6 +1,6 @@
 import { type Advice, advice, command, stellwerk } from '../../../base/advice.ts';
 import { nginxSandbox } from '../../../lithos/daemons/api.ts';
-import { type Declaration, kind } from './declaration.ts';
+import { type Declaration, kind } from '../model/declaration.ts';
 
 function frozen(program: string, log: Advice, explains: readonly string[]): Declaration<undefined> {
   return kind({

@@ -1,6 +1,6 @@
 import { repairAdvice } from '../../../apps/storage/model/damage-view.ts';
 import { advice, stellwerk } from '../../../base/advice.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 
 interface OfVolume {
   /** `APP/VOLUME` */

@@ -1,7 +1,7 @@
 import { freeingCommands, keptText } from '../../../apps/storage/model/disk.ts';
-import type { VolumeUsage } from '../../../apps/storage/pool/api.ts';
+import type { VolumeUsage } from '../../../apps/storage/model/keeper-api.ts';
 import { advice, stellwerk } from '../../../base/advice.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 import { nearlyEmpty, type Shortage } from './hosts.ts';
 
 const seeDisk = advice`See what takes the space and what can be freed: ${stellwerk('hosts', 'disk')}`;

@@ -1,6 +1,6 @@
 import type { DivergedPart } from '../../../apps/storage/model/diverged.ts';
 import { type Advice, advice, stellwerk } from '../../../base/advice.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 
 export const divergedKinds = {
   'volume-diverged': kind<{

@@ -1,5 +1,5 @@
 import { advice, stellwerk } from '../../../base/advice.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 
 export interface Shortage {
   readonly isNearlyEmpty: boolean;

@@ -2,8 +2,8 @@
 
 import { formatDuration } from '../../../base/durations.ts';
 import { markdownTable } from '../../../base/markdown-table.ts';
+import type { Declaration } from '../model/declaration.ts';
 import { causesOf, problemKinds } from './all.ts';
-import type { Declaration } from './declaration.ts';
 import { ruleCauses } from './monitoring.ts';
 
 /** For docs/reference/problems.md. */

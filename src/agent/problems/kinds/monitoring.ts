@@ -1,5 +1,5 @@
 import { advice, stellwerk } from '../../../base/advice.ts';
-import { type Causes, kind } from './declaration.ts';
+import { type Causes, kind } from '../model/declaration.ts';
 
 /** Allows for a restart of the receiver, during which data and notifications wait. */
 const receiverRestartMs = 15_000;

@@ -1,6 +1,6 @@
 import { advice, command, stellwerk } from '../../../base/advice.ts';
 import { tunnelPort } from '../../../lithos/tunnel/api.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 
 interface UnusedTunnel {
   readonly hasIPv4: boolean;

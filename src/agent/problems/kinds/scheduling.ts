@@ -1,5 +1,5 @@
 import { advice, command, stellwerk } from '../../../base/advice.ts';
-import { kind } from './declaration.ts';
+import { kind } from '../model/declaration.ts';
 
 const ofScheduler = {
   load: advice`Correct the scheduler. To check it: ${stellwerk('verwalter', 'check', 'DIR')}`,

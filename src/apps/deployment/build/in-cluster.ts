@@ -32,7 +32,7 @@ export async function orInCluster(
       throw new UsageError(
         `${error.reason === null ? '' : `${error.reason}, and `}the builder of a cluster deploys only its own site. Deploy the sites one by one, with ${toEach(sites.names)}, or add: --builder docker`,
       );
-    const { deployInCluster } = await import('../../builder/remote-deploy.ts');
+    const { deployInCluster } = await import('../../../features/builder/remote-deploy.ts');
     return deployInCluster(opened, { from, named, source, reason: error.reason });
   }
 }

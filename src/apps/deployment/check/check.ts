@@ -1,6 +1,6 @@
 // Collects the facts for the checks, and acts on their findings.
 
-import { keptImagesOf } from '../../changes/contents.ts';
+import { keptImagesOf } from '../../model/contents.ts';
 import type { Project } from '../../project/locate.ts';
 import type { ChangeKind, Checked, Intent, ReleaseDraft } from '../candidate.ts';
 import { knownNumber, replacedIds } from '../candidate.ts';

@@ -1,4 +1,4 @@
-import { otherVersionRefusal, otherVersions } from '../../databases/other-versions.ts';
+import { otherVersionRefusal, otherVersions } from '../../../features/databases/other-versions.ts';
 import type { VolumeView } from '../../storage/model/view.ts';
 import type { Candidate } from '../candidate.ts';
 import { titleOf } from '../cluster/volumes.ts';

@@ -1,6 +1,6 @@
 import { isBelow } from '../../../config/paths.ts';
+import { otherVersions } from '../../../features/databases/other-versions.ts';
 import { changesAfterRemoval, type DataChanges, dataChanges, placesOf } from '../../changes/data-places.ts';
-import { otherVersions } from '../../databases/other-versions.ts';
 import { filledVolumes } from '../../model/filled-volumes.ts';
 import type { Release, ReleaseProcess } from '../../model/release.ts';
 import { usedVolumes } from '../../model/state.ts';

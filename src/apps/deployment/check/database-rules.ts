@@ -1,8 +1,8 @@
 // Rules about databases that need no request, so that the web UI applies them too.
 
 import { formatBytes } from '../../../base/quantities.ts';
-import { isEntry } from '../../databases/engines.ts';
-import { databasesOf } from '../../databases/of-release.ts';
+import { isEntry } from '../../../features/databases/engines.ts';
+import { databasesOf } from '../../../features/databases/of-release.ts';
 import type { ProcessView } from '../../model/api.ts';
 import type { Release } from '../../model/release.ts';
 

@@ -1,8 +1,13 @@
 // Checks that each database keeps its data and its clients.
 
-import { factsOf } from '../../databases/engines.ts';
-import { otherVersionRefusal } from '../../databases/other-versions.ts';
-import { allowOption, entriesWithOtherImages, firstRenamingRefusal, versionRefusal } from '../../databases/versions.ts';
+import { factsOf } from '../../../features/databases/engines.ts';
+import { otherVersionRefusal } from '../../../features/databases/other-versions.ts';
+import {
+  allowOption,
+  entriesWithOtherImages,
+  firstRenamingRefusal,
+  versionRefusal,
+} from '../../../features/databases/versions.ts';
 import { filledVolumes } from '../../model/filled-volumes.ts';
 import { stageOf } from '../../model/stages.ts';
 import { loginWarnings } from '../../project/databases.ts';

@@ -1,7 +1,7 @@
 // Compares what the sites of an app get. No site knows that of another.
 
 import { ask } from '../../../client/call.ts';
-import { keptImagesOf } from '../../changes/contents.ts';
+import { keptImagesOf } from '../../model/contents.ts';
 import type { Release } from '../../model/release.ts';
 import type { Candidate } from '../candidate.ts';
 import { appView } from '../cluster/requests.ts';

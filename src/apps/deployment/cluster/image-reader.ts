@@ -2,7 +2,7 @@ import { inflateSync } from 'node:zlib';
 import type { AgentClient } from '../../../client/agent.ts';
 import { ask } from '../../../client/call.ts';
 import { readIndex } from '../../../sync/image/index-text.ts';
-import type { ImageReader } from '../../changes/contents.ts';
+import type { ImageReader } from '../../model/contents.ts';
 import type { Release } from '../../model/release.ts';
 import type { PackedImage } from '../../project/image/pack.ts';
 

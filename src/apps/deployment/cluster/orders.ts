@@ -4,7 +4,7 @@ import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { PartlyDone } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
-import type { OrderedHost } from '../../storage/model/orders.ts';
+import type { OrderedHost } from '../../model/volume-orders.ts';
 import type { VolumesView } from '../../storage/model/view.ts';
 import type { ActionResult } from './requests.ts';
 import { volumesOn } from './volumes.ts';

@@ -1,6 +1,6 @@
 // Finds the project that `deploy` is to build, and connects to its cluster.
 
-import { isEntry } from '../../databases/engines.ts';
+import { isEntry } from '../../../features/databases/engines.ts';
 import { type ComposeCandidate, composeCandidate } from '../../project/candidates.ts';
 import type { ComposeOptions } from '../../project/compose/options.ts';
 import { decisionOf, decisionText } from '../../project/decision.ts';

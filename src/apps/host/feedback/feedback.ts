@@ -1,6 +1,6 @@
+import type { AppFacts } from '../../model/host-facts.ts';
 import type { AppState, AppsState } from '../../model/state.ts';
 import type { Router } from '../../router/api.ts';
-import type { AppFacts } from '../facts.ts';
 import { Rises } from './rises.ts';
 import { Sampler } from './sampler.ts';
 

@@ -2,9 +2,9 @@
 import { scrapedGroups, scrapedPrefix } from '../../../cantal/scraped.ts';
 import type { OwnMetric } from '../../../native/scanner.ts';
 import type { Autoscale, MetricTarget } from '../../model/autoscale.ts';
+import type { ProcessLoad } from '../../model/host-facts.ts';
 import { type AppsState, appsOf, specOf } from '../../model/state.ts';
 import type { LocalInstance } from '../containers.ts';
-import type { ProcessLoad } from '../facts.ts';
 import { LoadSeries } from './series.ts';
 
 export interface LoadSources {

@@ -2,7 +2,7 @@
 
 import { scaled } from '../../../base/time-scale.ts';
 import { scalingRules } from '../../model/autoscale.ts';
-import type { Load } from '../facts.ts';
+import type { Load } from '../../model/host-facts.ts';
 
 export const loadRules = { ...scalingRules, calmMs: scaled(scalingRules.calmMs) } as const;
 const meanMs = 30_000;

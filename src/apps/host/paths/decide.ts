@@ -1,7 +1,7 @@
 // Decides which paths to other hosts an agent tests, and what the results mean.
 import type { Blockage, PathResult } from '../../../lithos/paths/api.ts';
 import type { Member } from '../../../verwalter/ports.ts';
-import type { Way } from '../ways.ts';
+import type { Way } from '../../model/ways.ts';
 
 /** What a host tells an agent that tests the paths to it. */
 export interface PathOffer {

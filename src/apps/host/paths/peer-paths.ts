@@ -12,8 +12,8 @@ import { connectToDoor, testConnection } from '../../../lithos/paths/echo.ts';
 import { lastingFailures, roundMs, type Streaks, streaksAfter } from '../../../lithos/paths/streak.ts';
 import type { TreeStatus } from '../../../lithos/tree/status.ts';
 import type { AppsState } from '../../model/state.ts';
+import { type Way, wayTo } from '../../model/ways.ts';
 import { hostContract as contract } from '../contract.ts';
-import { type Way, wayTo } from '../ways.ts';
 import {
   type Answer,
   type BlockedPeer,

@@ -6,8 +6,8 @@ import { connectToDoor, testConnection } from '../../../lithos/paths/echo.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import type { Observation } from '../../model/presence.ts';
 import type { AppsState } from '../../model/state.ts';
+import { wayTo } from '../../model/ways.ts';
 import { readinessAt } from '../../router/readiness.ts';
-import { wayTo } from '../ways.ts';
 import { type Absence, doorsOn, observationOf, type Signs, type Watched, watchedAfter } from './decide.ts';
 
 export interface WitnessOptions {

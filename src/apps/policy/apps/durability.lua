@@ -1,6 +1,6 @@
 --- `durability`: a host with a copy also receives the log of the volume, and commits wait for it. This module chooses that
 -- host and records whether it has all commits. The hosts vote before commits stop waiting, so safety does not depend on the
--- times here. src/apps/storage/model/durability.ts has the fields.
+-- times here. src/apps/model/durability.ts has the fields.
 local constants = require 'stellwerk/apps/constants'
 local drill = require 'stellwerk/apps/drill'
 local func = require 'stellwerk/func'

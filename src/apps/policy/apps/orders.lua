@@ -1,5 +1,5 @@
 --- Records what the keepers are to do with the folders and snapshots of volumes, and follows their reports.
--- src/apps/storage/model/orders.ts describes an order.
+-- src/apps/model/volume-orders.ts describes an order.
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
 local json = require 'stellwerk/json'

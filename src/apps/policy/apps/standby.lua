@@ -18,7 +18,7 @@ local standby = {}
 --- The hosts report a snapshot within seconds. After this time, the app returns to the site that has handed it over.
 local arrival_ms = 20000
 
---- Begins the pairs that the agent has admitted; see src/apps/standby/report.ts.
+--- Begins the pairs that the agent has admitted; see src/features/sites/standby/report.ts.
 ---@param round Round
 function standby.admit(round)
   for site, partner in pairs((pairing.facts(round) or {}).sites or {}) do

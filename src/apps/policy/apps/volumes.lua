@@ -1,5 +1,5 @@
 --- Gives each volume an identity, and compares it with the folders that the hosts report. `app.volumes` has the name
--- of each volume's host, and `app.identities` everything else. src/apps/storage/model/state.ts has the states of a volume.
+-- of each volume's host, and `app.identities` everything else. src/apps/model/volume-state.ts has the states of a volume.
 local constants = require 'stellwerk/apps/constants'
 local stored = require 'stellwerk/apps/stored'
 local volumes = {}

@@ -2,7 +2,7 @@
 import { mapping } from '../../../config/record.ts';
 import { checked, matching, oneOf, type Schema } from '../../../config/schema.ts';
 import { shorthand } from '../../../config/tagged.ts';
-import { engines } from '../../databases/engines.ts';
+import { engines } from '../../../features/databases/engines.ts';
 import { type Keys, key, schemaOf, type Values } from './declaration.ts';
 import * as values from './values.ts';
 

@@ -15,7 +15,7 @@ import {
   maxRequests,
   networkOf,
   userPattern,
-} from '../../router/option-values.ts';
+} from '../../model/router-values.ts';
 import { key } from './declaration.ts';
 import * as values from './values.ts';
 

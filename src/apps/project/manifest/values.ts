@@ -13,9 +13,9 @@ import { siteNamePattern } from '../../../datacenters/report.ts';
 import { parseReference } from '../../../oci/reference.ts';
 import type { Run } from '../../../vagga/config/common.ts';
 import { maxSites } from '../../model/app-sites.ts';
+import { isDomain, isSitePath } from '../../model/domain-names.ts';
 import { appNamePattern, plainNamePattern, reservedAppNames, reservedProcessNames } from '../../model/names.ts';
 import type { ReleaseRoute } from '../../model/release.ts';
-import { isDomain, isSitePath } from '../../router/names.ts';
 
 const nameRule = 'a name of at most 32 lower-case letters, digits and inner dashes';
 export const variablePattern = /^[A-Za-z_]\w*$/;

@@ -1,5 +1,5 @@
 // Recognises the processes that run a database server, also if the project defines them by hand.
-import { engineNamed, engines, factsOfImage, startsServer, versionIn } from '../../databases/engines.ts';
+import { engineNamed, engines, factsOfImage, startsServer, versionIn } from '../../../features/databases/engines.ts';
 import type { DatabaseFacts, ReleaseProcess } from '../../model/release.ts';
 import type { ProgramDraft } from './input.ts';
 

@@ -1,6 +1,6 @@
 // The image of a database may need the options of its own command, for example to preload an extension.
 import { posix } from 'node:path';
-import { engineNamed } from '../../databases/engines.ts';
+import { engineNamed } from '../../../features/databases/engines.ts';
 import type { Declared } from '../manifest/manifest.ts';
 import type { Source } from '../sources/source.ts';
 

@@ -2,8 +2,8 @@
 // needs neither the project nor a build, and the settings of one stage never reach another.
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { presentRelease } from '../../../formats/release.ts';
-import { keptImagesOf } from '../../changes/contents.ts';
 import type { SecretsView } from '../../model/api.ts';
+import { keptImagesOf } from '../../model/contents.ts';
 import type { Program, Release } from '../../model/release.ts';
 import { type Promotion, production } from '../../model/stages.ts';
 import type { Built } from '../build.ts';

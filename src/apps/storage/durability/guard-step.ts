@@ -1,5 +1,5 @@
 // Decides for which receiver the commits of a database wait.
-import type { LogState } from '../model/durability.ts';
+import type { LogState } from '../../model/durability.ts';
 
 /** What the database says about itself. */
 export interface Sight {

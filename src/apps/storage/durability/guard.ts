@@ -1,6 +1,6 @@
 // Keeps the setting of one database in line with the schedule, on the host of its volume.
 import { errorText } from '../../../base/error-text.ts';
-import type { LogFacts, LogState } from '../model/durability.ts';
+import type { LogFacts, LogState } from '../../model/durability.ts';
 import type { ReplicationClock } from '../replication/clock.ts';
 import { type GuardEffect, type Sight, type stepGuard, unguarded } from './guard-step.ts';
 import type { DurableVolume } from './plan.ts';

@@ -1,11 +1,11 @@
 // Decides what a host does for the volumes with `durability`. `volume` is `APP/VOLUME` throughout.
-import { isSameLog, type LogIdentity } from '../../databases/wal/segments.ts';
+import { isSameLog, type LogIdentity } from '../../../features/databases/model/wal/segments.ts';
 import type { ReleaseProcess } from '../../model/release.ts';
 import { type AppState, type AppsState, appsOf, identityOf, specOf, volumesOf } from '../../model/state.ts';
+import type { VolumeState } from '../../model/volume-state.ts';
+import type { Snapshot } from '../model/keeper-api.ts';
+import type { SnapshotLog } from '../model/log-api.ts';
 import { replicasOf } from '../model/replicas.ts';
-import type { VolumeState } from '../model/state.ts';
-import type { Snapshot } from '../pool/api.ts';
-import type { SnapshotLog } from '../pool/log/api.ts';
 
 export interface DurableVolume {
   readonly volume: string;

@@ -1,9 +1,9 @@
 // Receives the logs that the schedule gives to this host, and adds one to its copy before a failover.
 import type { Readable } from 'node:stream';
+import type { LogFacts, LogReplay, ReceptionFailure } from '../../model/durability.ts';
 import { type AppsState, appsOf } from '../../model/state.ts';
-import type { LogFacts, LogReplay, ReceptionFailure } from '../model/durability.ts';
-import { type Keeper, KeeperError, type KeeperList } from '../pool/api.ts';
-import type { SnapshotLog } from '../pool/log/api.ts';
+import { type Keeper, KeeperError, type KeeperList } from '../model/keeper-api.ts';
+import type { SnapshotLog } from '../model/log-api.ts';
 import { identityAt } from '../replication/plan.ts';
 import {
   type Base,

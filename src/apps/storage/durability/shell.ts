@@ -1,6 +1,7 @@
 // All work of one host for the key `durability`: as a holder, as a receiver and as a voter.
+
+import type { LogFacts } from '../../model/durability.ts';
 import type { AppsState } from '../../model/state.ts';
-import type { LogFacts } from '../model/durability.ts';
 import { Guard, type GuardOptions, type Primary } from './guard.ts';
 import type { stepGuard } from './guard-step.ts';
 import { durableVolumes } from './plan.ts';

@@ -1,4 +1,4 @@
-import type { Waiting } from '../../databases/synchronous/at-start.ts';
+import type { Waiting } from '../../../features/databases/synchronous/at-start.ts';
 import { type AppState, identityOf } from '../../model/state.ts';
 
 /** It follows the schedule and not the release of an instance, because a failover relies on the schedule. */

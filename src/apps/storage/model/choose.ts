@@ -1,6 +1,6 @@
 // Chooses the snapshots for a restore or an export.
 import { groupBy } from '../../../base/group-by.ts';
-import { leadOf } from '../pool/sets.ts';
+import { leadOf } from './sets.ts';
 import type { SnapshotView, VolumeView } from './view.ts';
 
 export type Moment = { readonly atMs: number } | { readonly ids: readonly string[] };

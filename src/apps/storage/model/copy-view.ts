@@ -2,13 +2,13 @@
 
 import { advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import { utcText } from '../../../base/time-text.ts';
+import type { BackupsView } from '../../../features/backups/model/api.ts';
 import type { CopyView, StorageView } from '../../model/api.ts';
 import { mayRun } from '../../model/presence.ts';
 import { type AppState, type AppsState, identityOf, storageOf } from '../../model/state.ts';
-import type { BackupsView } from '../backup/api.ts';
+import type { MoveState, VolumeState } from '../../model/volume-state.ts';
 import { durabilityView } from './durability-view.ts';
 import type { HostNotes } from './host-notes.ts';
-import type { MoveState, VolumeState } from './state.ts';
 
 export interface StorageWarning {
   readonly kind: 'copy-behind' | 'copy-missing';

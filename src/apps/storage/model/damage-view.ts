@@ -1,7 +1,7 @@
 // What people are told about damaged files, and about a pool that does not mount.
 import { type Advice, advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
 import type { AppState } from '../../model/state.ts';
-import type { DamagedFile, ErrorCounts, KeeperList, KeptVolume, Snapshot } from '../pool/api.ts';
+import type { DamagedFile, ErrorCounts, KeeperList, KeptVolume, Snapshot } from './keeper-api.ts';
 import { replicasOf } from './replicas.ts';
 
 export interface Damage {

@@ -1,7 +1,7 @@
 // What takes the disk of a host, and the commands that free it.
 import { type Advice, stellwerk } from '../../../base/advice.ts';
 import type { Space } from '../../../base/disk-budget.ts';
-import type { PoolState, VolumeUsage } from '../pool/api.ts';
+import type { PoolState, VolumeUsage } from './keeper-api.ts';
 
 export const diskPath = '/v1/disk';
 

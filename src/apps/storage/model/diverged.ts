@@ -1,7 +1,7 @@
 // Finds the writes that a former host of a volume has and the volume lacks.
 import { groupBy } from '../../../base/group-by.ts';
-import type { ForkPoint, KeeperList } from '../pool/api.ts';
-import type { Fork, VolumeState } from './state.ts';
+import type { Fork, VolumeState } from '../../model/volume-state.ts';
+import type { ForkPoint, KeeperList } from './keeper-api.ts';
 
 /** The part of a request that makes the keeper of a former host mark its folder. */
 export function forkOf(

@@ -1,7 +1,7 @@
 // What people are told about the key `durability`.
 import type { DurabilityView } from '../../model/api.ts';
+import type { LogEnd, LogState } from '../../model/durability.ts';
 import { type AppState, identityOf, volumesOf } from '../../model/state.ts';
-import type { LogEnd, LogState } from './durability.ts';
 
 export function durabilityView(log: LogState | undefined): DurabilityView | undefined {
   if (log === undefined || log.state === 'ending') return undefined;

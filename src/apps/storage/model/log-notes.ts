@@ -2,7 +2,7 @@
 
 import { advice, adviceText, command, stellwerk } from '../../../base/advice.ts';
 import { utcText } from '../../../base/time-text.ts';
-import type { KeeperList } from '../pool/api.ts';
+import type { KeeperList } from './keeper-api.ts';
 import { type LiveLogView, liveLogView } from './log-view.ts';
 
 export interface LogNote {

@@ -1,7 +1,7 @@
 // What people are told about the log of a volume: the times to which its database can return, and where the log is.
 
-import type { KeptVolume } from '../pool/api.ts';
-import type { KeptLog, LiveLog, TimeRange } from '../pool/log/api.ts';
+import type { KeptVolume } from './keeper-api.ts';
+import type { KeptLog, LiveLog, TimeRange } from './log-api.ts';
 
 export interface LogView {
   /** The process that writes it. Null: no release uses the volume. */

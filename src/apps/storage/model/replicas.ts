@@ -1,5 +1,5 @@
-import type { Replica } from '../../host/facts.ts';
-import type { Snapshot } from '../pool/api.ts';
+import type { Replica } from '../../model/host-facts.ts';
+import type { Snapshot } from './keeper-api.ts';
 
 export function replicasOf(snapshots: readonly Pick<Snapshot, 'id' | 'volume' | 'holds'>[]): readonly Replica[] {
   return snapshots.flatMap(({ id: snapshot, volume, holds: owners }) =>

@@ -1,7 +1,8 @@
 // Joins the answers of three routes for `stellwerk volumes list` and the page of an app, and has the words of both.
+
+import type { BackupsView, TaskView } from '../../../features/backups/model/api.ts';
 import type { AppView, StorageView } from '../../model/api.ts';
-import type { BackupsView, TaskView } from '../backup/api.ts';
-import type { SnapshotMark } from '../pool/api.ts';
+import type { SnapshotMark } from './keeper-api.ts';
 import type { SnapshotView, VolumeView } from './view.ts';
 
 /** How long a removal can be undone, and a snapshot of replaced files is kept. */

@@ -3,10 +3,10 @@
 import { mayRun } from '../../model/presence.ts';
 import type { AppState, AppsState } from '../../model/state.ts';
 import { type Filling, heldSpecOf, identityOf, specOf, storageOf } from '../../model/state.ts';
-import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason, SnapshotSet } from '../pool/api.ts';
+import type { VolumeOrder } from '../../model/volume-orders.ts';
+import type { VolumeState } from '../../model/volume-state.ts';
+import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason, SnapshotSet } from './keeper-api.ts';
 import { type LogView, logView } from './log-view.ts';
-import type { VolumeOrder } from './orders.ts';
-import type { VolumeState } from './state.ts';
 
 export const volumesPath = '/v1/volumes';
 

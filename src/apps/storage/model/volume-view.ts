@@ -15,8 +15,8 @@ import {
   usedVolumes,
   volumesOf,
 } from '../../model/state.ts';
+import type { VolumeState } from '../../model/volume-state.ts';
 import type { HostNotes } from './host-notes.ts';
-import type { VolumeState } from './state.ts';
 import { type Evidence, groupOf, leadVolume, waysOut } from './ways-out.ts';
 import { waysAdvice } from './ways-text.ts';
 

@@ -1,9 +1,9 @@
 // Ranks the ways to continue a lost volume by the data that they lose. `status`, `forget` and `move` all show this list.
 import { type AdvisedCommand, stellwerk } from '../../../base/advice.ts';
+import type { BackupsView } from '../../../features/backups/model/api.ts';
 import type { IdleVolumeView, StorageView } from '../../model/api.ts';
 import { type AppState, type AppsState, identityOf, isExcludedFromBackups, specOf } from '../../model/state.ts';
-import type { BackupsView } from '../backup/api.ts';
-import type { VolumeState } from './state.ts';
+import type { VolumeState } from '../../model/volume-state.ts';
 import type { VolumesView, VolumeView } from './view.ts';
 
 /** What is known besides the state of the app. An absent field means unknown. */

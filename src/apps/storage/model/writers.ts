@@ -1,6 +1,6 @@
 // Finds the volumes to which the programs of a silent host may still write.
 import { type AppState, type AppsState, appsOf } from '../../model/state.ts';
-import type { VolumeState } from './state.ts';
+import type { VolumeState } from '../../model/volume-state.ts';
 
 /** Returns `APP/VOLUME` for each volume that passes the test. */
 function volumesWhere(apps: readonly AppState[], test: (identity: VolumeState) => boolean): readonly string[] {

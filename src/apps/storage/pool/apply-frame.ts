@@ -4,7 +4,7 @@ import { mkdirSync, realpathSync, rmdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { peeked } from '../../../oci/compression.ts';
 import { appId, appIdCount } from '../../model/app-sandbox.ts';
-import type { ReceiveRequest } from './api.ts';
+import type { ReceiveRequest } from '../model/keeper-api.ts';
 import { describeSubvolume, mountOf } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
 import type { Incoming, Progress } from './incoming.ts';

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { entriesOf } from '../../../base/folder-entries.ts';
 import { isSubvolume } from '../../../lithos/volumes/pool.ts';
-import { KeeperError } from './api.ts';
+import { KeeperError } from '../model/keeper-api.ts';
 import { run, syncDisk } from './programs.ts';
 
 export interface Subvolume {

@@ -8,7 +8,7 @@ import { errorText } from '../../../base/error-text.ts';
 import { parseJson, tryParseJson } from '../../../base/json.ts';
 import { type Frozen, parse, type Schema, tryParse } from '../../../base/schema.ts';
 import { unixRequest } from '../../../http/unix-request.ts';
-import { type Keeper, KeeperError } from './api.ts';
+import { type Keeper, KeeperError } from '../model/keeper-api.ts';
 import { failureSchema, listSchema, promotedSchema, replayedSchema, salvagedSchema, usageSchema } from './messages.ts';
 import { damagedFilesSchema, metaSchema, snapshotSchema } from './stored.ts';
 

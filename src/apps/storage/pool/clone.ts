@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, type Stats, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { withFolder } from '../../../lithos/volumes/work.ts';
-import { KeeperError } from './api.ts';
+import { KeeperError } from '../model/keeper-api.ts';
 import type { Context } from './context.ts';
 import { findFolder, pathOf, statOf, within } from './log/files.ts';
 import { copyFiles, run } from './programs.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { KeyedQueue } from '../../../base/keyed-queue.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { noteStreamed } from '../../../base/stream-buffers.ts';
-import { KeeperError, type SuspendRequest } from './api.ts';
+import { KeeperError, type SuspendRequest } from '../model/keeper-api.ts';
 import { Archive } from './log/archive.ts';
 import { growIfNeeded, spaceOf } from './pool.ts';
 import { floorBytes } from './space.ts';

@@ -21,7 +21,7 @@ import { parse } from '../../../base/schema.ts';
 import { mountsBelowFolder } from '../../../lithos/volumes/folders.ts';
 import { plainFolderOf, poolFolderOf, snapshotsName, unmountedName } from '../../../lithos/volumes/pool.ts';
 import { inspectFolder, inspectVolume, readVolumeRecord, writeVolumeRecord } from '../../../lithos/volumes/record.ts';
-import { KeeperError } from './api.ts';
+import { KeeperError } from '../model/keeper-api.ts';
 import { createSubvolume, mountOf } from './btrfs.ts';
 import {
   isPoolMounted,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parseJson } from '../../../base/json.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { parse } from '../../../base/schema.ts';
-import type { EarlyDeletion } from './api.ts';
+import type { EarlyDeletion } from '../model/keeper-api.ts';
 import type { KeeperHost } from './context.ts';
 import { earlyDeletionsSchema } from './stored.ts';
 

@@ -1,14 +1,14 @@
 // Deletes snapshots before their time when the pool is nearly full.
 
 import { isOnBtrfs, unmountedProblem } from '../../../lithos/volumes/pool.ts';
-import type { Snapshot, VolumeUsage } from './api.ts';
+import type { Snapshot, VolumeUsage } from '../model/keeper-api.ts';
+import { expendable } from '../model/retention.ts';
 import { lastChanges } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
 import { noteEarlyDeletion } from './early-deletions.ts';
 import { shortenArchive } from './log/history.ts';
 import { spaceOf } from './pool.ts';
 import { run, syncDisk } from './programs.ts';
-import { expendable } from './retention.ts';
 import { lowBytes, worthwhileBytes, yieldingOrder } from './space.ts';
 import { volumesBelow } from './store.ts';
 import { lastChangeOf } from './take.ts';

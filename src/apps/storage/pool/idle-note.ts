@@ -8,7 +8,7 @@ import { type Parsed, parse } from '../../../base/schema.ts';
 import { idleNoteOf } from '../../../lithos/daemons/idle-keeper.ts';
 import { readIfThere } from '../../../lithos/instance/state-dirs.ts';
 import { plainFolderOf, snapshotsName } from '../../../lithos/volumes/pool.ts';
-import type { KeeperList, PoolState } from './api.ts';
+import type { KeeperList, PoolState } from '../model/keeper-api.ts';
 import { isSettled, listAfter } from './idle-plan.ts';
 import { quotasMark } from './limits.ts';
 import { hasHoles, poolFileOf, poolState } from './pool.ts';

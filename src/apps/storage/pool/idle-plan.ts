@@ -1,6 +1,6 @@
 // Decides whether a host needs a running keeper. In doubt, it does.
 import type { Space } from '../../../base/disk-budget.ts';
-import type { KeeperList, PoolState } from './api.ts';
+import type { KeeperList, PoolState } from '../model/keeper-api.ts';
 import { excessBytes, growthOf, lowBytes, shrinkageOf } from './space.ts';
 
 /** Longer than the agent's longest pause, so an agent that does not use the note keeps the keeper instead of restarting it. */

@@ -13,7 +13,7 @@ import { parseJson } from '../../../base/json.ts';
 import { replaceFile, syncFolder } from '../../../base/replace-file.ts';
 import { type Parsed, parse } from '../../../base/schema.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
-import type { SendRequest } from './api.ts';
+import type { SendRequest } from '../model/keeper-api.ts';
 import { deleteTree, snapshotSubvolume } from './btrfs.ts';
 import { type Store, volumesBelow } from './store.ts';
 import { progressSchema } from './stored.ts';

@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { groupBy } from '../../../base/group-by.ts';
 import { awaitsSeed } from '../../../lithos/volumes/seed.ts';
-import { type DamagedFile, KeeperError, type Salvaged, type Snapshot } from './api.ts';
+import { type DamagedFile, KeeperError, type Salvaged, type Snapshot } from '../model/keeper-api.ts';
 import { snapshotSubvolume } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
 import { poolFileOf } from './pool.ts';

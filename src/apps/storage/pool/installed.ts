@@ -7,7 +7,7 @@ import type { MasterConfig } from '../../../lithos/config/master.ts';
 import { loadSandbox, type SandboxConfig } from '../../../lithos/config/sandbox.ts';
 import { treeClient } from '../../../lithos/tree/client.ts';
 import { sandboxOf } from '../../model/names.ts';
-import { KeeperError, type SuspendRequest } from './api.ts';
+import { KeeperError, type SuspendRequest } from '../model/keeper-api.ts';
 import { appOf, type KeeperHost } from './context.ts';
 import { cgroupsWith, hasMounted } from './freeze.ts';
 

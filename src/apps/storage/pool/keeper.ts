@@ -3,7 +3,15 @@
 import type { Readable } from 'node:stream';
 import { repeater } from '../../../base/repeater.ts';
 import { unmountedProblem } from '../../../lithos/volumes/pool.ts';
-import { type ImportRequest, type Keeper, KeeperError, type ReceiveRequest, type Snapshot } from './api.ts';
+import {
+  type ImportRequest,
+  type Keeper,
+  KeeperError,
+  type ReceiveRequest,
+  type Snapshot,
+} from '../model/keeper-api.ts';
+import type { Replayed, ReplayRequest } from '../model/log-api.ts';
+import { withoutHold } from '../model/retention.ts';
 import { clone } from './clone.ts';
 import { appOf, Context, type KeeperHost } from './context.ts';
 import { thawLeftovers } from './freeze.ts';
@@ -11,13 +19,11 @@ import { Relief } from './give-way.ts';
 import { Inspector } from './inspector.ts';
 import { applyLimit } from './limits.ts';
 import { completePlan } from './live.ts';
-import type { Replayed, ReplayRequest } from './log/api.ts';
 import { Logs } from './log/logs.ts';
 import { replay, rewind } from './log/replay.ts';
 import { sendLog } from './log/send.ts';
 import { promote, remove, rename, renameWithin, retire, unremove } from './promote.ts';
 import { adoptRemovedApps } from './removed-apps.ts';
-import { withoutHold } from './retention.ts';
 import { Scrubber } from './scrub.ts';
 import { shrinker } from './shrink.ts';
 import { surveyor } from './survey.ts';

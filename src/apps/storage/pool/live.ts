@@ -26,7 +26,7 @@ import {
   unbindPlain,
 } from '../../../lithos/volumes/pool.ts';
 import { recordPathOf, refuseNewerRecord, writeVolumeRecord } from '../../../lithos/volumes/record.ts';
-import { KeeperError } from './api.ts';
+import { KeeperError } from '../model/keeper-api.ts';
 import type { Context } from './context.ts';
 import { removeWithLog } from './log/outside.ts';
 import { syncDisk } from './programs.ts';

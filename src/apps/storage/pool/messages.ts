@@ -2,9 +2,10 @@
 import * as v from 'valibot';
 import { figure, orAbsent, orNull, trueOrAbsent } from '../../../base/lenient.ts';
 import { type Schema, schemaOf, table, text, whole } from '../../../base/schema.ts';
+import { isSegmentSize } from '../../../features/databases/model/wal/segments.ts';
 import { volumeIdPattern } from '../../../lithos/volumes/record.ts';
-import { isSegmentSize } from '../../databases/wal/segments.ts';
 import { appIdCount } from '../../model/app-sandbox.ts';
+import { maxBranches } from '../../model/lineage.ts';
 import {
   type ExportRequest,
   type ImportRequest,
@@ -22,9 +23,8 @@ import {
   snapshotIdPattern,
   snapshotReasons,
   type VolumeUsage,
-} from './api.ts';
-import { maxBranches } from './lineage.ts';
-import type { Replayed, ReplayRequest } from './log/api.ts';
+} from '../model/keeper-api.ts';
+import type { Replayed, ReplayRequest } from '../model/log-api.ts';
 import { earlyDeletionsSchema, identitySchema, logIdentitySchema, poolStateSchema, snapshotSchema } from './stored.ts';
 
 const maxEntries = 1000;

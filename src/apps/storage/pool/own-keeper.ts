@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { loadMaster } from '../../../lithos/config/master.ts';
-import { type Keeper, KeeperError, keeperSocketOf } from './api.ts';
+import { type Keeper, KeeperError, keeperSocketOf } from '../model/keeper-api.ts';
 import { keeperClient } from './client.ts';
 import { idleList } from './idle-note.ts';
 

@@ -19,7 +19,7 @@ import {
   unmountedProblem,
 } from '../../../lithos/volumes/pool.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
-import { KeeperError, type PoolState } from './api.ts';
+import { KeeperError, type PoolState } from '../model/keeper-api.ts';
 import { mountOf, sysfsOf } from './btrfs.ts';
 import { bindLogs } from './log/outside.ts';
 import { run } from './programs.ts';

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { hasProgram, systemPath } from '../../../lithos/volumes/pool.ts';
-import { KeeperError } from './api.ts';
+import { KeeperError } from '../model/keeper-api.ts';
 
 export interface Started {
   readonly child: ChildProcess;

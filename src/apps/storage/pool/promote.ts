@@ -17,7 +17,7 @@ import {
   type RetireRequest,
   type Scope,
   type Snapshot,
-} from './api.ts';
+} from '../model/keeper-api.ts';
 import { createSubvolume, deleteTree, describeSubvolume, snapshotSubvolume } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
 import { applyLimit } from './limits.ts';

@@ -3,7 +3,7 @@
 import type { BigIntStats } from 'node:fs';
 import { lstat, open, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { DamagedFile } from './api.ts';
+import type { DamagedFile } from '../model/keeper-api.ts';
 import { run, start } from './programs.ts';
 
 export interface FoundFile extends DamagedFile {

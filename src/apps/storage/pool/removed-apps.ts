@@ -4,7 +4,7 @@ import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { isSubvolume, plainFolderOf, removedName } from '../../../lithos/volumes/pool.ts';
-import { isVolumeName } from './api.ts';
+import { isVolumeName } from '../model/keeper-api.ts';
 import { deleteTree } from './btrfs.ts';
 import type { Context } from './context.ts';
 import { removeWithLog } from './log/outside.ts';

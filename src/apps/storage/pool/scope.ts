@@ -1,6 +1,6 @@
 // Tells the data of one volume from that of others which have had the same name on this host.
 import type { VolumeCopy } from '../../../lithos/volumes/record.ts';
-import type { Scope, Snapshot } from './api.ts';
+import type { Scope, Snapshot } from '../model/keeper-api.ts';
 
 function covers({ id, others, untilMs }: Scope, owner: string | undefined, atMs: number): boolean {
   if (owner !== undefined && owner === id) return true;

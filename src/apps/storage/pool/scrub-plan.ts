@@ -1,7 +1,7 @@
 // Decides when the keeper scrubs its pool, and when it searches for the files behind new errors.
 
 import type { Parsed } from '../../../base/schema.ts';
-import type { ErrorCounts } from './api.ts';
+import type { ErrorCounts } from '../model/keeper-api.ts';
 import type { scrubRecordSchema } from './stored.ts';
 
 export type ScrubRecord = Parsed<typeof scrubRecordSchema>;

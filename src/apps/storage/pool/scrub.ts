@@ -9,7 +9,7 @@ import { replaceFile } from '../../../base/replace-file.ts';
 import { parse } from '../../../base/schema.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { poolFolderOf } from '../../../lithos/volumes/pool.ts';
-import { type ErrorCounts, KeeperError, type PoolHealth } from './api.ts';
+import { type ErrorCounts, KeeperError, type PoolHealth } from '../model/keeper-api.ts';
 import { sysfsOf } from './btrfs.ts';
 import type { Context } from './context.ts';
 import type { Inspector } from './inspector.ts';

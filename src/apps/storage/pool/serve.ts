@@ -11,7 +11,7 @@ import { isNoSpace } from '../../../base/no-space.ts';
 import { parse } from '../../../base/schema.ts';
 import { noteStreamed } from '../../../base/stream-buffers.ts';
 import { containerAddon, isFailure } from '../../../native/container.ts';
-import { type Exported, KeeperError, type KeeperErrorCode } from './api.ts';
+import { type Exported, KeeperError, type KeeperErrorCode } from '../model/keeper-api.ts';
 import { failureTrailer, metaHeader } from './client.ts';
 import type { Operations } from './keeper.ts';
 import { callSchemas } from './messages.ts';

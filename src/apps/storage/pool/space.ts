@@ -1,7 +1,7 @@
 // How much room the volumes need. base/disk-budget.ts says how much of the host's disk a pool file may take.
 import type { Space } from '../../../base/disk-budget.ts';
 import { groupBy } from '../../../base/group-by.ts';
-import type { VolumeUsage } from './api.ts';
+import type { VolumeUsage } from '../model/keeper-api.ts';
 
 const mebibyte = 2 ** 20;
 const gibibyte = 2 ** 30;

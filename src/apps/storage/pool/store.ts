@@ -20,7 +20,7 @@ import { NewerFormat } from '../../../formats/table.ts';
 import { folderNames } from '../../../lithos/volumes/folders.ts';
 import { isSubvolume, snapshotsName } from '../../../lithos/volumes/pool.ts';
 import { appNamePattern } from '../../model/names.ts';
-import { isVolumeName, KeeperError, type Snapshot, snapshotIdPattern } from './api.ts';
+import { isVolumeName, KeeperError, type Snapshot, snapshotIdPattern } from '../model/keeper-api.ts';
 import { deleteTree } from './btrfs.ts';
 import { notesFile, type notesSchema, snapshotFile } from './stored.ts';
 

@@ -12,7 +12,7 @@ import {
   type SnapshotMeta,
   snapshotReasons,
   type VolumeContent,
-} from './api.ts';
+} from '../model/keeper-api.ts';
 
 export const identitySchema = v.object({ id: v.string(), generation: v.number() });
 export const logIdentitySchema = v.object({ system: v.string(), timeline: v.number(), segmentBytes: v.number() });

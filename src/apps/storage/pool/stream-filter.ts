@@ -2,7 +2,7 @@
 // it accepts any path, and takes any subvolume of the file system as a parent or as a source of clones.
 import { crc32c } from '../../../base/crc32c.ts';
 import { appId, appIdCount } from '../../model/app-sandbox.ts';
-import { KeeperError } from './api.ts';
+import { KeeperError } from '../model/keeper-api.ts';
 
 export const streamHeader = Buffer.from('btrfs-stream\0\x01\0\0\0', 'latin1');
 

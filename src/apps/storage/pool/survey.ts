@@ -3,7 +3,7 @@
 import { formatBytes } from '../../../base/quantities.ts';
 import { unmountedProblem } from '../../../lithos/volumes/pool.ts';
 import { inspectVolume } from '../../../lithos/volumes/record.ts';
-import type { KeeperList, KeptVolume, LiveFolder, PoolState } from './api.ts';
+import type { KeeperList, KeptVolume, LiveFolder, PoolState } from '../model/keeper-api.ts';
 import type { Context } from './context.ts';
 import { earlyDeletions } from './early-deletions.ts';
 import { isLow, type Relief } from './give-way.ts';

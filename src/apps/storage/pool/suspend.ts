@@ -1,7 +1,7 @@
 // Keeps containers stopped, so that their volumes do not change.
 import { PassThrough, type Readable } from 'node:stream';
 import { errorText } from '../../../base/error-text.ts';
-import type { SuspendRequest } from './api.ts';
+import type { SuspendRequest } from '../model/keeper-api.ts';
 import type { Context } from './context.ts';
 import { forbidStarts, unlock } from './live.ts';
 

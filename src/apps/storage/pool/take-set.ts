@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { nextLineage } from '../../model/lineage.ts';
 import {
   KeeperError,
   type KeepRequest,
@@ -9,17 +10,16 @@ import {
   type SnapshotMeta,
   type SnapshotReason,
   type SnapshotRequest,
-} from './api.ts';
+} from '../model/keeper-api.ts';
+import { leadOf } from '../model/sets.ts';
 import { describeSubvolume, seal, snapshotSubvolume } from './btrfs.ts';
 import type { Context } from './context.ts';
 import { whileFrozen } from './freeze.ts';
-import { nextLineage } from './lineage.ts';
 import { describeLog } from './log/files.ts';
 import { loggedIdentity } from './log/history.ts';
 import { outsideLog } from './log/outside.ts';
 import { type Included, refreshMirror, snapshotWithLog } from './log/whole.ts';
 import { syncDisk } from './programs.ts';
-import { leadOf } from './sets.ts';
 import { labelled, lastOf, marked, metaOf, obstacleOf, unchangedOf } from './take.ts';
 
 /** A live folder ends with such a snapshot. That must also work in a full pool, where it frees space. */

@@ -4,7 +4,7 @@ import { existsSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import { backingOf, isSubvolume } from '../../../lithos/volumes/pool.ts';
 import { contentOf, inspectVolume, readVolumeRecord } from '../../../lithos/volumes/record.ts';
-import type { KeepRequest, Snapshot, SnapshotMark, SnapshotMeta, SnapshotRequest } from './api.ts';
+import type { KeepRequest, Snapshot, SnapshotMark, SnapshotMeta, SnapshotRequest } from '../model/keeper-api.ts';
 import { describeSubvolume, lastChanges, seal, snapshotSubvolume } from './btrfs.ts';
 import { allChanges, committedChanges } from './commits.ts';
 import { appOf, type Context } from './context.ts';

@@ -12,7 +12,7 @@ import {
   KeeperError,
   type Snapshot,
   type SnapshotMeta,
-} from './api.ts';
+} from '../model/keeper-api.ts';
 import { createSubvolume, seal } from './btrfs.ts';
 import { appOf, type Context } from './context.ts';
 import { lock, unlock, untilUnused } from './live.ts';

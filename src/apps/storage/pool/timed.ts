@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { groupBy } from '../../../base/group-by.ts';
 import { awaitsSeed } from '../../../lithos/volumes/seed.ts';
+import { lastSetMs, leadOf } from '../model/sets.ts';
 import { appOf, type Context } from './context.ts';
 import { completePlan } from './live.ts';
-import { lastSetMs, leadOf } from './sets.ts';
 import { lastOf, unchangedOf } from './take.ts';
 import { takeSet } from './take-set.ts';
 

@@ -5,7 +5,13 @@ import { createReadStream, renameSync, truncateSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
-import { KeeperError, type ReceiveRequest, type SendRequest, type Snapshot, type SnapshotMeta } from './api.ts';
+import {
+  KeeperError,
+  type ReceiveRequest,
+  type SendRequest,
+  type Snapshot,
+  type SnapshotMeta,
+} from '../model/keeper-api.ts';
 import { applyFrame } from './apply-frame.ts';
 import { appOf, type Context } from './context.ts';
 import { Frames } from './frames.ts';

@@ -3,13 +3,13 @@
 import { existsSync } from 'node:fs';
 import { isOnBtrfs } from '../../../lithos/volumes/pool.ts';
 import { inspectVolume } from '../../../lithos/volumes/record.ts';
-import type { Snapshot, VolumeUsage } from './api.ts';
+import type { Snapshot, VolumeUsage } from '../model/keeper-api.ts';
+import { expendable, type History, isOperatorsChoice } from '../model/retention.ts';
 import { describeSubvolume } from './btrfs.ts';
 import type { Context } from './context.ts';
 import { ExtentSample, type ExtentSet } from './extent-sample.ts';
 import { type Extent, visitExtents } from './extents.ts';
 import { archivedBytes } from './log/history.ts';
-import { expendable, type History, isOperatorsChoice } from './retention.ts';
 import { volumesBelow } from './store.ts';
 import { lastOf } from './take.ts';
 

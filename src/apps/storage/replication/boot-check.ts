@@ -1,8 +1,8 @@
 // After a boot, the disk of a holder may be an earlier one. Its programs wait until its copies have accepted its files.
-import type { StoredFacts } from '../../host/facts.ts';
+import type { StoredFacts } from '../../model/host-facts.ts';
 import { type AppsState, appsOf, identityOf } from '../../model/state.ts';
 import { isHeld } from '../claims.ts';
-import type { KeeperList } from '../pool/api.ts';
+import type { KeeperList } from '../model/keeper-api.ts';
 import type { Order } from './orders.ts';
 import { dueOrders, identityAt } from './plan.ts';
 

@@ -1,10 +1,10 @@
 // Finds the copies that have writes which their volume lacks, because its holder has gone back in time.
 import { groupBy } from '../../../base/group-by.ts';
+import { hasLeft, isOffBranches } from '../../model/lineage.ts';
 import type { AppsState } from '../../model/state.ts';
+import type { ForkPoint, KeeperList, Snapshot } from '../model/keeper-api.ts';
 import { replicasOf } from '../model/replicas.ts';
-import type { ForkPoint, KeeperList, Snapshot } from '../pool/api.ts';
 import { appOf } from '../pool/context.ts';
-import { hasLeft, isOffBranches } from '../pool/lineage.ts';
 import type { Part } from './contract.ts';
 import { identityAt, isSpareFor } from './plan.ts';
 

@@ -1,7 +1,7 @@
 // What the plans ask of a host.
 import type { VolumeIdentity } from '../../../lithos/volumes/record.ts';
-import type { VolumeState } from '../model/state.ts';
-import type { ForkPoint, RetireRequest } from '../pool/api.ts';
+import type { VolumeState } from '../../model/volume-state.ts';
+import type { ForkPoint, RetireRequest } from '../model/keeper-api.ts';
 import type { Check } from './contract.ts';
 
 export interface OrderedVolume extends VolumeIdentity {

@@ -1,13 +1,13 @@
 // Connects the shells of one host. All that they know of the outside is passed in, so a simulation runs the same code.
 
-import type { AppFacts } from '../../host/facts.ts';
+import type { AppFacts } from '../../model/host-facts.ts';
 import { siteOfTarget } from '../../model/standby.ts';
 import type { AppsState } from '../../model/state.ts';
 import { stepGuard } from '../durability/guard-step.ts';
 import { stepRelease } from '../durability/releases.ts';
 import { Durability, type DurabilityPorts } from '../durability/shell.ts';
 import { HostStorage } from '../host-storage.ts';
-import type { Keeper } from '../pool/api.ts';
+import type { Keeper } from '../model/keeper-api.ts';
 import { Inbox } from './inbox/shell.ts';
 import { stepInbox } from './inbox/step.ts';
 import { LeaseManager, type LeaseOptions } from './lease-manager/shell.ts';

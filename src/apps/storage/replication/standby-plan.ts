@@ -4,10 +4,10 @@ import { groupBy } from '../../../base/group-by.ts';
 import { ownEntry } from '../../../base/own-entry.ts';
 import { type Gap, targetOf } from '../../model/standby.ts';
 import type { AppsState } from '../../model/state.ts';
+import type { VolumeState } from '../../model/volume-state.ts';
 import { isHeld, ownIdentities } from '../claims.ts';
 import { forkPointOf } from '../model/diverged.ts';
-import type { VolumeState } from '../model/state.ts';
-import type { KeptVolume, RetireRequest, Snapshot } from '../pool/api.ts';
+import type { KeptVolume, RetireRequest, Snapshot } from '../model/keeper-api.ts';
 import { type Cleanup, isOfferedTo, type Order } from './orders.ts';
 
 /** Volumes go together if they have one holder and one receiver. */

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isObject, type JsonObject } from '../../../base/json.ts';
 import { repeater } from '../../../base/repeater.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
-import type { AppFacts } from '../../host/facts.ts';
+import type { AppFacts } from '../../model/host-facts.ts';
 import type { AppsState } from '../../model/state.ts';
 import type { StorageContext } from '../context.ts';
 import { postgresPorts } from '../durability/postgres.ts';

@@ -16,8 +16,8 @@ import { livingHost } from '../../../verwalter/ask-hosts.ts';
 import type { Peers } from '../../../verwalter/ports.ts';
 import { appNamePattern } from '../../model/names.ts';
 import type { AnnounceCopy } from '../context.ts';
+import { isVolumeName, type Keeper, KeeperError } from '../model/keeper-api.ts';
 import type { SnapshotPlace } from '../model/operations.ts';
-import { isVolumeName, type Keeper, KeeperError } from '../pool/api.ts';
 import { copyTransfer } from './copy.ts';
 import {
   blockBytes,

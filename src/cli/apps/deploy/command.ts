@@ -1,10 +1,10 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { allowOption } from '../../../apps/databases/versions.ts';
 import type { PromoteOptions } from '../../../apps/deployment/promote.ts';
 import { failedSnapshotOption } from '../../../apps/model/snapshot-option.ts';
 import { expiryRangeMs, production } from '../../../apps/model/stages.ts';
 import { withNotes } from '../../../base/command-notes.ts';
 import { parseHumanDuration } from '../../../config/duration.ts';
+import { allowOption } from '../../../features/databases/versions.ts';
 import { nameOf } from '../../program/noun.ts';
 import { collect, releaseNumber } from '../arguments.ts';
 import { stageName } from '../stage-option.ts';

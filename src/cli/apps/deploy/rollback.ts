@@ -1,11 +1,11 @@
 // `stellwerk rollback`, with or without the data.
 
-import { withKeptDatabases } from '../../../apps/databases/own-release.ts';
 import { appView } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { rollBack, rollBackWithData } from '../../../apps/deployment/rollback.ts';
 import { readableRelease, storedRelease } from '../../../apps/deployment/session.ts';
 import type { RollbackPoint, VolumesView } from '../../../apps/storage/model/view.ts';
+import { withKeptDatabases } from '../../../features/databases/own-release.ts';
 import type { RemoteOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { undoCommand } from '../volume/restore.ts';

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 import { assignmentsIn, maxFileBytes, maxValueBytes, tooLong } from '../../../apps/model/dotenv.ts';
 import { decodeText } from '../../../base/decode-text.ts';
 import { UsageError } from '../../../client/exits.ts';
-import { askHidden } from '../../host/backup/passphrase.ts';
+import { askHidden } from '../../../features/backups/command/host/passphrase.ts';
 
 /** One value, from the terminal or from standard input. */
 export async function readValue(name: string): Promise<string> {

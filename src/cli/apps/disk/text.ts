@@ -6,7 +6,7 @@ import {
   keptText,
   totalOf,
 } from '../../../apps/storage/model/disk.ts';
-import type { VolumeUsage } from '../../../apps/storage/pool/api.ts';
+import type { VolumeUsage } from '../../../apps/storage/model/keeper-api.ts';
 import { calmMs, excessBytes } from '../../../apps/storage/pool/space.ts';
 import { adviceText } from '../../../base/advice.ts';
 import { formatDuration } from '../../../base/durations.ts';

@@ -1,6 +1,6 @@
 // What commands print about jobs and their runs.
 
-import { hiddenValue } from '../../../agent/access/reading/hide-values.ts';
+import { hiddenValue } from '../../../agent/reading/hide-values.ts';
 import type { AppView, JobRunView, JobView } from '../../../apps/model/api.ts';
 import { detachedJob, isFailure } from '../../../apps/model/job-state.ts';
 import { attachedRuns, runName } from '../../../apps/model/job-view.ts';

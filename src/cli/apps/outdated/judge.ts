@@ -1,5 +1,5 @@
 // Decides which images of a release are outdated.
-import { programsOf } from '../../../apps/changes/contents.ts';
+import { programsOf } from '../../../apps/model/contents.ts';
 import type { ImageOrigin, Release } from '../../../apps/model/release.ts';
 import { exits } from '../../../client/exits.ts';
 import { parseReference } from '../../../oci/reference.ts';

@@ -1,7 +1,7 @@
 // Chooses two releases, and adds to their comparison what only `releases diff` shows.
 
-import { programsOf } from '../../../apps/changes/contents.ts';
 import { listText } from '../../../apps/changes/settings.ts';
+import { programsOf } from '../../../apps/model/contents.ts';
 import { uncommittedText } from '../../../apps/model/process-text.ts';
 import type { ImageOrigin, Release } from '../../../apps/model/release.ts';
 import { groupBy } from '../../../base/group-by.ts';

@@ -1,7 +1,8 @@
 // Derives the environment of each program of a release. The order of precedence is that of `process_config` in
 // src/apps/policy/apps/roles.lua, with which test/cli/variables.test.ts compares it.
-import { programsOf, secretsNamedBy } from '../../../apps/changes/contents.ts';
+
 import type { VariablesView } from '../../../apps/model/api.ts';
+import { programsOf, secretsNamedBy } from '../../../apps/model/contents.ts';
 import type { Program, Release, ReleaseProcess } from '../../../apps/model/release.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { doorAddress } from '../../../lithos/doors/api.ts';

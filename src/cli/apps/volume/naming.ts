@@ -4,7 +4,7 @@ import { followOrder } from '../../../apps/deployment/cluster/orders.ts';
 import { ActionRefused, appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import { lossesOf } from '../../../apps/deployment/cluster/written.ts';
-import type { VolumeOrder } from '../../../apps/storage/model/orders.ts';
+import type { VolumeOrder } from '../../../apps/model/volume-orders.ts';
 import { usersOf } from '../../../apps/storage/model/restore-effects.ts';
 import { keptMs, reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { Overview } from '../../../agent/overview/api.ts';
+import type { Problem } from '../../../agent/problems/model/problem.ts';
 import { type SortedProblems, sortedFor } from '../../../agent/problems/of-app.ts';
-import type { Problem } from '../../../agent/problems/problem.ts';
 import { type MeasuredApp, measuredApps } from '../../../apps/deployment/cluster/requests.ts';
 import { writtenNotes, writtenOf } from '../../../apps/deployment/cluster/written.ts';
 import { withNotes } from '../../../base/command-notes.ts';
@@ -10,6 +10,7 @@ import { ask, call } from '../../../client/call.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import type { DatacentersView, SiteView } from '../../../datacenters/api.ts';
+import { datacenterLines } from '../../../features/sites/command/text.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { withStage } from '../../apps/stage-option.ts';
 import { appListLines } from '../../apps/status-list.ts';
@@ -17,7 +18,6 @@ import { appLines, hasProblem, idleVolumeLines, releaseLines } from '../../apps/
 import { type RemoteOptions, withRemoteOptions } from '../../remote/options.ts';
 import { onCluster, type Session } from '../../remote/session.ts';
 import { watch } from '../../remote/watch.ts';
-import { datacenterLines } from '../datacenters/text.ts';
 import { drainedHosts } from '../nodes/drained.ts';
 import { clusterText, type Drained, problemLines } from './text.ts';
 

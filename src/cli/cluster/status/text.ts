@@ -1,7 +1,7 @@
 import type { Overview } from '../../../agent/overview/api.ts';
 import { hostStates, hostsWith } from '../../../agent/overview/host-states.ts';
 import { symptomLines } from '../../../agent/problems/causes.ts';
-import type { Problem } from '../../../agent/problems/problem.ts';
+import type { Problem } from '../../../agent/problems/model/problem.ts';
 import { appOfSandbox } from '../../../apps/model/names.ts';
 import { roughDuration } from '../../../base/durations.ts';
 import { groupBy } from '../../../base/group-by.ts';

@@ -1,4 +1,4 @@
-import { lackOf } from '../../../apps/builder/service/lack.ts';
+import { lackOf } from '../../../features/builder/service/lack.ts';
 import type { Finding } from './finding.ts';
 
 /** Whether this host could take builds. The cluster decides whether it does. */

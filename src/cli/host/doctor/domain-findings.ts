@@ -1,9 +1,10 @@
 // Judges whether the visitors of each domain would survive the loss of a host.
-import type { IngressView } from '../../../apps/ingress/api.ts';
-import { wildcardsOf } from '../../../apps/router/names.ts';
+
+import { wildcardsOf } from '../../../apps/model/domain-names.ts';
 import { cloudflare } from '../../../apps/setup/cloudflare.ts';
 import { type Advice, advice, adviceText, stellwerk } from '../../../base/advice.ts';
 import { groupBy } from '../../../base/group-by.ts';
+import type { IngressView } from '../../../features/ingress/api.ts';
 import type { Finding } from './finding.ts';
 
 export interface Lookup {

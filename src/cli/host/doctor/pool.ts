@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { masterOf } from '../../../apps/setup/host-files.ts';
-import { type KeeperList, keeperSocketOf } from '../../../apps/storage/pool/api.ts';
+import { type KeeperList, keeperSocketOf } from '../../../apps/storage/model/keeper-api.ts';
 import { keeperClient } from '../../../apps/storage/pool/client.ts';
 import { volumesRootOf } from '../../../apps/storage/pool/installed.ts';
 import { poolObstacle } from '../../../apps/storage/pool/pool.ts';

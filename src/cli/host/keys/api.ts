@@ -1,7 +1,7 @@
 // What `stellwerk keys replace` asks of `stellwerk _keys` on each host. Both are JSON, so no key appears on a command line.
 
 import type { KeyChange, KeyName, Phase } from '../../../apps/setup/key-change.ts';
-import type { Retirement } from '../../../apps/storage/backup/api.ts';
+import type { Retirement } from '../../../features/backups/model/api.ts';
 import type { Answer } from '../../../http/endpoint.ts';
 
 export interface HostKeys {

@@ -1,13 +1,13 @@
 // Edits the files with the keys that all hosts share. Each edit can be repeated.
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
-import type { KeyFolders } from '../../../agent/access/deploy-key.ts';
 import { entriesOfText, sortOut } from '../../../agent/records/stored.ts';
 import { ensureText } from '../../../apps/setup/files.ts';
 import { hostSettingsFile, trustDeployKeys } from '../../../apps/setup/host-files.ts';
 import type { Phase } from '../../../apps/setup/key-change.ts';
 import { keyFileOf } from '../../../apps/setup/keys.ts';
 import { readTextFile } from '../../../base/text-file.ts';
+import type { KeyFolders } from '../../../features/access/deploy-key.ts';
 import { keysOfText, privateKeyText, publicLineOf } from '../../../ssh/private-key.ts';
 import { keyText } from '../../../ssh/public-key.ts';
 import { loadShares } from '../../../sync/placer/config.ts';

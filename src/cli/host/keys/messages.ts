@@ -2,10 +2,10 @@
 
 import * as v from 'valibot';
 import { allKeys, keyChangeSchema, keyPhases } from '../../../apps/setup/stored.ts';
-import type { Retirement } from '../../../apps/storage/backup/api.ts';
 import { isObject } from '../../../base/json.ts';
 import type { Schema } from '../../../base/schema.ts';
 import { table } from '../../../base/schema.ts';
+import type { Retirement } from '../../../features/backups/model/api.ts';
 import type { KeyCalls } from './api.ts';
 
 const owner = v.string();

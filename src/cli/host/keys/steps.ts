@@ -2,7 +2,6 @@
 
 import { chownSync, existsSync, renameSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readKeys } from '../../../agent/access/identity.ts';
 import type { AgentOptions } from '../../../agent/options/agent.ts';
 import { sealCredentials } from '../../../apps/model/credentials.ts';
 import { recordsFileName } from '../../../apps/model/records-files.ts';
@@ -13,10 +12,11 @@ import type { Replied } from '../../../client/call.ts';
 import { answerOf, ask, call } from '../../../client/call.ts';
 import { realTime } from '../../../client/clock.ts';
 import { poll } from '../../../client/poll.ts';
+import { readKeys } from '../../../features/access/identity.ts';
+import { repositoryMs, withListingMs } from '../../../features/backups/command/show.ts';
 import { readTokens, receiveKeyName, type Token } from '../../../http/access/token.ts';
 import { tunnelInterface } from '../../../lithos/tunnel/api.ts';
 import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
-import { repositoryMs, withListingMs } from '../../apps/backups/show.ts';
 import { treeAt } from '../doctor/apps.ts';
 import { localAgent } from '../setup/agent-config.ts';
 import { run } from '../setup/programs.ts';

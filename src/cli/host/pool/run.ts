@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { masterOf } from '../../../apps/setup/host-files.ts';
-import { keeperSocketOf } from '../../../apps/storage/pool/api.ts';
+import { keeperSocketOf } from '../../../apps/storage/model/keeper-api.ts';
 import { completeSwitch } from '../../../apps/storage/pool/create-pool.ts';
 import { installedHost, volumesRootOf } from '../../../apps/storage/pool/installed.ts';
 import { localKeeper } from '../../../apps/storage/pool/keeper.ts';
@@ -43,7 +43,7 @@ export async function hostOf(
       : { ...given, lithosMaster: given.lithosMaster };
   return {
     master: masterOf(lithosMaster),
-    machineId: machineId ?? (await import('../../../agent/access/identity.ts')).readMachineId().id,
+    machineId: machineId ?? (await import('../../../features/access/identity.ts')).readMachineId().id,
   };
 }
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { damageOn, damageText, errorsText } from '../../../apps/storage/model/damage-view.ts';
-import { type Keeper, keeperSocketOf } from '../../../apps/storage/pool/api.ts';
+import { type Keeper, keeperSocketOf } from '../../../apps/storage/model/keeper-api.ts';
 import { keeperClient } from '../../../apps/storage/pool/client.ts';
 import { exits } from '../../../client/exits.ts';
 import { hostOf, type PoolOptions, say } from './run.ts';

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
-import { isDomain } from '../../../apps/router/names.ts';
+import { isDomain } from '../../../apps/model/domain-names.ts';
 import { type Choices, isChoice } from '../../../apps/setup/choices.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 

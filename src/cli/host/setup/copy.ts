@@ -2,16 +2,17 @@
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync, rmSync, statSync } from 'node:fs';
-import { readKeys } from '../../../agent/access/identity.ts';
 import { peerLink } from '../../../agent/peers/link.ts';
 import { removalContract } from '../../../agent/removal/contract.ts';
 import { removedRecords } from '../../../agent/removal/records.ts';
 import { masterOf } from '../../../apps/setup/host-files.ts';
-import { volumesDirOf, volumesIn } from '../../../apps/storage/backup/state/volumes.ts';
 import { splitAddr } from '../../../base/address.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { shortHostname } from '../../../base/short-hostname.ts';
 import { readTextFile } from '../../../base/text-file.ts';
+import { readKeys } from '../../../features/access/identity.ts';
+import { addRecord, removeInstances } from '../../../features/backups/command/host/detach.ts';
+import { volumesDirOf, volumesIn } from '../../../features/backups/state/volumes.ts';
 import { askPeer } from '../../../http/peers/ask-peer.ts';
 import { answerAt } from '../../../lithos/machine/answers.ts';
 import { hasAddress, presentMachine } from '../../../lithos/machine/present.ts';
@@ -20,7 +21,6 @@ import { newTunnelKey, tunnelKeyFile } from '../../../lithos/tunnel/keys.ts';
 import { asidePathOf } from '../../../lithos/volumes/identity.ts';
 import { renameFolder } from '../../../lithos/volumes/pool.ts';
 import { recordPathOf, refuseNewerRecord } from '../../../lithos/volumes/record.ts';
-import { addRecord, removeInstances } from '../backup/detach.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { type CopyRole, copyLines, roleOfCopy } from './copy-plan.ts';
 import { type OptionValue, withOptions } from './options-text.ts';

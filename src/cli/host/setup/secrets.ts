@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { chmodSync, chownSync, existsSync, statSync } from 'node:fs';
-import { readKeys, secretProblems } from '../../../agent/access/identity.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { readTextFile } from '../../../base/text-file.ts';
+import { readKeys, secretProblems } from '../../../features/access/identity.ts';
 import { readTokens } from '../../../http/access/token.ts';
 
 /** Root can write it, and the agent can read it. */

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { readKeys } from '../../../agent/access/identity.ts';
-import { sshLogins } from '../../../agent/access/ssh-logins.ts';
 import type { SharedRecord } from '../../../agent/records/merge.ts';
 import { entriesOfText, sortOut } from '../../../agent/records/stored.ts';
 import { recordsFileName } from '../../../apps/model/records-files.ts';
 import { readTextFile } from '../../../base/text-file.ts';
+import { readKeys } from '../../../features/access/identity.ts';
+import { sshLogins } from '../../../features/access/ssh-logins.ts';
 import { receiveKeyName } from '../../../http/access/token.ts';
 import { localAddr, readAgentConfig } from './agent-config.ts';
 

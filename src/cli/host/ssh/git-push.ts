@@ -1,13 +1,13 @@
 // Relays a git push to the builder, and its deployments back. This user can act for anybody, so it never runs git.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { followBuild } from '../../../apps/builder/client.ts';
-import type { RefOutcome } from '../../../apps/builder/git/api.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { type AgentClient, errorOf } from '../../../client/agent.ts';
 import type { Replied } from '../../../client/call.ts';
 import { answerOf, ask, callOrNull } from '../../../client/call.ts';
 import { AgentUnreachable, exits } from '../../../client/exits.ts';
+import { followBuild } from '../../../features/builder/client.ts';
+import type { RefOutcome } from '../../../features/builder/git/api.ts';
 import type { GitRemote } from './git-request.ts';
 import type { GitWire, RefStatus } from './git-wire.ts';
 

@@ -1,6 +1,7 @@
 // What a git client asks of sshd.
-import { folderPattern } from '../../../apps/builder/git/api.ts';
+
 import { appNamePattern } from '../../../apps/model/names.ts';
+import { folderPattern } from '../../../features/builder/git/api.ts';
 
 export interface GitRemote {
   readonly app: string;

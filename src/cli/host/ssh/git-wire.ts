@@ -1,8 +1,8 @@
 // The server's side of a push, as gitprotocol-pack(5) describes it. The pack passes through unread.
 import { PassThrough, type Readable, type Writable } from 'node:stream';
-import { maxPieceBytes, maxPushedRefs, type OpenedPush, type PushCommands } from '../../../apps/builder/git/api.ts';
-import { flushPacket, onBand, readSection, section, zeroId } from '../../../apps/builder/git/pkt-line.ts';
 import { shortened } from '../../../base/shortened.ts';
+import { maxPieceBytes, maxPushedRefs, type OpenedPush, type PushCommands } from '../../../features/builder/git/api.ts';
+import { flushPacket, onBand, readSection, section, zeroId } from '../../../features/builder/git/pkt-line.ts';
 import { plain, plainText } from '../../../terminal/plain.ts';
 
 export interface RefStatus {

@@ -1,6 +1,6 @@
 // Decides what `stellwerk keys replace` does, and words its result.
 import { type KeyChange, type KeyName, replaceableKeys } from '../../../apps/setup/key-change.ts';
-import type { Retirement } from '../../../apps/storage/backup/api.ts';
+import type { Retirement } from '../../../features/backups/model/api.ts';
 import type { HostKeys, StepResult } from '../../host/keys/api.ts';
 import { isMember, type NamedHost, refuseIfAny } from '../refusals.ts';
 import { type ClusterStatus, otherMembers } from '../status.ts';

@@ -3,13 +3,13 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { type KeyChange, type KeyName, type Phase, phasesOf } from '../../../apps/setup/key-change.ts';
-import { passwordProblem } from '../../../apps/storage/backup/access.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { parse } from '../../../base/schema.ts';
 import { readTextFile } from '../../../base/text-file.ts';
 import { timeText } from '../../../base/time-text.ts';
 import { realTime } from '../../../client/clock.ts';
 import { exits, PartlyDone, UsageError } from '../../../client/exits.ts';
+import { passwordProblem } from '../../../features/backups/access.ts';
 import { generateKey, privateKeyText } from '../../../ssh/private-key.ts';
 import { canAsk, confirm } from '../../../terminal/ask.ts';
 import type { KeyCalls, StepRequest, StepResult } from '../../host/keys/api.ts';

@@ -1,10 +1,10 @@
 // Keeps a planned reboot from sending alarms. Everything else is still sent.
 
-import type { AlertsAnswer } from '../../../agent/alerts/api.ts';
-import type { RebootPhase, Silence } from '../../../agent/alerts/silence.ts';
 import { losesMajority } from '../../../agent/drain/model/majority.ts';
 import type { Work } from '../../../agent/drain/model/work.ts';
 import type { ProblemKind } from '../../../agent/problems/kinds/all.ts';
+import type { RebootPhase, Silence } from '../../../agent/problems/silence.ts';
+import type { AlertsAnswer } from '../../../features/alerts/api.ts';
 import { requestErrors } from '../health.ts';
 import { quoted, type Shell } from '../shell.ts';
 import { type ClusterStatus, jsonIn } from '../status.ts';

@@ -1,12 +1,12 @@
 import { isIP } from 'node:net';
 import { Command, InvalidArgumentError } from 'commander';
-import { linkMs } from '../../../agent/access/sessions/api.ts';
+import { isPage } from '../../../agent/problems/model/problem.ts';
 import { appPage } from '../../../agent/problems/pages.ts';
-import { isPage } from '../../../agent/problems/problem.ts';
+import { isDomain } from '../../../apps/model/domain-names.ts';
 import { appNamePattern } from '../../../apps/model/names.ts';
-import { isDomain } from '../../../apps/router/names.ts';
-import { networkOf } from '../../../apps/router/option-values.ts';
+import { networkOf } from '../../../apps/model/router-values.ts';
 import { withNotes } from '../../../base/command-notes.ts';
+import { linkMs } from '../../../features/access/sessions/api.ts';
 import { exitStatus } from '../../apps/commands.ts';
 import { duration } from '../duration-option.ts';
 import { portNumber } from '../local-port.ts';

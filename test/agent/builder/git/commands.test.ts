@@ -1,13 +1,13 @@
 // What `ci webhook` and `stellwerk receive` make of the answers of an agent.
 import { describe, expect, it } from 'vitest';
-import type { RefOutcome } from '../../../../src/apps/builder/git/api.ts';
-import type { HookWish } from '../../../../src/apps/builder/git/hook-api.ts';
-import { setUpWebhook, type WebhookOptions } from '../../../../src/cli/apps/ci/webhook.ts';
 import { relayPush } from '../../../../src/cli/host/ssh/git-push.ts';
 import type { RefStatus } from '../../../../src/cli/host/ssh/git-wire.ts';
 import type { Session } from '../../../../src/cli/remote/session.ts';
 import type { AgentClient, ClientReply } from '../../../../src/client/agent.ts';
 import { AgentUnreachable } from '../../../../src/client/exits.ts';
+import { setUpWebhook, type WebhookOptions } from '../../../../src/features/builder/command/ci/webhook.ts';
+import type { RefOutcome } from '../../../../src/features/builder/git/api.ts';
+import type { HookWish } from '../../../../src/features/builder/git/hook-api.ts';
 
 const reply = (value: unknown, status = 200): ClientReply => ({ status, headers: {}, value });
 

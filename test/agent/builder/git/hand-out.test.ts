@@ -1,14 +1,14 @@
 // Two hosts that share their records. Each fetch waits until the test lets it fail, so no build is needed.
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { branchDeployer } from '../../../../src/agent/builder/git/deployer.ts';
-import { hookDeliveries, resumeAfterMs } from '../../../../src/agent/builder/hooks/deliveries.ts';
-import type { HookPorts } from '../../../../src/agent/builder/hooks/ports.ts';
-import type { Builder } from '../../../../src/agent/builder/ports.ts';
-import { hookRecords, type StoredHook } from '../../../../src/agent/builder/records.ts';
 import type { Starter } from '../../../../src/agent/operations/state.ts';
 import { openRecords } from '../../../../src/agent/records/store.ts';
-import type { TaskEnd } from '../../../../src/apps/builder/task.ts';
+import { branchDeployer } from '../../../../src/features/builder/agent/git/deployer.ts';
+import { hookDeliveries, resumeAfterMs } from '../../../../src/features/builder/agent/hooks/deliveries.ts';
+import type { HookPorts } from '../../../../src/features/builder/agent/hooks/ports.ts';
+import type { Builder } from '../../../../src/features/builder/agent/ports.ts';
+import { hookRecords, type StoredHook } from '../../../../src/features/builder/records.ts';
+import type { TaskEnd } from '../../../../src/features/builder/task.ts';
 import { problem, RequestFailure } from '../../../../src/http/route.ts';
 import { until } from '../../../support/until.ts';
 

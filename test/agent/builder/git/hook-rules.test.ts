@@ -1,5 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { newRecord } from '../../../../src/agent/records/merge.ts';
+import type { KeptRelease } from '../../../../src/apps/model/state.ts';
 import {
   ledgerIn,
   maxPending,
@@ -7,12 +9,10 @@ import {
   maxTextLetters,
   repetitionText,
   withDelivery,
-} from '../../../../src/agent/builder/hooks/ledger.ts';
-import { eventOf, isAuthentic } from '../../../../src/agent/builder/hooks/payload.ts';
-import { type Ledger, ledgerRecords } from '../../../../src/agent/builder/records.ts';
-import { newRecord } from '../../../../src/agent/records/merge.ts';
-import type { Delivery } from '../../../../src/apps/builder/git/hook-api.ts';
-import type { KeptRelease } from '../../../../src/apps/model/state.ts';
+} from '../../../../src/features/builder/agent/hooks/ledger.ts';
+import { eventOf, isAuthentic } from '../../../../src/features/builder/agent/hooks/payload.ts';
+import type { Delivery } from '../../../../src/features/builder/git/hook-api.ts';
+import { type Ledger, ledgerRecords } from '../../../../src/features/builder/records.ts';
 import type { RawDelivery, WebhookHeaders } from '../../../../src/http/webhook.ts';
 
 const [jsonType, formType] = ['application/json', 'application/x-www-form-urlencoded'];

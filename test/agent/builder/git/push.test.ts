@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { builderPath } from '../../../../src/apps/builder/api.ts';
-import { type OpenedPush, pushesPath, pushPath } from '../../../../src/apps/builder/git/api.ts';
-import { previewLifetimeMs, stageAppOf } from '../../../../src/apps/builder/git/branches.ts';
+import { builderPath } from '../../../../src/features/builder/api.ts';
+import { type OpenedPush, pushesPath, pushPath } from '../../../../src/features/builder/git/api.ts';
+import { previewLifetimeMs, stageAppOf } from '../../../../src/features/builder/git/branches.ts';
 import { until } from '../../../support/until.ts';
 import { gitRig } from './rig.ts';
 

@@ -3,17 +3,17 @@ import { existsSync, mkdirSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fetchBranch } from '../../../../src/apps/builder/git/fetch.ts';
-import { keepMs } from '../../../../src/apps/builder/git/kept-refs.ts';
-import { receivePack } from '../../../../src/apps/builder/git/receive-pack.ts';
+import { ensureText } from '../../../../src/apps/setup/files.ts';
+import { fetchBranch } from '../../../../src/features/builder/git/fetch.ts';
+import { keepMs } from '../../../../src/features/builder/git/kept-refs.ts';
+import { receivePack } from '../../../../src/features/builder/git/receive-pack.ts';
 import {
   completeCommits,
   joinHistories,
   prepareRepository,
   shallowCommits,
   tidyRepository,
-} from '../../../../src/apps/builder/git/repository.ts';
-import { ensureText } from '../../../../src/apps/setup/files.ts';
+} from '../../../../src/features/builder/git/repository.ts';
 import { scratchFolder } from '../../../support/scratch.ts';
 import { gitEnv } from './git-env.ts';
 

@@ -1,16 +1,21 @@
 import { describe, expect, it } from 'vitest';
-import type { Deployer } from '../../../../src/agent/builder/git/deployer.ts';
-import type { GitTask } from '../../../../src/agent/builder/git/git-task.ts';
-import { planPush } from '../../../../src/agent/builder/git/plan.ts';
-import { receivedPush } from '../../../../src/agent/builder/git/push.ts';
-import { maxPackBytes, maxPieceBytes } from '../../../../src/apps/builder/git/api.ts';
-import { isBranchName, ownershipOf, type StageFacts, stageAppOf } from '../../../../src/apps/builder/git/branches.ts';
-import { forgeUrlText, parseForgeUrl } from '../../../../src/apps/builder/git/forge-url.ts';
-import { keepMs, newRefName, outdatedRefs } from '../../../../src/apps/builder/git/kept-refs.ts';
-import { onBand, readSection, section } from '../../../../src/apps/builder/git/pkt-line.ts';
 import { appNamePattern } from '../../../../src/apps/model/names.ts';
-import { pushUrl } from '../../../../src/cli/apps/git/remote.ts';
 import { pushedRemote } from '../../../../src/cli/host/ssh/git-request.ts';
+import type { Deployer } from '../../../../src/features/builder/agent/git/deployer.ts';
+import type { GitTask } from '../../../../src/features/builder/agent/git/git-task.ts';
+import { planPush } from '../../../../src/features/builder/agent/git/plan.ts';
+import { receivedPush } from '../../../../src/features/builder/agent/git/push.ts';
+import { pushUrl } from '../../../../src/features/builder/command/git/remote.ts';
+import { maxPackBytes, maxPieceBytes } from '../../../../src/features/builder/git/api.ts';
+import {
+  isBranchName,
+  ownershipOf,
+  type StageFacts,
+  stageAppOf,
+} from '../../../../src/features/builder/git/branches.ts';
+import { forgeUrlText, parseForgeUrl } from '../../../../src/features/builder/git/forge-url.ts';
+import { keepMs, newRefName, outdatedRefs } from '../../../../src/features/builder/git/kept-refs.ts';
+import { onBand, readSection, section } from '../../../../src/features/builder/git/pkt-line.ts';
 
 describe('the stage of a branch', () => {
   it('has the name of the branch if that is valid', () => {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sendMail } from '../../../../src/agent/alerts/receivers/mail.ts';
-import { messageOf } from '../../../../src/agent/alerts/receivers/message.ts';
+import { sendMail } from '../../../../src/features/alerts/agent/receivers/mail.ts';
+import { messageOf } from '../../../../src/features/alerts/agent/receivers/message.ts';
 import { context, crash } from '../../../agent/alerts/examples.ts';
 import { type MailServer, mailLogin, noMailServer, startMailServer } from '../../../agent/alerts/mail-server.ts';
 

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { repositoryId } from '../../../../src/apps/storage/backup/repository.ts';
-import { withRestic } from '../../../../src/apps/storage/backup/restic.ts';
+import { repositoryId } from '../../../../src/features/backups/repository.ts';
+import { withRestic } from '../../../../src/features/backups/restic.ts';
 import { useProxy } from '../../../support/proxy.ts';
 import { missingPrograms, skipped } from '../../../support/skipped.ts';
 

@@ -14,12 +14,12 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openBuilder } from '../../../../src/agent/builder/builder.ts';
-import { openBuildStore } from '../../../../src/agent/builder/store.ts';
-import { defaultSettings } from '../../../../src/apps/builder/api.ts';
-import type { TaskListener, TaskOrder } from '../../../../src/apps/builder/task.ts';
 import { distanceTo, recentAncestors } from '../../../../src/apps/project/git.ts';
 import { systemClock } from '../../../../src/base/clock.ts';
+import { openBuilder } from '../../../../src/features/builder/agent/builder.ts';
+import { openBuildStore } from '../../../../src/features/builder/agent/store.ts';
+import { defaultSettings } from '../../../../src/features/builder/api.ts';
+import type { TaskListener, TaskOrder } from '../../../../src/features/builder/task.ts';
 import { writeArchive } from '../../../apps/project/oci-archive.ts';
 import { plainService } from '../../../support/builder.ts';
 import { ModelCluster } from '../../../support/model-cluster.ts';

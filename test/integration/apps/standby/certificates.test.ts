@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { readCatalog } from '../../../../src/apps/certificates/catalog.ts';
-import { startCertificates } from '../../../../src/apps/certificates/start.ts';
 import type { Records } from '../../../../src/apps/model/records.ts';
 import { newAppKeys } from '../../../../src/apps/setup/keys.ts';
-import { ownCredentials, storeCredentials } from '../../../../src/apps/standby/credentials.ts';
 import type { Json } from '../../../../src/base/json.ts';
 import { replaceFile } from '../../../../src/base/replace-file.ts';
+import { startCertificates } from '../../../../src/features/certificates/agent.ts';
+import { readCatalog } from '../../../../src/features/certificates/catalog.ts';
+import { ownCredentials, storeCredentials } from '../../../../src/features/sites/standby/credentials.ts';
 import { selfSigned } from '../../../apps/self-signed.ts';
 import { missingPrograms, skipped } from '../../../support/skipped.ts';
 

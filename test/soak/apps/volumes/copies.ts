@@ -1,5 +1,5 @@
 // Waits for the copies of the databases, and opens them.
-import { KeeperError } from '../../../../src/apps/storage/pool/api.ts';
+import { KeeperError } from '../../../../src/apps/storage/model/keeper-api.ts';
 import { keeperClient } from '../../../../src/apps/storage/pool/client.ts';
 import type { DatabaseApp } from '../history.ts';
 import { type SoakHost, volumesFolder } from '../host.ts';

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Snapshot } from '../../../../src/apps/storage/pool/api.ts';
+import type { Snapshot } from '../../../../src/apps/storage/model/keeper-api.ts';
 import { growPool, poolFileOf, shrinkPool, spaceOf } from '../../../../src/apps/storage/pool/pool.ts';
 import { run } from '../../../../src/apps/storage/pool/programs.ts';
 import { writeDurably } from '../../../../src/base/replace-file.ts';

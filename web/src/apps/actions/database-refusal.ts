@@ -1,11 +1,11 @@
-import { serverImageOf } from '../../../../src/apps/databases/engines.ts';
-import { databasesOf } from '../../../../src/apps/databases/of-release.ts';
-import { otherVersionRefusal } from '../../../../src/apps/databases/other-versions.ts';
-import { versionRefusal } from '../../../../src/apps/databases/versions.ts';
 import { addedEntries, limitRefusals } from '../../../../src/apps/deployment/check/database-rules.ts';
 import type { ProcessView } from '../../../../src/apps/model/api.ts';
 import type { Release } from '../../../../src/apps/model/release.ts';
 import { changedPasswords } from '../../../../src/apps/model/secret-release.ts';
+import { serverImageOf } from '../../../../src/features/databases/engines.ts';
+import { databasesOf } from '../../../../src/features/databases/of-release.ts';
+import { otherVersionRefusal } from '../../../../src/features/databases/other-versions.ts';
+import { versionRefusal } from '../../../../src/features/databases/versions.ts';
 
 /** Why the browser must not deploy `release` after `old`. `filled` are the volumes with data. */
 export function databaseRefusal(

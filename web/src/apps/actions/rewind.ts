@@ -1,13 +1,14 @@
 // Returns a database to a second of its log. The cluster does the work, as for `stellwerk db restore`.
+
+import { hostsReaching } from '../../../../src/apps/storage/model/log-view.ts';
+import { utcText } from '../../../../src/base/time-text.ts';
 import {
   destinationOf,
   type Restore,
   type Restored,
   restoreKind,
   timeRefusal,
-} from '../../../../src/apps/databases/restore.ts';
-import { hostsReaching } from '../../../../src/apps/storage/model/log-view.ts';
-import { utcText } from '../../../../src/base/time-text.ts';
+} from '../../../../src/features/databases/restore.ts';
 import { type Action, commandLine } from '../../actions/action.ts';
 import { runOperation } from '../../actions/operation.ts';
 import { pointOf } from '../data/points.ts';

@@ -1,10 +1,11 @@
 // The points on the timeline of an app's data. They combine snapshots and backups as the commands do.
-import type { BackupView } from '../../../../src/apps/storage/backup/api.ts';
-import { chooseBackups } from '../../../../src/apps/storage/backup/choose.ts';
-import { type Chosen, setOf } from '../../../../src/apps/storage/backup/sets.ts';
+
 import { choose, skewText, takenWith } from '../../../../src/apps/storage/model/choose.ts';
 import { reasonText } from '../../../../src/apps/storage/model/summary.ts';
 import type { VolumeView } from '../../../../src/apps/storage/model/view.ts';
+import { chooseBackups } from '../../../../src/features/backups/choose.ts';
+import type { BackupView } from '../../../../src/features/backups/model/api.ts';
+import { type Chosen, setOf } from '../../../../src/features/backups/sets.ts';
 
 export interface Point {
   readonly kind: 'snapshot' | 'backup';

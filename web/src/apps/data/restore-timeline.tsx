@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { AppView } from '../../../../src/apps/model/api.ts';
-import type { BackupView } from '../../../../src/apps/storage/backup/api.ts';
+import type { BackupView } from '../../../../src/features/backups/model/api.ts';
 import { get } from '../../actions/requests.ts';
 import { formatAge } from '../../common/format.ts';
 import { useDrained } from '../../hosts/use-drained.ts';

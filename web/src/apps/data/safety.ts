@@ -1,11 +1,11 @@
 // Judges whether the data of an app survives the loss of a disk. Only a finished copy or backup counts.
 import type { ProblemKind } from '../../../../src/agent/problems/kinds/all.ts';
 import type { AppView } from '../../../../src/apps/model/api.ts';
-import type { BackupsView } from '../../../../src/apps/storage/backup/api.ts';
 import type { VolumeSummary } from '../../../../src/apps/storage/model/summary.ts';
 import type { VolumesView } from '../../../../src/apps/storage/model/view.ts';
 import type { WrittenView } from '../../../../src/apps/storage/model/written.ts';
 import { writtenText } from '../../../../src/apps/storage/model/written-text.ts';
+import type { BackupsView } from '../../../../src/features/backups/model/api.ts';
 import type { Problem } from '../../client/api.ts';
 import { formatAge } from '../../common/format.ts';
 import { type Verdict, worstFirst } from '../verdict.ts';

@@ -3,13 +3,18 @@ import { constants } from 'node:fs';
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { entriesOf } from '../../../../base/folder-entries.ts';
+import { asStarted } from '../../../../features/databases/model/wal/control.ts';
+import type { Piece } from '../../../../features/databases/model/wal/pieces.ts';
+import { LogReader, readThrough } from '../../../../features/databases/model/wal/reader.ts';
+import {
+  positionText,
+  segmentAt,
+  segmentName,
+  segmentNamed,
+} from '../../../../features/databases/model/wal/segments.ts';
 import { withOpen } from '../../../../lithos/volumes/work.ts';
-import { asStarted } from '../../../databases/wal/control.ts';
-import type { Piece } from '../../../databases/wal/pieces.ts';
-import { LogReader, readThrough } from '../../../databases/wal/reader.ts';
-import { positionText, segmentAt, segmentName, segmentNamed } from '../../../databases/wal/segments.ts';
-import { KeeperError } from '../api.ts';
-import type { SnapshotLog } from './api.ts';
+import { KeeperError } from '../../model/keeper-api.ts';
+import type { SnapshotLog } from '../../model/log-api.ts';
 import { controlBytes, type OpenLog, readPart, readSegment, withControlFile, withLog } from './files.ts';
 import { writeAll } from './mirror.ts';
 

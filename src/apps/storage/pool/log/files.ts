@@ -4,9 +4,8 @@ import { closeSync, constants, lstatSync, openSync, readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { entriesOf } from '../../../../base/folder-entries.ts';
-import { ignoring, withOpen, withSubfolder } from '../../../../lithos/volumes/work.ts';
-import { type Control, controlFile, readControl } from '../../../databases/wal/control.ts';
-import { firstRecordIn, LogReader, readThrough } from '../../../databases/wal/reader.ts';
+import { type Control, controlFile, readControl } from '../../../../features/databases/model/wal/control.ts';
+import { firstRecordIn, LogReader, readThrough } from '../../../../features/databases/model/wal/reader.ts';
 import {
   headOf,
   type LogIdentity,
@@ -14,8 +13,9 @@ import {
   segmentAt,
   segmentName,
   walFolder,
-} from '../../../databases/wal/segments.ts';
-import type { SnapshotLog } from './api.ts';
+} from '../../../../features/databases/model/wal/segments.ts';
+import { ignoring, withOpen, withSubfolder } from '../../../../lithos/volumes/work.ts';
+import type { SnapshotLog } from '../../model/log-api.ts';
 
 const absent = ignoring('ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO');
 /** A volume with other content may have any number of folders. */

@@ -2,11 +2,11 @@
 // The server never waits for this. What cannot be kept becomes a gap in the ranges.
 import { existsSync } from 'node:fs';
 import { inspectVolume, type VolumeIdentity } from '../../../../lithos/volumes/record.ts';
+import type { KeptLog } from '../../model/log-api.ts';
 import { appOf, type Context } from '../context.ts';
 import { spaceOf } from '../pool.ts';
 import { lowBytes, worthwhileBytes } from '../space.ts';
 import { volumesBelow } from '../store.ts';
-import type { KeptLog } from './api.ts';
 import { type Listing, readSegment, withLog } from './files.ts';
 import {
   chainsOf,

@@ -3,9 +3,9 @@
 import { constants, type Dirent, existsSync, mkdirSync, readdirSync, renameSync, type Stats } from 'node:fs';
 import { chmod, chown, type FileHandle, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Control } from '../../../../features/databases/model/wal/control.ts';
+import { pageAddress, pageBytes, segmentNamed } from '../../../../features/databases/model/wal/segments.ts';
 import { ignoring, withOpen } from '../../../../lithos/volumes/work.ts';
-import type { Control } from '../../../databases/wal/control.ts';
-import { pageAddress, pageBytes, segmentNamed } from '../../../databases/wal/segments.ts';
 import { run } from '../programs.ts';
 import { type Listing, listSegments, pathOf, readPart, stateOf, statOf, within } from './files.ts';
 

@@ -11,10 +11,10 @@
 import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { isNoSpace } from '../../../../base/no-space.ts';
+import { walFolder } from '../../../../features/databases/model/wal/segments.ts';
 import { folderNames, mountsBelowFolder } from '../../../../lithos/volumes/folders.ts';
 import { isLogMount, isSubvolume, logsFolderOf } from '../../../../lithos/volumes/pool.ts';
-import { walFolder } from '../../../databases/wal/segments.ts';
-import { KeeperError } from '../api.ts';
+import { KeeperError } from '../../model/keeper-api.ts';
 import { deleteTree, describeSubvolume, lastChanges } from '../btrfs.ts';
 import { run, syncDisk } from '../programs.ts';
 import { dataFolderIn, findFolder, folderState, statOf, within } from './files.ts';

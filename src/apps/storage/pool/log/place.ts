@@ -1,9 +1,9 @@
 // Decides where the live log of a volume belongs. Outside the pool, it must harm neither its database nor other apps sooner
 // than it would inside.
 import { reserveBytes, type Space } from '../../../../base/disk-budget.ts';
-import type { PoolState } from '../api.ts';
+import type { PoolState } from '../../model/keeper-api.ts';
+import type { LiveLog, ReturnCause } from '../../model/log-api.ts';
 import { floorBytes, growthUnit, lowBytes } from '../space.ts';
-import type { LiveLog, ReturnCause } from './api.ts';
 
 const mebibyte = 2 ** 20;
 /** PostgreSQL's default `max_wal_size`, and what a checkpoint may add. */

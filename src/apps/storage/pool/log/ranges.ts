@@ -1,11 +1,11 @@
 // Decides to which times the snapshots and the archive of a log lead, and what they need for that.
 import { groupBy } from '../../../../base/group-by.ts';
+import { type LogIdentity, segmentAt } from '../../../../features/databases/model/wal/segments.ts';
 import type { VolumeIdentity } from '../../../../lithos/volumes/record.ts';
-import { type LogIdentity, segmentAt } from '../../../databases/wal/segments.ts';
-import type { Snapshot } from '../api.ts';
-import { hasLeft } from '../lineage.ts';
-import { weekMs } from '../retention.ts';
-import type { SnapshotLog, TimeRange } from './api.ts';
+import { hasLeft } from '../../../model/lineage.ts';
+import type { Snapshot } from '../../model/keeper-api.ts';
+import type { SnapshotLog, TimeRange } from '../../model/log-api.ts';
+import { weekMs } from '../../model/retention.ts';
 
 export type Logged = Snapshot & { readonly log: SnapshotLog; readonly volume: VolumeIdentity };
 

@@ -1,9 +1,14 @@
 // Streams the log of a live folder.
 import { Readable } from 'node:stream';
-import { encodePiece, type Piece } from '../../../databases/wal/pieces.ts';
-import { LogReader } from '../../../databases/wal/reader.ts';
-import { isSameLog, type LogIdentity, positionText, segmentAt } from '../../../databases/wal/segments.ts';
-import { KeeperError } from '../api.ts';
+import { encodePiece, type Piece } from '../../../../features/databases/model/wal/pieces.ts';
+import { LogReader } from '../../../../features/databases/model/wal/reader.ts';
+import {
+  isSameLog,
+  type LogIdentity,
+  positionText,
+  segmentAt,
+} from '../../../../features/databases/model/wal/segments.ts';
+import { KeeperError } from '../../model/keeper-api.ts';
 import { appOf, type Context } from '../context.ts';
 import { readSegment, withLog } from './files.ts';
 import { loggedIdentity } from './history.ts';

@@ -9,7 +9,7 @@ import { PeerError } from '../../../../http/peers/peer-http.ts';
 import { type JsonReply, json, problem, type Refusal, type Route } from '../../../../http/route.ts';
 import type { AppsState } from '../../../model/state.ts';
 import { filesText } from '../../model/damage-view.ts';
-import { type DamagedFile, type Keeper, KeeperError } from '../../pool/api.ts';
+import { type DamagedFile, type Keeper, KeeperError } from '../../model/keeper-api.ts';
 import type { ReplicationClock } from '../clock.ts';
 import { type Check, type ChunkRequest, replicationContract as contract, type Offer, type Part } from '../contract.ts';
 import { isAheadOf, leftCopies } from '../left-copies.ts';

@@ -1,7 +1,7 @@
 // Decides which offers a receiver accepts, which stream it asks for, and when a copy counts.
 import type { AppsState } from '../../../model/state.ts';
+import type { KeeperList } from '../../model/keeper-api.ts';
 import { replicasOf } from '../../model/replicas.ts';
-import type { KeeperList } from '../../pool/api.ts';
 import type { Contents, Offer, Part } from '../contract.ts';
 import { awaitedIdentity, holds } from '../plan.ts';
 import { standbyGroupOf } from '../standby-plan.ts';

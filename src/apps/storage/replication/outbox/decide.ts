@@ -1,5 +1,5 @@
 // Decides where the bytes of a chunk come from, and when it may leave.
-import type { SendRequest } from '../../pool/api.ts';
+import type { SendRequest } from '../../model/keeper-api.ts';
 import type { ChunkRequest, Part } from '../contract.ts';
 import { answerMs, chunkBytes } from '../wire.ts';
 

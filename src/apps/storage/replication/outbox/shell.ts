@@ -4,7 +4,7 @@ import { errorText } from '../../../../base/error-text.ts';
 import { route } from '../../../../http/implement.ts';
 import { askPeer } from '../../../../http/peers/ask-peer.ts';
 import { json, type OtherReply, problem, type Reply, type Route } from '../../../../http/route.ts';
-import { type Keeper, KeeperError } from '../../pool/api.ts';
+import { type Keeper, KeeperError } from '../../model/keeper-api.ts';
 import { ChunkReader } from '../chunks.ts';
 import type { ReplicationClock } from '../clock.ts';
 import { type ChunkRequest, type Contents, replicationContract as contract, type Offer } from '../contract.ts';

@@ -1,6 +1,6 @@
 // Decides which snapshots an attempt sends, and which may serve as their parents.
 import { filesText, liveDamageOf } from '../../model/damage-view.ts';
-import type { LiveFolder, Snapshot } from '../../pool/api.ts';
+import type { LiveFolder, Snapshot } from '../../model/keeper-api.ts';
 import type { Order } from '../orders.ts';
 import { holds } from '../plan.ts';
 import type { Attempt, Batch, Progress, SenderState } from './state.ts';

@@ -2,9 +2,9 @@
 import type { Readable } from 'node:stream';
 import { errorText } from '../../../../base/error-text.ts';
 import { PeerError } from '../../../../http/peers/peer-http.ts';
-import type { SentFacts } from '../../../host/facts.ts';
+import type { SentFacts } from '../../../model/host-facts.ts';
 import type { CopyProgress } from '../../model/host-notes.ts';
-import type { Keeper, KeeperList, Snapshot } from '../../pool/api.ts';
+import type { Keeper, KeeperList, Snapshot } from '../../model/keeper-api.ts';
 import type { Verdict } from '../boot-check.ts';
 import type { ReplicationClock } from '../clock.ts';
 import type { Part } from '../contract.ts';

@@ -1,7 +1,7 @@
 // What a holder knows about its transfers. Times are of the monotonic clock, except `upTo` and `atMs`.
-import type { SentFacts } from '../../../host/facts.ts';
+import type { SentFacts } from '../../../model/host-facts.ts';
 import type { CopyProgress } from '../../model/host-notes.ts';
-import type { KeeperList, Snapshot } from '../../pool/api.ts';
+import type { KeeperList, Snapshot } from '../../model/keeper-api.ts';
 import type { Verdict } from '../boot-check.ts';
 import type { Part } from '../contract.ts';
 import type { Order } from '../orders.ts';

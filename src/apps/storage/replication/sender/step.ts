@@ -1,6 +1,6 @@
 // Decides when a holder sends, and what it reports about its copies and moves.
 import type { Env } from '../../../../base/env.ts';
-import type { SentFacts } from '../../../host/facts.ts';
+import type { SentFacts } from '../../../model/host-facts.ts';
 import type { Order } from '../orders.ts';
 import { ownDamageOf } from './batch.ts';
 import type { Attempt, Lane, LastUses, Progress, SenderEffect, SenderEvent, SenderState } from './state.ts';

@@ -1,8 +1,8 @@
-import { containerOf } from '../../../../apps/changes/contents.ts';
 import { imageReader } from '../../../../apps/deployment/cluster/image-reader.ts';
 import { keptRelease } from '../../../../apps/deployment/cluster/kept-release.ts';
 import { instanceOf } from '../../../../apps/deployment/cluster/runs.ts';
 import type { InstanceView } from '../../../../apps/model/api.ts';
+import { containerOf } from '../../../../apps/model/contents.ts';
 import { programIn } from '../../../../apps/model/programs.ts';
 import { counted, formatBytes } from '../../../../base/quantities.ts';
 import type { Cluster } from '../../../../client/cluster.ts';

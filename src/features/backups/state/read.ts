@@ -1,0 +1,146 @@
+import { createHash } from 'node:crypto';
+import { chmodSync, chownSync, createReadStream, createWriteStream, lchownSync, mkdirSync, symlinkSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { Readable, type Transform, Writable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import { extract } from 'tar-stream';
+import { isSubvolume } from '../../../lithos/volumes/pool.ts';
+import { decrypting, isEncrypted } from './cipher.ts';
+import type { Names } from './host.ts';
+import { type Entry, isBelow, type Manifest, manifestName, readManifest } from './manifest.ts';
+
+const maxManifestBytes = 256 * 1024 * 1024;
+
+export async function needsPassphrase(file: string): Promise<boolean> {
+  const handle = await open(file, 'r');
+  try {
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(64), 0, 64, 0);
+    return isEncrypted(buffer.subarray(0, bytesRead));
+  } finally {
+    await handle.close();
+  }
+}
+
+type Take = (name: string, content: Readable) => Promise<void>;
+
+/** Calls `take` for each file of the archive. `take` must read it to the end. */
+async function eachFile(file: string, passphrase: string | null, take: Take): Promise<void> {
+  const unpack = extract();
+  const source = createReadStream(file);
+  const steps: Transform[] = [...(passphrase === null ? [] : [decrypting(passphrase)]), createGunzip()];
+  let cause: Error | null = null;
+  const feeding = pipeline([source, ...steps, unpack as unknown as Writable]).catch((error: Error) => {
+    cause = error;
+    unpack.destroy(error);
+  });
+  try {
+    for await (const entry of unpack) {
+      if (entry.header.type === 'file') await take(entry.header.name, Readable.from(entry));
+      else entry.resume();
+    }
+  } catch (error) {
+    throw cause ?? error;
+  }
+  await feeding;
+  if (cause !== null) throw cause as Error;
+}
+
+/** Reads the whole backup and compares it with its manifest. Throws an Error that says what is wrong. */
+export async function checkBackup(file: string, passphrase: string | null): Promise<Manifest> {
+  const sums = new Map<string, string>();
+  const found: { text: string | null } = { text: null };
+  try {
+    // Only the tag at the end verifies the passphrase, so check it before unpacking anything.
+    if (passphrase !== null) {
+      const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
+      await pipeline(createReadStream(file), decrypting(passphrase), nowhere);
+    }
+    await eachFile(file, passphrase, async (name, content) => {
+      if (name !== manifestName) {
+        const hash = createHash('sha256');
+        for await (const chunk of content) hash.update(chunk as Buffer);
+        sums.set(`/${name}`, hash.digest('hex'));
+        return;
+      }
+      const chunks: Buffer[] = [];
+      let size = 0;
+      for await (const chunk of content) {
+        size += (chunk as Buffer).length;
+        if (size > maxManifestBytes) throw new Error('its manifest is too large');
+        chunks.push(chunk as Buffer);
+      }
+      found.text = Buffer.concat(chunks).toString();
+    });
+    if (found.text === null) throw new Error('it has no manifest: it is incomplete, or not a Stellwerk backup');
+    const manifest = readManifest(found.text);
+    const files = manifest.entries.filter((entry) => entry.kind === 'file');
+    for (const { path, sha256 } of files) {
+      if (sums.get(path) !== sha256) throw new Error(`${path} is ${sums.has(path) ? 'damaged' : 'missing'}`);
+    }
+    if (sums.size !== files.length) throw new Error('it has files that its manifest does not list');
+    return manifest;
+  } catch (error) {
+    throw new Error(`${file} cannot be restored: ${(error as Error).message}`);
+  }
+}
+
+export interface UnpackOptions {
+  readonly file: string;
+  readonly passphrase: string | null;
+  readonly manifest: Manifest;
+  /** The destination of each root, and how its user and group ids change. Other roots are skipped. */
+  readonly places: ReadonlyMap<string, { readonly place: string; readonly idOf: (saved: number) => number }>;
+  readonly users: Names;
+  readonly groups: Names;
+}
+
+/** Writes the files into new folders. Links are made last, so that nothing is written through them. */
+export async function unpackBackup({
+  file,
+  passphrase,
+  manifest,
+  places,
+  users,
+  groups,
+}: UnpackOptions): Promise<void> {
+  const wanted = new Map<string, { readonly entry: Entry; readonly place: string }>();
+  const roots = [...places];
+  for (const entry of manifest.entries) {
+    const found = roots.find(([root]) => isBelow(entry.path, root));
+    if (found === undefined) continue;
+    const [root, { place, idOf }] = found;
+    const translated = { ...entry, uid: idOf(entry.uid), gid: idOf(entry.gid) };
+    wanted.set(entry.path, { entry: translated, place: `${place}${entry.path.slice(root.length)}` });
+  }
+  const all = [...wanted.values()];
+  for (const { entry, place } of all) {
+    // The caller may have created the top folder as a subvolume.
+    if (entry.kind === 'folder' && !isSubvolume(place)) mkdirSync(place, { mode: 0o700 });
+  }
+  await eachFile(file, passphrase, async (name, content) => {
+    const found = wanted.get(`/${name}`);
+    const sha256 = found?.entry.kind === 'file' ? found.entry.sha256 : null;
+    if (found === undefined || sha256 === null) {
+      content.resume();
+      return;
+    }
+    const hash = createHash('sha256');
+    content.on('data', (chunk: Buffer) => hash.update(chunk));
+    await pipeline(content, createWriteStream(found.place, { flags: 'wx', mode: 0o600, flush: true }));
+    if (hash.digest('hex') !== sha256) throw new Error(`${file} was changed while it was read`);
+  });
+  for (const { entry, place } of all) if (entry.kind === 'link') symlinkSync(entry.target, place);
+  // The content of a folder comes before the folder, because its mode may forbid writing.
+  for (const { entry, place } of all.toReversed()) {
+    const uid = (entry.owner === null ? null : users.idOf(entry.owner)) ?? entry.uid;
+    const gid = (entry.group === null ? null : groups.idOf(entry.group)) ?? entry.gid;
+    const isRoot = process.getuid?.() === 0;
+    if (entry.kind === 'link') {
+      if (isRoot) lchownSync(place, uid, gid);
+      continue;
+    }
+    if (isRoot) chownSync(place, uid, gid);
+    chmodSync(place, entry.mode);
+  }
+}

@@ -1,0 +1,36 @@
+import type { Stops } from '../../../../agent/daemon.ts';
+import { repeater } from '../../../../base/repeater.ts';
+import type { Route } from '../../../../http/route.ts';
+import { hookDeliveries, resumeAfterMs } from '../hooks/deliveries.ts';
+import type { HookPorts } from '../hooks/ports.ts';
+import { receiveRoute } from '../hooks/receive-route.ts';
+import { hookRoutes, removeEndedHooks } from '../hooks/routes.ts';
+import { branchDeployer } from './deployer.ts';
+import { forgetEndedPreviews } from './previews.ts';
+import { pushRoutes } from './routes.ts';
+
+export interface GitOptions extends HookPorts {
+  readonly isLeader: () => boolean;
+  /** Reports each new schedule. Returns a function that unsubscribes. */
+  readonly onSchedule: (listener: () => void) => () => void;
+}
+
+/** Starts deployments by git push and by webhooks. */
+export function startGit(options: GitOptions, { stops }: Pick<Stops, 'stops'>): readonly Route[] {
+  const { records, isLeader, onSchedule, warn } = options;
+  const deployer = branchDeployer(options);
+  const deliveries = hookDeliveries(options, deployer);
+  let resumedMs = Number.NEGATIVE_INFINITY;
+  const upkeep = repeater(async () => {
+    if (!isLeader()) return null;
+    await removeEndedHooks(options);
+    await forgetEndedPreviews(options);
+    const pauseMs = resumedMs + resumeAfterMs - performance.now();
+    if (pauseMs > 0) return pauseMs;
+    if (!(await deliveries.resume())) return null;
+    resumedMs = performance.now();
+    return resumeAfterMs;
+  }, warn);
+  stops.push(records.onChange(upkeep.wake), onSchedule(upkeep.wake), upkeep.stop);
+  return [...pushRoutes(options, deployer), ...hookRoutes(options, deliveries), receiveRoute(options, deliveries)];
+}

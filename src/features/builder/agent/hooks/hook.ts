@@ -1,0 +1,35 @@
+// Whether an app has a webhook, and the credentials of that.
+
+import { randomBytes } from 'node:crypto';
+import * as v from 'valibot';
+import { openCredentials, sealCredentials } from '../../../../apps/model/credentials.ts';
+import { tryParseJson } from '../../../../base/json.ts';
+import { type Parsed, parse } from '../../../../base/schema.ts';
+import { readTextFile } from '../../../../base/text-file.ts';
+import { generateKey, privateKeyText, publicLineOf } from '../../../../ssh/private-key.ts';
+import { wasRemovedAfter } from '../../git/branches.ts';
+import { hookRecords, type StoredHook } from '../../records.ts';
+import type { HookPorts } from './ports.ts';
+
+const secretsSchema = v.object({ secret: v.string(), privateKey: v.string() });
+
+type HookSecrets = Parsed<typeof secretsSchema>;
+
+/** A hook ends with its app. Otherwise the next push would bring the app back, or replace another one of that name. */
+export function activeHook(ports: HookPorts, app: string): StoredHook | null {
+  const hook = hookRecords.get(ports.records, app);
+  return hook === null || wasRemovedAfter(ports.state()?.apps[app], hook.revision) ? null : hook;
+}
+
+export function newCredentials(
+  keyFile: string,
+): Pick<StoredHook, 'sealed' | 'deployKey'> & { readonly secret: string } {
+  const key = generateKey();
+  const secrets: HookSecrets = { secret: randomBytes(24).toString('hex'), privateKey: privateKeyText(key) };
+  const sealed = sealCredentials('webhook', JSON.stringify(secrets), publicLineOf(readTextFile(keyFile), keyFile));
+  return { sealed, deployKey: key.line.trim(), secret: secrets.secret };
+}
+
+export function secretsOf({ sealed }: StoredHook, keyFile: string): HookSecrets {
+  return parse(secretsSchema, tryParseJson(openCredentials('webhook', sealed, keyFile)));
+}

@@ -1,0 +1,210 @@
+import * as v from 'valibot';
+import { relayedSchema } from '../../agent/operations/messages.ts';
+import { plainNamePattern, reservedAppNames } from '../../apps/model/names.ts';
+import { stageOf } from '../../apps/model/stages.ts';
+import { describedAs, schemaOf, text, whole } from '../../base/schema.ts';
+import { flag, numeral, typed } from '../../http/declare.ts';
+import type { Contract } from '../../http/endpoint.ts';
+import type { Signed } from '../../ssh/signature.ts';
+import type { BuilderView, BuildsView } from './api.ts';
+import { maxPieceBytes } from './git/api.ts';
+import { isBranchName } from './git/branches.ts';
+import { forgeUrlForms, parseForgeUrl } from './git/forge-url.ts';
+import type { HookView, HookWish } from './git/hook-api.ts';
+import { inputSchema, shortList } from './messages.ts';
+import {
+  buildRequestSchema,
+  commandsSchema,
+  emptySchema,
+  envelopeSchema,
+  folderSchema,
+  openedPushSchema,
+  pieceSchema,
+  pushViewSchema,
+  viewSchema,
+} from './peers/messages.ts';
+import { deliverySchema, settingsEntries } from './records.ts';
+import { summarySchema } from './stored.ts';
+import { maxLineBytes } from './task.ts';
+
+const maxHostKeyLetters = 16 * 1024;
+
+function misnamedText(app: string): string {
+  const own = stageOf(app);
+  return own === null
+    ? `${app} cannot be the name of an app`
+    : `${app} is a stage. Name the app ${own.app}, and push the branch ${own.stage}`;
+}
+
+/** The name of an app without a stage. */
+const production = describedAs(
+  v.pipe(
+    v.string(),
+    v.check(
+      (app) => plainNamePattern.test(app) && !reservedAppNames.includes(app),
+      ({ input }) => misnamedText(input),
+    ),
+  ),
+  text(plainNamePattern),
+);
+
+const branch = v.pipe(v.string(), v.check(isBranchName, 'expected the name of a branch'));
+
+const hookWish = v.pipe(
+  schemaOf<HookWish>()(
+    v.object({
+      url: v.pipe(
+        v.string(),
+        v.check((url) => parseForgeUrl(url) !== null, forgeUrlForms),
+      ),
+      branch: v.pipe(branch, v.description('The branch of production')),
+      folder: v.optional(folderSchema),
+      hasPreviews: v.boolean(),
+      hostKeys: v.pipe(
+        shortList(text(/^[ -~]+$/, 'a line of known_hosts')),
+        v.check((lines) => JSON.stringify(lines).length <= maxHostKeyLetters, 'expected at most 16 KiB'),
+      ),
+      renews: v.optional(v.pipe(v.literal(true), v.description('Replaces the secret and the deploy key'))),
+    }),
+  ),
+  v.check(
+    ({ url, hostKeys }) => parseForgeUrl(url)?.scheme !== 'ssh' || hostKeys.length > 0,
+    'hostKeys: expected the lines of known_hosts for the forge',
+  ),
+);
+
+const acting = { access: 'act', byRole: true } as const;
+const ofApp = { params: { app: production } } as const;
+/** Base64 adds a third to a piece. */
+const pushing = { ...acting, ...ofApp, unshared: true, maxBodyBytes: 2 * maxPieceBytes } as const;
+
+export const builderContract = {
+  'GET /v1/builder': {
+    access: 'read',
+    shows: { confined: 'whole' },
+    unshared: true,
+    summary: 'The settings of the builder, and which hosts can build',
+    answer: typed<BuilderView>(),
+  },
+  'POST /v1/builder': {
+    access: 'admin',
+    summary: 'Changes the given settings of the builder',
+    body: v.strictObject(settingsEntries),
+    answer: typed<BuilderView>(),
+  },
+  // A build has no key, so its host signs its uploads.
+  'POST /v1/builder/sign': {
+    ...acting,
+    summary: 'Signs an upload of a running build',
+    body: v.object({ text: v.string() }),
+    answer: typed<Signed>(),
+  },
+  'GET /v1/builds': {
+    access: 'read',
+    shows: { confined: 'builds' },
+    unshared: true,
+    summary: 'The running and the recent builds',
+    query: { app: v.optional(v.pipe(v.string(), v.description('Only the builds of this app and its stages'))) },
+    answer: typed<BuildsView>(),
+  },
+  'POST /v1/builds': {
+    ...acting,
+    summary: 'Queues a build that deploys an app',
+    body: buildRequestSchema,
+    answer: summarySchema,
+  },
+  'GET /v1/builds/:host/:id': {
+    ...acting,
+    isOutput: true,
+    unshared: true,
+    summary: 'The log and the result of a build',
+    query: {
+      from: v.optional(v.pipe(numeral(), v.description('The field next of the former answer')), '0'),
+      seen: v.optional(v.pipe(numeral(whole(-1)), v.description('Waits for a change of this version')), '-1'),
+      /** The sender has started the build, and answers its questions. */
+      answers: flag,
+      /** The answer leaves out the question. */
+      brief: flag,
+    },
+    answer: viewSchema,
+  },
+  'POST /v1/builds/:host/:id/input': {
+    ...acting,
+    maxBodyBytes: maxLineBytes / 2,
+    summary: 'Takes a part of the source, or the answer to a question of a build',
+    body: inputSchema,
+    answer: emptySchema,
+  },
+  'POST /v1/builds/:host/:id/cancel': { ...acting, summary: 'Ends a build', answer: summarySchema },
+  'POST /v1/peer/builder': {
+    access: 'cluster',
+    maxBodyBytes: 2 * maxLineBytes,
+    summary: 'Requests for the builder of this host that other agents pass on',
+    body: envelopeSchema,
+    answer: relayedSchema,
+  },
+
+  'POST /v1/git/:app/pushes': { ...pushing, summary: 'Begins a git push', answer: openedPushSchema },
+  'GET /v1/git/:app/pushes/:host/:id': {
+    ...pushing,
+    summary: 'Waits for what a git push has done with each ref',
+    answer: pushViewSchema,
+  },
+  'POST /v1/git/:app/pushes/:host/:id/commands': {
+    ...pushing,
+    summary: 'Takes the refs of a git push',
+    body: commandsSchema,
+    answer: emptySchema,
+  },
+  'POST /v1/git/:app/pushes/:host/:id/pack': {
+    ...pushing,
+    summary: 'Takes the next piece of the pack of a git push, or null after the last',
+    body: pieceSchema,
+    answer: emptySchema,
+  },
+  'POST /v1/git/:app/pushes/:host/:id/close': {
+    ...pushing,
+    summary: 'Ends a git push, but not its builds',
+    answer: emptySchema,
+  },
+
+  'GET /v1/git/:app/webhook': {
+    ...acting,
+    ...ofApp,
+    unshared: true,
+    summary: 'The webhook of an app, with its last deliveries',
+    answer: typed<HookView>(),
+  },
+  'POST /v1/git/:app/webhook': {
+    // The URL may lead into a private network, and the hook outlasts the rights of its creator.
+    access: 'admin',
+    ...ofApp,
+    summary: 'Creates or changes the webhook of an app',
+    body: hookWish,
+    answer: typed<HookView>(),
+  },
+  'POST /v1/git/:app/webhook/remove': {
+    access: 'admin',
+    ...ofApp,
+    summary: 'Removes the webhook of an app, with its secret and its key',
+    answer: emptySchema,
+  },
+  'POST /v1/git/:app/webhook/deliveries': {
+    ...acting,
+    ...ofApp,
+    summary: 'Does what a delivery of the forge would do',
+    body: v.object({ branch: v.optional(v.pipe(branch, v.description('Default: the branch of production'))) }),
+    answer: deliverySchema,
+  },
+  'POST /v1/webhooks/:app': {
+    access: 'open',
+    isWebhook: true,
+    summary: 'Deploys the tip of the branch that a signed push event of GitHub, GitLab, Forgejo or Gitea names',
+    answer: typed<{ readonly id?: string; readonly text: string }>(),
+  },
+} as const satisfies Contract;
+
+type Own = typeof builderContract;
+declare module '../../http/endpoint.ts' {
+  interface Endpoints extends Own {}
+}

@@ -1,0 +1,85 @@
+// The program `deploy` of the builder: gets the source, and then deploys it as the command would.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { join } from 'node:path';
+import { unsent } from '../../../apps/deployment/check/decide.ts';
+import { deploy } from '../../../apps/deployment/deploy.ts';
+import { exitOfFailure } from '../../../apps/deployment/failure.ts';
+import { Report } from '../../../apps/deployment/report.ts';
+import { stageOf } from '../../../apps/model/stages.ts';
+import { BuildCache } from '../../../apps/project/cache.ts';
+import type { ProjectSource } from '../../../apps/project/deploy-request.ts';
+import { ManifestError } from '../../../apps/project/failure.ts';
+import { errorText } from '../../../base/error-text.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { openTunnel } from '../../../client/ssh-tunnel.ts';
+import { taskFolder } from '../folders.ts';
+import { type DeployOrder, orderSchema } from '../messages.ts';
+import { listingOf } from '../source/entries.ts';
+import type { Surroundings } from '../source/header.ts';
+import { disagreementText, readingOf } from '../source/reading.ts';
+import { presentEntries, unpackSource } from '../source/unpack.ts';
+import { apiFd } from '../task.ts';
+import { type AgentLines, agentLines } from './agent-lines.ts';
+import { checkOut, removeRepository } from './checkout.ts';
+import { commitHint, commitRefusal } from './commit-checks.ts';
+import { connectionsOver } from './connections.ts';
+
+export async function runDeployTask(): Promise<number> {
+  const lines = agentLines(process.stdin, (text) => void process.stdout.write(text));
+  const tunnel = openTunnel(new Socket({ fd: apiFd, readable: true, writable: true }));
+  tunnel.catch(() => {});
+  let isCommit = false;
+  try {
+    const order = await lines.next(orderSchema);
+    isCommit = order.source.kind === 'commit';
+    const sources = join(taskFolder('workspace'), 'source');
+    const given = await sourceOf(order, sources, lines);
+    const folder = join(sources, given.folder);
+    process.chdir(folder);
+    const report = new Report(lines.sink(order.options.isInteractive === true, given.answers));
+    const connections = connectionsOver(await tunnel, order, process.cwd(), report);
+    const source = sourceWith(given, order, await connections.clusterAt(order.host));
+    return await deploy(connections, { app: given.named, stage: stageOf(order.app)?.stage ?? null, source });
+  } catch (error) {
+    lines.send({ error: errorText(error) + (isCommit && error instanceof ManifestError ? `\n${commitHint}` : '') });
+    return exitOfFailure(error);
+  } finally {
+    lines.close();
+    (await tunnel.catch(() => null))?.close();
+  }
+}
+
+async function sourceOf({ app, source }: DeployOrder, sources: string, lines: AgentLines): Promise<Surroundings> {
+  mkdirSync(sources, { recursive: true });
+  if (source.kind === 'commit') {
+    const named = stageOf(app)?.app ?? app;
+    const folder = checkOut(sources, named, source);
+    return { folder, named, selection: {}, variables: {}, buildSecrets: {}, logins: {}, answers: {}, reading: {} };
+  }
+  removeRepository(sources);
+  const present = presentEntries(sources, new BuildCache(process.env));
+  lines.send({ question: { kind: 'source', text: listingOf(present) } });
+  return unpackSource(sources, present, lines.parts());
+}
+
+function sourceWith(given: Surroundings, order: DeployOrder, cluster: Cluster): ProjectSource {
+  const { source, options } = order;
+  const { selection, variables, buildSecrets, logins, reading } = given;
+  process.env.REGISTRY_AUTH_FILE = join(taskFolder('secrets'), 'auth.json');
+  writeFileSync(process.env.REGISTRY_AUTH_FILE, JSON.stringify({ auths: logins }), { mode: 0o600 });
+  for (const [name, value] of Object.entries(variables)) if (name.startsWith('VAGGAENV_')) process.env[name] = value;
+  return {
+    ...{ kind: 'project', builder: 'vagga', verbose: true, force: options.force === true },
+    ...(options.pull && { pull: true }),
+    selection: { ...selection, environment: { ...variables, PWD: process.cwd() } },
+    buildSecrets: new Map(Object.entries(buildSecrets).map(([key, value]) => [key, Buffer.from(value, 'base64')])),
+    async verify(project, base) {
+      const text =
+        source.kind === 'files'
+          ? disagreementText(reading, readingOf(project))
+          : await commitRefusal(cluster, order, project, base);
+      if (text !== null) throw new Error(unsent(text));
+    },
+  };
+}

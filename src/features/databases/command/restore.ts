@@ -1,0 +1,68 @@
+// `stellwerk db restore`. It checks the time, asks the user, and follows the operation of the cluster.
+
+import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
+import { production, stageOf } from '../../../apps/model/stages.ts';
+import { inStage } from '../../../apps/project/stages/names.ts';
+import { hostsReaching } from '../../../apps/storage/model/log-view.ts';
+import { agoText } from '../../../base/durations.ts';
+import { timeText, utcText } from '../../../base/time-text.ts';
+import { announce } from '../../../cli/apps/volume/restore.ts';
+import { runOperation } from '../../../cli/remote/operations/run.ts';
+import type { Session } from '../../../cli/remote/session.ts';
+import { clockOf } from '../../../client/clock.ts';
+import { exits, UsageError } from '../../../client/exits.ts';
+import { locate, requireLog, targetOf } from '../agent/plan/restore.ts';
+import { restore as operation } from '../agent/restore.ts';
+import { destinationOf, rangeLines, timeRefusal } from '../restore.ts';
+import { select } from './select.ts';
+
+export interface RestoreOptions {
+  /** ms */
+  readonly at?: number;
+  readonly into?: string;
+  readonly yes: boolean;
+}
+
+export async function restore(session: Session, word: string | undefined, options: RestoreOptions): Promise<number> {
+  const [{ cluster, print }, { at: atMs, into: stage, yes }] = [session, options];
+  if (atMs === undefined && stage !== undefined) throw new UsageError('--into needs a time, such as:  --at 12:03:05');
+  const source = await locate(cluster, await select(session, word));
+  const { app, name, title, volume, all } = source;
+  requireLog(source);
+  if (atMs === undefined) {
+    const ranges = volume.log?.ranges ?? [];
+    print(
+      { app, name, ranges },
+      ...rangeLines(title, volume, timeText),
+      ...Object.entries(all.silent).map(([host, reason]) => `The log on ${host} is not listed: ${reason}`),
+      ...(ranges.length === 0 ? [] : [`To restore it:  stellwerk db restore ${title} --at TIME`]),
+    );
+    return exits.fine;
+  }
+  const into = stage === undefined ? undefined : inStage(stageOf(app)?.app ?? app, stage);
+  if (into === app || stage === production)
+    throw new UsageError(`--into needs another stage. To replace the data of ${title} itself, omit it`);
+  const nowMs = clockOf(cluster).wallMs();
+  const refusal = timeRefusal(volume, { title, atMs, nowMs, silent: all.silent }, timeText);
+  if (refusal !== null) throw new Error(refusal);
+  const target = await targetOf(cluster, source, { into });
+  const host = destinationOf(target.volume, hostsReaching(volume.log, atMs, volume.host)[0] ?? '');
+  // The logs of hosts and of PostgreSQL tend to be in UTC, and the time may come from there.
+  const utc = utcText(atMs).startsWith(timeText(atMs)) ? '' : `${utcText(atMs)}, `;
+  const time = `${timeText(atMs)} (${utc}${agoText(atMs, nowMs)})`;
+  const others = target.all.volumes.filter((each) => each !== target.volume && each.host !== null);
+  print(
+    { app: target.app, name, atMs, host, unchanged: others.map((each) => each.name) },
+    into === undefined
+      ? `${title} returns to ${time}, and loses all later commits.`
+      : `${target.title} gets the data of ${title} at ${time}. ${title} stays as it is.`,
+    ...(host === target.volume.host ? [] : [`It continues on ${host}, which has that part of the log.`]),
+    ...(others.length === 0
+      ? []
+      : [`The other volumes stay as they are: ${others.map((each) => `${each.app}/${each.name}`).join(', ')}.`]),
+  );
+  await announce(session, target.app, [target.volume.name], yes);
+  const code = await runOperation(session, operation, { app, name, atMs, into }, { onInterrupt: 'cancel' });
+  await printCopiedAccess(cluster, target.app, print);
+  return code;
+}
