@@ -81,7 +81,7 @@ async function percentOfCore(target: Target, tls: ReturnType<typeof selfSigned>)
   const ended = once(child, 'exit');
   let progress = noProgress;
   const thread = startThread(
-    threadProgram(pathToFileURL(join(packageRoot(), 'dist/log-drain-worker.cjs'))),
+    threadProgram(pathToFileURL(join(packageRoot(), 'dist/log-drains-worker.cjs'))),
     { drains: [drain], folders, positions: join(folder, 'positions'), keyFile, hostname: 'bench' },
     (report) => {
       if ('progress' in report) progress = report.progress;

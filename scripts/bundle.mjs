@@ -1,8 +1,9 @@
 // Bundles the program into `dist/`, so that nothing is loaded from node_modules at run time.
 import { createHash } from 'node:crypto';
 import { appendFileSync, copyFileSync, existsSync, readFileSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { builderPrograms, bundledCommands } from './code-caches.mjs';
+import { featuresWith } from './features.mjs';
 import { onDemand } from './on-demand.mjs';
 import { root } from './run.mjs';
 import { vaggaProgram } from './vagga-program.mjs';
@@ -86,12 +87,15 @@ function appendHash(file) {
   appendFileSync(file, `// ${createHash('sha256').update(readFileSync(file)).digest('hex').slice(0, 16)}\n`);
 }
 
+/** @param {string} file The module of the one command that the bundle gets, as bundles.json names it. */
 function onlyCommand(file) {
+  const wanted = join(root, 'src/cli/program', file);
+  const listsCommands = /\/src\/(cli\/program\/command-lines|features\/[^/]+\/command)\.ts$/;
   return {
     name: 'only-command',
     setup(build) {
-      build.onResolve({ filter: /^\.\.\// }, ({ path, kind, importer }) =>
-        kind === 'dynamic-import' && basename(importer) === 'command-lines.ts' && path !== file
+      build.onResolve({ filter: /^\.\.\/|^\.\/command\// }, ({ path, kind, importer, resolveDir }) =>
+        kind === 'dynamic-import' && listsCommands.test(importer) && join(resolveDir, path) !== wanted
           ? { path, external: true }
           : undefined,
       );
@@ -150,12 +154,14 @@ export async function bundleProgram(outdir) {
       entryPoints: {
         'bulk-worker': 'src/cantal/bulk/worker.ts',
         'front-worker': 'src/agent/http-threads/worker.ts',
-        'log-drain-worker': 'src/features/log-drains/worker.ts',
         'log-search-worker': 'src/agent/logs/search/worker.ts',
         'log-worker': 'src/features/databases/synchronous/worker.ts',
         'reader-worker': 'src/agent/http-threads/reader.ts',
         'scheduler-worker': 'src/verwalter/scheduler/worker.ts',
         'sync-worker': 'src/sync/mover/worker.ts',
+        ...Object.fromEntries(
+          featuresWith('worker.ts').map((name) => [`${name}-worker`, `src/features/${name}/worker.ts`]),
+        ),
       },
       plugins,
     }),

@@ -1,63 +1,134 @@
-// The direction of imports between the folders of src/, and from bench/ to test/.
-// `npm run generate` turns it into rules for Biome.
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
-import { fail, root } from './run.mjs';
+// The direction of imports, and the list of the features. scripts/check-imports.mjs enforces the first, and
+// `npm run generate` derives the registries from the second (scripts/features.mjs).
 
-/** The folders that each folder may import. It may also import all that these may import. */
-export const below = {
-  base: [],
-  formats: ['base'],
-  config: ['formats'],
-  native: ['formats'],
-  ssh: ['base'],
-  terminal: ['base'],
-  http: ['native'],
-  oci: ['config', 'http'],
-  cluster: ['http'],
-  datacenters: ['cluster'],
-  client: ['http'],
-  vagga: ['oci', 'terminal'],
-  lithos: ['oci', 'ssh', 'terminal'],
-  cantal: ['cluster', 'config'],
-  verwalter: ['config', 'datacenters', 'terminal'],
-  sim: ['verwalter'],
-  sync: ['client', 'lithos', 'cantal', 'verwalter'],
-  apps: ['sync', 'vagga'],
-  agent: ['apps'],
-  quickstart: ['agent'],
-  cli: ['quickstart'],
-};
+/**
+ * @typedef {object} Layer
+ * @property {readonly string[]} paths Folders or files below src/, without `.ts`. They may import each other.
+ * @property {readonly string[]} [only] It may import only these layers, and all that they may import.
+ */
 
-/** The agent does not import vagga, which would add a build system to the daemon. */
-const excluded = { agent: 'vagga' };
+/** @type {(path: string, ...only: string[]) => Layer} */
+const only = (path, ...only) => ({ paths: [path], only });
 
-const outsideSource = ['**/../bench/**', '**/../examples/**', '**/../test/**'];
+/**
+ * A file belongs to the longest path that contains it, and imports only from its own layer and from earlier ones. That
+ * holds for types too.
+ *
+ * A line `features/NAME` registers a feature, and is the place of all its files that no line with `*` covers. Within a
+ * line with `*`, the features have the order of their own lines.
+ * @type {readonly (string | Layer)[]}
+ */
+const list = [
+  only('base'),
+  only('formats', 'base'),
+  only('config', 'formats'),
+  only('native', 'formats'),
+  only('ssh', 'base'),
+  only('terminal', 'base'),
+  only('http', 'native'),
+  only('oci', 'config', 'http'),
+  only('cluster', 'http'),
+  only('datacenters', 'cluster'),
+  only('client', 'http'),
+  only('vagga', 'oci', 'terminal'),
+  only('lithos', 'oci', 'ssh', 'terminal'),
+  only('cantal', 'cluster', 'config'),
+  only('verwalter', 'config', 'datacenters', 'terminal'),
+  only('sync', 'client', 'lithos', 'cantal', 'verwalter'),
 
-function importable(folder) {
-  return [...new Set(below[folder].flatMap((other) => [other, ...importable(other)]))];
-}
+  'apps/model',
+  'features/*/model',
+  'apps/storage/model',
+  'apps/views',
+  'features/databases',
+  'apps/changes',
+  'apps/project',
+  'apps/router',
+  'apps/setup',
+  'apps/usage',
+  'apps/storage',
+  'apps/host',
+  'apps/policy',
+  'features/ingress',
+  'features/certificates',
+  'features/backups',
+  'apps/forecast',
+  'apps/deployment',
+  'apps/simulate',
 
-/** The content of biome.imports.json. */
-export function importRules() {
-  const folders = readdirSync(join(root, 'src'));
-  const unknown = folders.filter((folder) => !(folder in below));
-  if (unknown.length > 0) fail(`src/${unknown[0]} has no import rule; add it to scripts/import-rules.mjs`);
-  const overrides = folders.sort().map((folder) => {
-    const allowed = importable(folder)
-      .filter((other) => other !== excluded[folder])
-      .sort();
-    const refused = folders.filter((other) => other !== folder && !allowed.includes(other));
-    const group = [...refused.map((other) => `**/../${other}/**`), ...outsideSource];
-    const message = `src/${folder} may import only: ${allowed.join(', ') || 'itself'}. See scripts/import-rules.mjs.`;
-    return refusing(`src/${folder}/**`, group, message);
-  });
-  const message = 'Tests do not import benchmarks. Move the shared code to test/support.';
-  const ofWeb = refusing('web/src/**', ['**/src/cli/**'], 'The web UI imports only models: types and pure functions.');
-  return { overrides: [...overrides, ofWeb, refusing('test/**', ['**/../bench/**'], message)] };
-}
+  'agent/daemon',
+  'agent/tree',
+  'agent/options',
+  'agent/metrics',
+  'agent/host-pages',
+  'agent/logs',
+  'agent/forward',
+  'agent/records',
+  'agent/problems/model',
+  'features/log-drains',
+  'features/*/problems',
+  'agent/problems',
+  'agent/overview',
+  'agent/removal',
+  'agent/drain/model',
+  'agent/peers',
+  'agent/containers',
+  'agent/exec',
+  'agent/invitations',
+  'agent/upgrade',
+  'agent/operations',
+  'agent/drain',
+  'features/access',
+  'features/alerts',
+  'features/sites',
+  'features/builder',
+  'agent/events',
+  'agent/reading',
+  'agent/http-threads',
+  'agent/node',
+  'features/*/agent',
+  'agent/apps',
+  'agent/app-api',
+  'agent/parts',
+  { paths: ['agent/agent', 'agent/cantal-agent', 'agent/commands', 'agent/cantal-agent-command'] },
 
-function refusing(files, group, message) {
-  const noRestrictedImports = { level: 'error', options: { patterns: [{ group, message }] } };
-  return { includes: [files], linter: { rules: { style: { noRestrictedImports } } } };
-}
+  'quickstart',
+  // Commands share their options and texts, and the program loads them all.
+  { paths: ['cli', 'features/*/command'] },
+  only('sim', 'verwalter'),
+];
+
+/** The names of the features, in the order of the list. */
+export const features = list.flatMap(
+  (line) => (typeof line === 'string' && /^features\/([\w-]+)$/.exec(line)?.[1]) || [],
+);
+
+/** @type {(path: string) => readonly string[]} */
+const expanded = (path) => (path.includes('*') ? features.map((name) => path.replace('*', name)) : [path]);
+
+/** @type {readonly Layer[]} */
+export const layers = list.flatMap((line) =>
+  typeof line === 'string'
+    ? expanded(line).map((path) => ({ paths: [path] }))
+    : { ...line, paths: line.paths.flatMap(expanded) },
+);
+
+/** Rules beside the order. Paths begin at the root of the repository. */
+export const bans = [
+  {
+    from: /^src\/(agent\/|features\/(?![^/]+\/command\b|builder\/source\/))/,
+    to: /^src\/vagga\//,
+    advice: 'The agent does not import vagga, which would add a build system to the daemon.',
+  },
+  {
+    from: /^src\//,
+    to: /^(bench|examples|test)\//,
+    advice: 'The product does not import tests, benchmarks or examples. Move the shared code to src.',
+  },
+  {
+    from: /^web\/src\//,
+    to: /^src\/(cli\/|features\/[^/]+\/command\b)/,
+    advice: 'The web UI imports only models: types and pure functions. Move the shared code to one.',
+  },
+  { from: /^test\//, to: /^bench\//, advice: 'Tests do not import benchmarks. Move the shared code to test/support.' },
+];

@@ -7,11 +7,11 @@ import { logToJournalOrJson } from '../base/log.ts';
 import { nameProcess } from '../base/process-name.ts';
 import { version } from '../base/version.ts';
 import { UdpBindError } from '../cluster/udp.ts';
+import { servePeople } from '../features/access/agent.ts';
 import { outageWatch } from '../features/access/model/outage.ts';
 import { providerIn } from '../features/access/provider/accounts.ts';
 import { startAlerting } from '../features/alerts/agent.ts';
 import { startBuilder } from '../features/builder/agent.ts';
-import { startLogDrains } from '../features/log-drains/agent.ts';
 import { datacenterRoutes } from '../features/sites/agent/routes.ts';
 import { startDatacenters } from '../features/sites/agent.ts';
 import { ListenError } from '../http/listen-error.ts';
@@ -22,15 +22,17 @@ import type { Verwalter } from '../verwalter/verwalter.ts';
 import { appApiRoutes } from './app-api/routes.ts';
 import { type Apps, startApps } from './apps/start.ts';
 import { exitCodes, type Running, runDaemon, type Stops } from './daemon.ts';
+import type { AgentCore, RunningFeature } from './node/feature.ts';
 import { UnknownAddress } from './node/machine-record.ts';
 import { startNode } from './node/node.ts';
 import { servedTogether } from './node/served.ts';
 import type { AgentApi } from './operations/run.ts';
 import type { Starter } from './operations/state.ts';
 import type { AgentOptions } from './options/agent.ts';
-import { serveClients, servePeople } from './parts/clients.ts';
+import { serveClients } from './parts/clients.ts';
 import { serveContainers } from './parts/containers.ts';
 import { startEvents } from './parts/events.ts';
+import { featureStarts } from './parts/features.generated.ts';
 import { serveMembers } from './parts/members.ts';
 import { startOperations } from './parts/operations.ts';
 import { startOverview } from './parts/overview.ts';
@@ -83,7 +85,8 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   );
   const scheduling = serveScheduling(node, verwalter, apps.routes, ends);
   const appNames = () => Object.keys(appsStateOf(verwalter.schedule()?.data)?.apps ?? {});
-  const logDrains = startLogDrains(node, { settings: apps.settings, appNames }, ends);
+  const core: AgentCore = { ...node, verwalter, settings: apps.settings, appNames };
+  const features: readonly RunningFeature[] = featureStarts.map((startFeature) => startFeature(core, ends));
   const outages = outageWatch(() => providerIn(records), Date.now);
   const alerting = startAlerting(
     {
@@ -97,7 +100,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       apps: apps.facts,
       ui: apps.ui,
       backups: apps.storage.backups,
-      logDrains: logDrains.own,
+      findings: (nowMs) => features.flatMap(({ findings }) => findings?.(nowMs) ?? []),
       providerOutage: outages.current,
       datacenters: datacenters.ownView,
       clusterName: options.clusterName,
@@ -116,12 +119,12 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
   const people = servePeople(node, { verwalter, apps, audit, outages }, ends);
   const apiFor = (starter: Starter): AgentApi => ownApi({ ...guarded, appNames, audit: note }, { id: 'git', starter });
   const acceptsChanges = (): boolean => upgrade.refusal() === null;
-  const builder = startBuilder(node, { verwalter, apps, people: people.people, apiFor, acceptsChanges }, ends);
+  const builder = startBuilder(node, { verwalter, people: people.people, apiFor, acceptsChanges }, ends);
 
   const served = servedTogether([
     scheduling,
     alerting,
-    logDrains,
+    ...features,
     apps.storage,
     serveSync(sync, node),
     { metrics: apps.metrics },

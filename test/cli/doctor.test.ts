@@ -10,7 +10,7 @@ let root: string;
 const files = [
   ...['bin/stellwerk.js', 'dist/main.js', 'dist/agent.cjs', 'dist/libraries.txt', 'dist/web/index.html'],
   ...['dist/bulk-worker.cjs', 'dist/front-worker.cjs', 'dist/reader-worker.cjs', 'dist/scheduler-worker.cjs'],
-  ...['dist/log-drain-worker.cjs', 'dist/log-search-worker.cjs', 'dist/sync-worker.cjs'],
+  ...['dist/log-drains-worker.cjs', 'dist/log-search-worker.cjs', 'dist/sync-worker.cjs'],
 ];
 const put = (path: string, text: string): void => {
   mkdirSync(dirname(join(root, path)), { recursive: true });

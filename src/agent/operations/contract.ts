@@ -1,14 +1,14 @@
 import * as v from 'valibot';
 import { describedAs } from '../../base/schema.ts';
-import { databaseInputs } from '../../features/databases/contract.ts';
 import { numeral, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
 import { drainKind } from '../drain/model/api.ts';
 import { drainInput } from '../drain/model/input.ts';
 import type { OperationsView } from './api.ts';
+import { featureInputs } from './features.generated.ts';
 import { callSchema, personSchema, relayedSchema, startSchema, summarySchema, viewSchema } from './messages.ts';
 
-const starts = Object.entries({ ...databaseInputs, [drainKind]: drainInput }).map(([kind, input]) =>
+const starts = Object.entries({ ...featureInputs, [drainKind]: drainInput }).map(([kind, input]) =>
   v.object({ ...startSchema.entries, kind: v.literal(kind), input }),
 );
 

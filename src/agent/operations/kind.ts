@@ -54,3 +54,6 @@ export class Deposed extends Error {
 
 /** The reason of `signal`. A kind throws one if it has given its work up. Any other end means that it was too late. */
 export class Cancelled extends Error {}
+
+/** By their names. An agent loads a kind at its first use. */
+export type OperationKinds = Readonly<Record<string, () => Promise<OperationKind>>>;

@@ -3,11 +3,17 @@ import type { Route } from '../../http/route.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { Stops } from '../daemon.ts';
 import type { AgentNode } from '../node/node.ts';
+import type { OperationKinds } from '../operations/kind.ts';
 import { operationRoutes } from '../operations/routes.ts';
 import { operationRunner } from '../operations/runner.ts';
 import { openRecords, type RecordStore } from '../records/store.ts';
-import { operationKinds } from './operation-kinds.ts';
+import { featureOperations } from './features.generated.ts';
 import { type OwnApiOptions, ownApi } from './own-api.ts';
+
+const kinds: OperationKinds = {
+  ...featureOperations,
+  drain: async () => (await import('../drain/operation.ts')).drainOperation,
+};
 
 export function startOperations(
   node: AgentNode,
@@ -21,7 +27,7 @@ export function startOperations(
   const records = hasKey ? node.records : privateRecords(node, { stops, warn });
   let isStopped = false;
   const isLeader = (): boolean => !isStopped && peers.leadership().role === 'leader';
-  const shared = { records, isLeader, kinds: operationKinds, clock: realTime };
+  const shared = { records, isLeader, kinds, clock: realTime };
   const runner = operationRunner({ ...shared, hostname, warn, apiFor: (operation) => ownApi(own, operation) });
   const standAside = (): void =>
     verwalter.standAside('this host cannot store an operation, so it lets another one lead');

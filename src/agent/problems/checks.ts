@@ -1,11 +1,3 @@
-import { loginFindings, providerFindings } from '../../features/access/problems.ts';
-import { alertFindings } from '../../features/alerts/problems.ts';
-import { backupFindings } from '../../features/backups/problems.ts';
-import { ingressFindings } from '../../features/ingress/problems.ts';
-import { logDrainFindings } from '../../features/log-drains/problems.ts';
-import { appSiteFindings } from '../../features/sites/problems/app-sites.ts';
-import { datacenterFindings } from '../../features/sites/problems/links.ts';
-import { standbyFindings } from '../../features/sites/problems/standby.ts';
 import { appFindings } from './apps.ts';
 import { clockFindings, goneFindings, leaderFindings, noteFindings, twinFindings, versionFindings } from './cluster.ts';
 import { crowdingFindings, nameServerFindings, routerFullFindings } from './connections.ts';
@@ -14,10 +6,11 @@ import { diskFindings } from './disks.ts';
 import { divergedFindings } from './diverged.ts';
 import { withCauses } from './estranged.ts';
 import { exposureFindings } from './exposure.ts';
+import { featureChecks } from './features.generated.ts';
 import { freezeFindings } from './freezes.ts';
 import { hostFaultFindings } from './host-faults.ts';
 import { missingImageFindings, revokedImageFindings } from './images.ts';
-import type { ClusterFacts, NodeFacts } from './model/facts.ts';
+import type { Check, ClusterFacts, NodeFacts } from './model/facts.ts';
 import type { Finding } from './model/problem.ts';
 import { pathFindings } from './paths.ts';
 import { proxyFindings } from './proxies.ts';
@@ -31,7 +24,7 @@ import { tunnelFindings } from './tunnels.ts';
 import { overflowFindings, splitDataFindings } from './written.ts';
 
 /** Checks of the node itself. */
-const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
+const ofNode: readonly Check[] = [
   treeFindings,
   hostFaultFindings,
   freezeFindings,
@@ -49,24 +42,17 @@ const ofNode: readonly ((facts: NodeFacts) => readonly Finding[])[] = [
   diskFindings,
   storageFindings,
   receiverFindings,
-  logDrainFindings,
-  alertFindings,
+  ({ findings = [] }) => findings,
   syncFindings,
   appFindings,
   exposureFindings,
-  loginFindings,
-  providerFindings,
   proxyFindings,
   damageFindings,
   divergedFindings,
   tunnelFindings,
-  ingressFindings,
   missingImageFindings,
   revokedImageFindings,
-  backupFindings,
-  datacenterFindings,
-  appSiteFindings,
-  standbyFindings,
+  ...featureChecks,
 ];
 
 /** Checks of the cluster, which every node runs. */

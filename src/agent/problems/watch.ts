@@ -33,7 +33,7 @@ export interface WatchOptions {
   readonly sync?: () => NodeFacts['sync'];
   readonly apps?: () => AppsFacts;
   readonly backups?: () => NodeFacts['backups'];
-  readonly logDrains?: () => NodeFacts['logDrains'];
+  readonly findings?: (nowMs: number) => readonly Finding[];
   readonly providerOutage?: () => NodeFacts['providerOutage'];
   readonly stored?: () => Pick<NodeFacts, 'records' | 'keptFiles' | 'changesKeys'>;
   readonly datacenters?: () => NodeFacts['datacenters'];
@@ -92,7 +92,7 @@ export function watchProblems(options: WatchOptions): ProblemWatch {
       sync: options.sync?.(),
       apps: options.apps?.(),
       backups: options.backups?.(),
-      logDrains: options.logDrains?.(),
+      findings: options.findings?.(nowMs()),
       providerOutage: options.providerOutage?.(),
       ...options.stored?.(),
       datacenters: options.datacenters?.(),

@@ -32,20 +32,6 @@ export type SharedRecords = ReadonlyMap<string, SharedRecord>;
 const maxValues = 2_000;
 /** Each preview leaves the tombstones of its secrets, so they have a limit of their own. A comparison verifies them all. */
 const maxRecords = 10_000;
-/** A secret of 16 KiB has about 22 KiB when it is sealed. Other credentials may have keys and certificates. */
-const maxBytesOf: Readonly<Record<string, number>> = {
-  'app-secrets': 24 * 1024,
-  backups: 24 * 1024,
-  'acme-dns': 24 * 1024,
-  'git-deliveries': 46 * 1024,
-  'git-previews': 24 * 1024,
-  'git-hooks': 24 * 1024,
-  'ingress-dns': 24 * 1024,
-  'log-drains': 24 * 1024,
-  notify: 24 * 1024,
-  operations: 46 * 1024,
-  sessions: 24 * 1024,
-};
 
 /** Throws an Error if the key or the value cannot be stored. */
 export function newRecord(
@@ -63,9 +49,8 @@ export function newRecord(
 
 function requireRoom(records: SharedRecords, key: string, value: Json): void {
   if (!keyPattern.test(key)) throw new Error(`"${key}" cannot be the name of a shared value`);
-  const [kind = ''] = key.split('/');
   const rules = rulesOf(key);
-  const maxBytes = rules?.maxBytes ?? maxBytesOf[kind] ?? usualMaxBytes;
+  const maxBytes = rules?.maxBytes ?? usualMaxBytes;
   // No host could read such a record.
   if (rules !== undefined && value !== null) parse(v.object({ [key]: rules.schema }), { [key]: value });
   if (canonicalJson(value).length > maxBytes) throw new Error(`${key}: longer than ${maxBytes} bytes`);

@@ -4,7 +4,7 @@
 import * as v from 'valibot';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { isObject } from '../../base/json.ts';
-import { builderRecord } from '../../features/builder/api.ts';
+import { builderRecord } from '../../features/builder/model/settings-key.ts';
 import { jsonFile } from '../../formats/json-file.ts';
 import { isNewer, macOf, readRecords, type SharedRecord, type SharedRecords } from './merge.ts';
 

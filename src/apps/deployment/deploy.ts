@@ -3,7 +3,7 @@ import { appIn, composeCandidate, sitesIn } from '../project/candidates.ts';
 import type { DeployRequest } from '../project/deploy-request.ts';
 import { inStage } from '../project/stages/names.ts';
 import { buildDraft } from './build/draft.ts';
-import { orInCluster } from './build/in-cluster.ts';
+import { type DeployInCluster, orInCluster } from './build/in-cluster.ts';
 import type { Checked } from './candidate.ts';
 import { checkIntent, checkRelease } from './check/check.ts';
 import { keptPlanOf } from './cluster/kept-release.ts';
@@ -13,10 +13,17 @@ import type { Connections, Workspace } from './session.ts';
 import { readableRelease, storedRelease } from './session.ts';
 import { deployToSites } from './sites/sites.ts';
 
-/** Reads, builds and checks the release for each site, and then sends and starts it. Returns the exit code. */
-export async function deploy(connections: Connections, { app, stage, source }: DeployRequest): Promise<number> {
+/**
+ * Reads, builds and checks the release for each site, and then sends and starts it. Returns the exit code. Without
+ * `inCluster`, only this computer builds.
+ */
+export async function deploy(
+  connections: Connections,
+  { app, stage, source }: DeployRequest,
+  inCluster?: DeployInCluster,
+): Promise<number> {
   if (source.kind === 'kept') return deliver(await checkKept(connections, app, stage, source.release));
-  return orInCluster(connections, app, source, async (buildHere) => {
+  return orInCluster(connections, app, source, inCluster, async (buildHere) => {
     if (stage !== null) {
       const opened = await (await import('./stage.ts')).openStagedProject(connections, app, source.selection, stage);
       await buildHere(opened);

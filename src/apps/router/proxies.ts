@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import type { JsonObject } from '../../base/json.ts';
-import { scopeOf } from '../../features/certificates/check-rules.ts';
+import { scopeOf } from '../model/address-scope.ts';
 
 /** The number of addresses that the router reads, from the end of the header. The last one read counts as the client. */
 const maxHops = 5;

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import * as v from 'valibot';
 import { type Parsed, text } from '../../base/schema.ts';
-import { scopeOf } from '../../features/certificates/check-rules.ts';
+import { scopeOf } from '../model/address-scope.ts';
 
 /** The word for the list in `--trusted-proxy`. */
 export const cloudflare = 'cloudflare';

@@ -1,4 +1,5 @@
 import type { Command, Option } from 'commander';
+import { featureCommands } from './features.generated.ts';
 import { type CommandName, commandNames, type ProgramName, summaries } from './names.ts';
 
 /** The definition of a command line, from which help, manual pages and completion are generated. */
@@ -62,48 +63,20 @@ async function definition(name: CommandName): Promise<Command> {
       return (await import('../apps/deploy/secrets-command.ts')).secretsCommand();
     case 'jobs':
       return (await import('../apps/jobs/command.ts')).jobsCommand();
-    case 'db':
-      return (await import('../../features/databases/command/command.ts')).dbCommand();
     case 'volumes':
       return (await import('../apps/volume/command.ts')).volumesCommand();
-    case 'backups':
-      return (await import('../../features/backups/command/command.ts')).backupsCommand();
     case 'domains':
       return (await import('../apps/domains.ts')).domainsCommand();
     case 'hosts':
       return (await import('../cluster/nodes/hosts-command.ts')).hostsCommand();
-    case 'users':
-      return (await import('../../features/access/command/users-command.ts')).usersCommand();
-    case 'alerts':
-      return (await import('../../features/alerts/command/alerts.ts')).alertsCommand();
-    case 'sites':
-      return (await import('../../features/sites/command/sites-command.ts')).sitesCommand();
     case 'clusters':
       return (await import('../remote/clusters/command.ts')).clustersCommand();
     case 'events':
       return (await import('../cluster/events/command.ts')).eventsCommand();
-    case 'builds':
-      return (await import('../../features/builder/command/builds.ts')).buildsCommand();
-    case 'builder':
-      return (await import('../../features/builder/command/builder.ts')).builderCommand();
     case 'operations':
       return (await import('../remote/operations/command.ts')).operationsCommand();
-    case 'certificates':
-      return (await import('../../features/certificates/command/certificates.ts')).certificatesCommand();
-    case 'ingress':
-      return (await import('../../features/ingress/command/command.ts')).ingressCommand();
-    case 'acme':
-      return (await import('../../features/certificates/command/acme.ts')).acmeCommand();
-    case 'receivers':
-      return (await import('../../features/alerts/command/receivers.ts')).receiversCommand();
-    case 'log-drains':
-      return (await import('../../features/log-drains/command/log-drains.ts')).logDrainsCommand();
     case 'connections':
       return (await import('../apps/connections.ts')).connectionsCommand();
-    case 'git':
-      return (await import('../../features/builder/command/git/command.ts')).gitCommand();
-    case 'ci':
-      return (await import('../../features/builder/command/ci/command.ts')).ciCommand();
     case 'keys':
       return (await import('../install/keys/command.ts')).keysCommand();
     case 'sync':
@@ -131,7 +104,7 @@ async function definition(name: CommandName): Promise<Command> {
     case 'verwalter':
       return verwalterDefinition();
     default:
-      return name satisfies never;
+      return featureCommands[name].define();
   }
 }
 

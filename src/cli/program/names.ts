@@ -1,3 +1,23 @@
+import { featureSummaries } from './summaries.generated.ts';
+
+// The help lists the command of a feature among `more`, unless it has a place of its own.
+const {
+  acme,
+  alerts,
+  backups,
+  builder,
+  builds,
+  certificates,
+  ci,
+  db,
+  git,
+  ingress,
+  receivers,
+  sites,
+  users,
+  ...otherFeatures
+} = featureSummaries;
+
 const start = {
   setup: 'form or extend a cluster: with hosts that ssh reaches, or with this one',
   init: 'write a Dockerfile and stellwerk.yaml for the source code in this folder',
@@ -21,30 +41,30 @@ const nouns = {
   releases: 'diff, promote from a stage',
   secrets: 'set, import, remove',
   jobs: 'run, cancel, suspend, resume, history, logs',
-  db: 'console, dump, load, upgrade, url',
+  db,
   volumes: 'snapshot, restore, export, import, move, …',
-  backups: 'setup, status, run, restore, …',
+  backups,
   domains: 'delegate a path to another app',
-  ingress: 'route traffic to healthy hosts: address, dns',
+  ingress,
   hosts: 'drain, reboot, upgrade, remove, disk, …',
-  users: 'add, change, remove, distrust a stolen key',
-  alerts: 'silence',
-  sites: 'link data centres: name, join, leave, key, …',
+  users,
+  alerts,
+  sites,
   clusters: 'add, use, rename, remove: those that this computer knows',
 } as const;
 
 const more = {
   events: 'print the timeline of deployments, kills and problems',
-  builds: 'list, follow and cancel the builds that the cluster runs',
-  builder: 'let the cluster build: choose its hosts and limits',
+  builds,
+  builder,
   operations: 'list, follow and cancel drains and other long operations',
-  certificates: 'list and renew certificates; add or remove your own',
-  acme: 'set DNS providers for wildcard certificates, and the account at the authority',
-  receivers: 'send problems to a chat, a phone or by mail',
-  'log-drains': 'send the logs of apps to a log service, by OTLP or syslog',
+  certificates,
+  acme,
+  receivers,
+  ...otherFeatures,
   connections: 'list, allow and revoke connections to other apps and to private networks',
-  git: 'deploy with git push: add the cluster as a remote',
-  ci: 'deploy on each push to a forge: with a webhook, or a workflow for GitHub or GitLab',
+  git,
+  ci,
   keys: 'replace the keys of the cluster and the password of its backups, through ssh',
   sync: 'distribute images and other folders to all hosts',
 } as const;

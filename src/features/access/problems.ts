@@ -1,13 +1,15 @@
 // Why people cannot log in.
 
-import { declared } from '../../agent/problems/kinds/all.ts';
-import type { NodeFacts } from '../../agent/problems/model/facts.ts';
+import { declaring } from '../../agent/problems/model/declaration.ts';
+import type { Check, NodeFacts } from '../../agent/problems/model/facts.ts';
 import type { Finding } from '../../agent/problems/model/problem.ts';
 import type { CertificateView } from '../../apps/model/api.ts';
 import { publishedUi } from '../../apps/model/published-ui.ts';
 import { type AppState, type AppsState, appsOf, domainOf, specOf } from '../../apps/model/state.ts';
 import { noProxies } from '../../apps/router/proxies.ts';
-import type { LoginLack } from './problems/kinds.ts';
+import { kinds, type LoginLack } from './problems/kinds.ts';
+
+const declared = declaring(kinds);
 
 export function providerFindings({ providerOutage: outage }: Pick<NodeFacts, 'providerOutage'>): readonly Finding[] {
   if (!outage) return [];
@@ -54,3 +56,5 @@ function obstacleOf(
   const bare = certificates(domains).flatMap(({ domain, notAfter }) => (notAfter === null ? domain : []));
   return bare.length === 0 ? null : { lack: 'certificate', text: ` at ${bare.join(', ')} without a certificate` };
 }
+
+export const checks: readonly Check[] = [loginFindings, providerFindings];

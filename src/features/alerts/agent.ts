@@ -27,10 +27,10 @@ import { notifyRoutes } from './agent/receivers/routes.ts';
 import { pacedSender, sendOnce } from './agent/receivers/send.ts';
 import { alertRoutes, withFailuresOf } from './agent/routes.ts';
 import { isRefusal } from './agent/silent-agents.ts';
-import { storedKeyOf } from './api.ts';
 import { alertsContract as contract } from './contract.ts';
 import { linksOf } from './links.ts';
 import { peerAlertsSchema } from './messages.ts';
+import { storedKeyOf } from './model/receiver-names.ts';
 import { activeSilences, linkRecord } from './records.ts';
 
 export interface AlertingOptions
@@ -44,7 +44,7 @@ export interface AlertingOptions
     | 'apps'
     | 'backups'
     | 'datacenters'
-    | 'logDrains'
+    | 'findings'
     | 'providerOutage'
   > {
   readonly part: CantalPart;

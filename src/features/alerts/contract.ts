@@ -8,15 +8,10 @@ import { alertNamePattern } from '../../cantal/alerts/config.ts';
 import { parseHumanDuration } from '../../config/duration.ts';
 import { typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
-import {
-  type AddedReceiver,
-  type AlertsAnswer,
-  type NotifyAnswer,
-  receiverNamePattern,
-  type TestResult,
-} from './api.ts';
+import type { AddedReceiver, AlertsAnswer, NotifyAnswer, TestResult } from './api.ts';
 import { type Links, parseBase } from './links.ts';
 import { deliverySchema, peerAlertsSchema } from './messages.ts';
+import { receiverNamePattern } from './model/receiver-names.ts';
 import { receiverKinds } from './receivers/address.ts';
 
 /** A silence that nobody remembers must end by itself. */

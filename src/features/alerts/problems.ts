@@ -1,11 +1,14 @@
-import { declared } from '../../agent/problems/kinds/all.ts';
-import type { NodeFacts } from '../../agent/problems/model/facts.ts';
+import { declaring } from '../../agent/problems/model/declaration.ts';
+import type { Check, NodeFacts } from '../../agent/problems/model/facts.ts';
 import type { Finding } from '../../agent/problems/model/problem.ts';
 import type { AppsState } from '../../apps/model/state.ts';
 import { expand } from '../../cantal/alerts/rule.ts';
 import type { RuleResult } from '../../cantal/alerts/runner.ts';
 import { formatProblem } from '../../config/problem.ts';
-import { storedNameOf } from './api.ts';
+import { storedNameOf } from './model/receiver-names.ts';
+import { kinds } from './problems/kinds.ts';
+
+const declared = declaring(kinds);
 
 /** Alert rules that match, and faults of the alerting itself. */
 export function alertFindings({ alerts, apps }: Pick<NodeFacts, 'alerts' | 'apps'>): readonly Finding[] {
@@ -58,3 +61,5 @@ function ruleFindings({ rule, matches, leftOut, error }: RuleResult, state: Apps
 function deployedApp(name: string | undefined, state: AppsState | null): string | null {
   return name !== undefined && Object.hasOwn(state?.apps ?? {}, name) ? name : null;
 }
+
+export const checks: readonly Check[] = [alertFindings];

@@ -8,7 +8,7 @@ import { anyObject, type Parsed } from '../../base/schema.ts';
 import { severities } from '../../base/severity.ts';
 import { presentSilence } from '../../formats/reboot-marks.ts';
 import { type Changes, recordKind, sealedMaxBytes, singleRecord } from '../../formats/record-kind.ts';
-import { storedKind } from './api.ts';
+import { storedKind } from './model/receiver-names.ts';
 
 const silence = v.pipe(
   anyObject,

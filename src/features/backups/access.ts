@@ -1,9 +1,14 @@
 // The address and the credentials of a repository.
 
-import { openCredentials, sealCredentials } from '../../apps/model/credentials.ts';
+import { type CredentialsKind, openCredentials, sealCredentials } from '../../apps/model/credentials.ts';
 import { tryParseJson } from '../../base/json.ts';
 import { type Parsed, tryParse } from '../../base/schema.ts';
 import { accessSchema } from './stored.ts';
+
+export const backupCredentials: CredentialsKind = {
+  namespace: 'stellwerk.backups',
+  what: 'the credentials of the repository',
+};
 
 export type Access = Parsed<typeof accessSchema>;
 
@@ -52,10 +57,10 @@ export function passwordProblem(password: string): string | null {
 }
 
 export function sealAccess(access: Access, publicKey: string): string {
-  return sealCredentials('backups', JSON.stringify(access), publicKey);
+  return sealCredentials(backupCredentials, JSON.stringify(access), publicKey);
 }
 
 export function openAccess(sealed: string, keyFile: string): Access {
   // The error of JSON.parse would quote the credentials.
-  return checkedAccess(tryParseJson(openCredentials('backups', sealed, keyFile)));
+  return checkedAccess(tryParseJson(openCredentials(backupCredentials, sealed, keyFile)));
 }

@@ -1,11 +1,14 @@
-import { declared } from '../../agent/problems/kinds/all.ts';
-import type { NodeFacts } from '../../agent/problems/model/facts.ts';
+import { declaring } from '../../agent/problems/model/declaration.ts';
+import type { Check, NodeFacts } from '../../agent/problems/model/facts.ts';
 import type { Finding } from '../../agent/problems/model/problem.ts';
 import { drillText } from '../../apps/model/drill.ts';
 import { formatDuration } from '../../base/durations.ts';
 import { utcText } from '../../base/time-text.ts';
 import { gapsText, gapText } from './log/path.ts';
 import type { LeftBackup, Success, TaskView } from './model/api.ts';
+import { kinds } from './problems/kinds.ts';
+
+const declared = declaring(kinds);
 
 const titles: Readonly<Record<string, string>> = {
   state: "The backup of the cluster's state",
@@ -82,3 +85,5 @@ function findingsOf(name: string, { failure, isOverdue, last, obstacle }: TaskVi
   const message = `${title} is overdue${reason === undefined ? '' : `: ${reason}`}`;
   return [{ ...common, ...declared('backup-overdue', { action, age }), message }];
 }
+
+export const checks: readonly Check[] = [backupFindings];

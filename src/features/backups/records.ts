@@ -1,6 +1,6 @@
 // What all hosts know about backups. It is in the shared records, so it outlasts a leader and stays out of the schedule.
 import * as v from 'valibot';
-import { drillOf } from '../../apps/model/drill.ts';
+import { drillOf, type Origin } from '../../apps/model/drill.ts';
 import type { Records } from '../../apps/model/records.ts';
 import { figure, orAbsent, trueOrAbsent } from '../../base/lenient.ts';
 import { type Parsed, schemaOf, table } from '../../base/schema.ts';
@@ -8,7 +8,6 @@ import { type Changes, type RecordKind, recordKind, sealedMaxBytes, singleRecord
 import {
   type Failure,
   type LeftBackup,
-  type Origin,
   type Policy,
   type RequestKind,
   type Success,

@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { createReadStream, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import type { Origin } from '../../apps/model/drill.ts';
 import { imagePath } from '../../apps/model/missing-images.ts';
 import { type AppsState, appsOf, specOf } from '../../apps/model/state.ts';
 import { isPresent } from '../../base/is-present.ts';
 import { packageRoot } from '../../native/load.ts';
 import type { SyncView } from '../../sync/api.ts';
 import { type Backup, newestOf, type Part, type Receipt, stateSubject } from './catalog.ts';
-import type { Origin } from './model/api.ts';
 import { listBackups, reusablePart, savePart, saveReceipt } from './repository.ts';
 import type { Restic } from './restic.ts';
 

@@ -1,11 +1,12 @@
 // What backups keep in a repository, which docs/internals/backup-format.md describes, and on the disk of a host.
 import * as v from 'valibot';
+import type { Origin } from '../../apps/model/drill.ts';
 import type { SnapshotMeta } from '../../apps/storage/model/keeper-api.ts';
 import { metaEntries } from '../../apps/storage/pool/stored.ts';
 import { figure, nullAsAbsent, orAbsent, trueOrAbsent } from '../../base/lenient.ts';
 import { schemaOf, table, text, whole } from '../../base/schema.ts';
 import { formats } from '../../formats/table.ts';
-import type { LeftBackup, Origin } from './model/api.ts';
+import type { LeftBackup } from './model/api.ts';
 
 const maxTimeMs = 8.64e15;
 /** A compromised cluster can write any receipt, and other numbers are no dates. */

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import type { Apps } from '../../agent/apps/start.ts';
 import type { Stops } from '../../agent/daemon.ts';
 import type { AgentNode } from '../../agent/node/node.ts';
 import { drainedKind } from '../../agent/peers/drain.ts';
@@ -25,7 +24,6 @@ const lastReadMs = 60_000;
 
 export interface BuilderParts {
   readonly verwalter: Verwalter;
-  readonly apps: Apps;
   readonly people: People;
   readonly apiFor: GitOptions['apiFor'];
   readonly acceptsChanges: () => boolean;

@@ -1,7 +1,5 @@
 // What commands and pages see of the cluster's builder.
 
-/** The shared record with the settings. */
-export const builderRecord = 'builder/settings';
 export const builderPath = '/v1/builder';
 export const buildsPath = '/v1/builds';
 

@@ -3,10 +3,11 @@ import { orNull } from '../../base/lenient.ts';
 import { type Parsed, schemaOf, table, text, whole } from '../../base/schema.ts';
 import { recordKind, sealedMaxBytes, singleRecord } from '../../formats/record-kind.ts';
 import { parseNetwork } from '../../lithos/doors/networks.ts';
-import { type BuilderSettings, builderRecord, defaultSettings, leastLimits } from './api.ts';
+import { type BuilderSettings, defaultSettings, leastLimits } from './api.ts';
 import type { Preview } from './git/branches.ts';
 import type { Delivery } from './git/hook-api.ts';
 import { shortList } from './messages.ts';
+import { builderRecord } from './model/settings-key.ts';
 
 const hostNames = v.exactOptional(shortList(text(/^[\w.-]{1,253}$/, 'the name of a host')));
 const network = v.pipe(

@@ -1,5 +1,6 @@
 // Lets the cluster's builder deploy the project of this computer.
 
+import type { RemoteWish } from '../../apps/deployment/build/in-cluster.ts';
 import { servingIn } from '../../apps/deployment/candidate.ts';
 import { appView } from '../../apps/deployment/cluster/requests.ts';
 import type { OpenedProject } from '../../apps/deployment/read/open-project.ts';
@@ -24,15 +25,6 @@ import { refuseLocalImages, refuseOutsideFiles, surroundingsOf } from './source/
 const largeBytes = 100 * 1024 * 1024;
 /** Even a computer without the addons hashes this much in seconds. */
 const smallBytes = 20 * 1024 * 1024;
-
-export interface RemoteWish {
-  /** The working folder. */
-  readonly from: string;
-  readonly named: string | undefined;
-  readonly source: ProjectSource;
-  /** Why this computer does not build. Null: the user has chosen the cluster. */
-  readonly reason: string | null;
-}
 
 /** Returns the exit code of the deployment. */
 export async function deployInCluster({ session, project, base }: OpenedProject, wish: RemoteWish): Promise<number> {

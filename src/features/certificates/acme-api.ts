@@ -1,5 +1,9 @@
 // The routes below /v1/acme.
+
+import type { CredentialsKind } from '../../apps/model/credentials.ts';
 import type { StoredProvider } from './records.ts';
+
+export const acmeCredentials: CredentialsKind = { namespace: 'stellwerk.acme', what: 'the credentials' };
 
 export const acmePath = '/v1/acme';
 

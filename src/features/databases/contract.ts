@@ -1,4 +1,4 @@
-// The inputs of the long operations on databases. The contract loads them, so they are apart from their operations.
+// The inputs of the long operations on databases. The contract of all operations loads them.
 import * as v from 'valibot';
 import { appNamePattern } from '../../apps/model/names.ts';
 import { stageOf } from '../../apps/model/stages.ts';
@@ -80,7 +80,7 @@ export const restoreInput = v.pipe(
 );
 
 /** By the name of the kind. */
-export const databaseInputs = {
+export const operationInputs = {
   'db-load': loadInput,
   'db-reindex': reindexInput,
   [restoreKind]: restoreInput,

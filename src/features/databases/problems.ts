@@ -18,7 +18,7 @@ const ofLog = {
     advice`It needs a second host with a current copy and room for the process. See ${stellwerk('status', app)} and docs/reference/durability.md.`,
 } as const;
 
-export const databaseKinds = {
+export const kinds = {
   'commits-unprotected': kind<OfLog>({
     ...ofLog,
     severity: 'warning',

@@ -1,7 +1,13 @@
 // The routes below /v1/ingress: how visitors reach a living router.
 
+import type { CredentialsKind } from '../../apps/model/credentials.ts';
 import type { Readiness } from '../../apps/router/readiness.ts';
 import type { FloatingStatus } from '../../lithos/floating/api.ts';
+
+export const ingressCredentials: CredentialsKind = {
+  namespace: 'stellwerk.ingress',
+  what: 'the credentials of the DNS provider',
+};
 
 export const ingressPath = '/v1/ingress';
 

@@ -1,9 +1,12 @@
-import { declared } from '../../agent/problems/kinds/all.ts';
-import type { NodeFacts } from '../../agent/problems/model/facts.ts';
+import { declaring } from '../../agent/problems/model/declaration.ts';
+import type { Check, NodeFacts } from '../../agent/problems/model/facts.ts';
 import type { Finding } from '../../agent/problems/model/problem.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { handicapOf } from '../../lithos/floating/handicap.ts';
 import { type DnsStatus, holdersOf, type IngressFacts, type RouterView } from './api.ts';
+import { kinds } from './problems/kinds.ts';
+
+const declared = declaring(kinds);
 
 /** The host that watches the routers reports for all of them. */
 export function ingressFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {
@@ -103,3 +106,5 @@ function dnsFindings(
     }));
   return [...stale, ...mixed, ...omitted, ...hookless];
 }
+
+export const checks: readonly Check[] = [ingressFindings];

@@ -1,8 +1,8 @@
 // Combines the schedule, the settings and the reports of the agents into what is known about each router.
 
 import { isIP } from 'node:net';
+import { scopeOf } from '../../apps/model/address-scope.ts';
 import type { Readiness } from '../../apps/router/readiness.ts';
-import { scopeOf } from '../certificates/check-rules.ts';
 import type { RouterView } from './api.ts';
 import type { RouterReport } from './messages.ts';
 import type { IngressSettings } from './settings.ts';

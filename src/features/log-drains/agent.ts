@@ -2,40 +2,29 @@
 import { join } from 'node:path';
 import pLimit from 'p-limit';
 import type { Stops } from '../../agent/daemon.ts';
-import type { AgentNode } from '../../agent/node/node.ts';
+import type { AgentCore, RunningFeature } from '../../agent/node/feature.ts';
 import { drillOf } from '../../apps/model/drill.ts';
-import type { HostSettings } from '../../apps/model/host-settings.ts';
 import { routerPath } from '../../apps/router/layout.ts';
 import { pruneRetiredLogs } from '../../apps/router/retired-logs.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
 import { errorText } from '../../base/error-text.ts';
 import { entriesOf } from '../../base/folder-entries.ts';
 import { removeFile } from '../../base/replace-file.ts';
-import type { Route } from '../../http/route.ts';
 import { loadMaster } from '../../lithos/config/master.ts';
 import { threadProgram } from '../../native/thread-program.ts';
 import { drainRoutes } from './agent/routes.ts';
 import { noProgress, type OwnDrain, type Progress } from './api.ts';
+import { logDrainFindings } from './problems.ts';
 import { drainRecords, drainsRequestsOf, storedDrains } from './records.ts';
 import { refuseNewerPositions } from './saved.ts';
 import { type DrainsJob, type DrainsThread, startThread } from './thread.ts';
 
-export interface LogDrains {
-  readonly routes: readonly Route[];
-  own(): readonly OwnDrain[];
-}
-
-interface DrainsOptions {
-  readonly settings: () => HostSettings | null;
-  readonly appNames: () => readonly string[];
-}
-
 /** Notices a failed thread, changed folders and expired logs. */
 const reviewMs = 30_000;
 
-export function startLogDrains(node: AgentNode, { settings, appNames }: DrainsOptions, ends: Stops): LogDrains {
-  const { records, hostname, options } = node;
-  const program = threadProgram(new URL('./log-drain-worker.cjs', import.meta.url));
+export function start(core: AgentCore, ends: Stops): RunningFeature {
+  const { records, hostname, options, settings, appNames } = core;
+  const program = threadProgram(new URL('./log-drains-worker.cjs', import.meta.url));
   const [positions, keyFile] = [join(options.storageDir, 'log-drains'), keyFileOf(options.configDir, 'secrets')];
   refuseNewerPositions(positions, ends.warn);
   const inTurn = pLimit(1);
@@ -115,11 +104,11 @@ export function startLogDrains(node: AgentNode, { settings, appNames }: DrainsOp
       return { name, ...known, error: obstacle ?? running?.thread.failure() ?? known.error };
     });
   return {
-    own,
+    findings: (nowMs) => logDrainFindings(own(), nowMs),
     routes: drainRoutes({
       records,
-      peers: node.cluster,
-      http: node.http,
+      peers: core.cluster,
+      http: core.http,
       keyFile,
       own,
       appNames,

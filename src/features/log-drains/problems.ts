@@ -1,16 +1,31 @@
-import { declared } from '../../agent/problems/kinds/all.ts';
-import type { NodeFacts } from '../../agent/problems/model/facts.ts';
+import { declaring, kind } from '../../agent/problems/model/declaration.ts';
 import type { Finding } from '../../agent/problems/model/problem.ts';
-import type { Loss } from './api.ts';
+import { advice, stellwerk } from '../../base/advice.ts';
+import type { Loss, OwnDrain } from './api.ts';
+
+export const kinds = {
+  'log-drain-failing': kind({
+    severity: 'warning',
+    afterMs: 60_000,
+    page: 'host',
+    advice: advice`The agent tries again by itself, and the lines wait in their files. Their number: ${stellwerk('log-drains', 'list')}`,
+    manual: 'a host cannot send to a [log drain](log-drains.md), read a log for it, or store its position',
+  }),
+  'log-lines-lost': kind({
+    severity: 'warning',
+    page: 'host',
+    advice: advice`Check whether the receiver accepts the lines and keeps up: ${stellwerk('log-drains', 'list')}. This problem ends an hour after the last loss.`,
+    manual: 'lines for a [log drain](log-drains.md#losses) were deleted or refused in the last hour',
+  }),
+};
+
+const declared = declaring(kinds);
 
 /** Nobody can repair a loss, so its problem ends by itself. */
 const lossShownMs = 3_600_000;
 
-export function logDrainFindings({
-  logDrains = [],
-  nowMs,
-}: Pick<NodeFacts, 'logDrains' | 'nowMs'>): readonly Finding[] {
-  return logDrains.flatMap(({ name, error, loss }) => {
+export function logDrainFindings(drains: readonly OwnDrain[], nowMs: number): readonly Finding[] {
+  return drains.flatMap(({ name, error, loss }) => {
     const findings: Finding[] = [];
     if (error !== null)
       findings.push({

@@ -1,7 +1,9 @@
 // The secret part of a drain. No error quotes a URL or a header, because they may be credentials.
-import { openCredentials, sealCredentials } from '../../apps/model/credentials.ts';
+import { type CredentialsKind, openCredentials, sealCredentials } from '../../apps/model/credentials.ts';
 import { isObject, parseJson } from '../../base/json.ts';
 import type { DrainProtocol } from './api.ts';
+
+const drainCredentials: CredentialsKind = { namespace: 'stellwerk.log-drain', what: 'its URL' };
 
 export interface Target {
   readonly url: string;
@@ -54,12 +56,12 @@ export function headersOf({ headers }: Target): Readonly<Record<string, string>>
 }
 
 export function sealTarget(target: Target, publicKey: string): string {
-  return sealCredentials('log-drain', JSON.stringify(target), publicKey);
+  return sealCredentials(drainCredentials, JSON.stringify(target), publicKey);
 }
 
 /** Throws an Error that says why the drain cannot be used. */
 export function openTarget(sealed: string, keyFile: string): Target {
-  const value = parseJson(openCredentials('log-drain', sealed, keyFile));
+  const value = parseJson(openCredentials(drainCredentials, sealed, keyFile));
   const { url, headers, roots } = isObject(value) ? value : {};
   if (typeof url !== 'string') throw new Error('the sealed value has no URL');
   const target = {

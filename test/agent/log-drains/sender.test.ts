@@ -274,9 +274,7 @@ describe('losses', () => {
     const progress = await open().run();
     expect(receiver.texts()).toEqual([...numbered(5, 'sent'), ...numbered(100, 'c'), ...numbered(100, 'd')]);
     const messagesAfter = (ms: number) =>
-      logDrainFindings({ logDrains: [{ name: 'loki', ...progress }], nowMs: (progress.loss?.atMs ?? 0) + ms }).map(
-        ({ message }) => message,
-      );
+      logDrainFindings([{ name: 'loki', ...progress }], (progress.loss?.atMs ?? 0) + ms).map(({ message }) => message);
     expect(messagesAfter(0)).toEqual([expect.stringContaining('loki has lost 200 lines so far')]);
     expect(messagesAfter(3_600_000)).toEqual([]);
   });
@@ -295,7 +293,7 @@ describe('losses', () => {
     await second.run();
     const progress = await second.run();
     expect(progress.loss).toMatchObject({ lines: 0, gaps: 1 });
-    const [finding] = logDrainFindings({ logDrains: [{ name: 'loki', ...progress }], nowMs: addedAt });
+    const [finding] = logDrainFindings([{ name: 'loki', ...progress }], addedAt);
     expect(finding?.message).toContain('may have lost lines');
   });
 

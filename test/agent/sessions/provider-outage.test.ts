@@ -6,6 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { sealCredentials } from '../../../src/apps/model/credentials.ts';
 import { outageWatch } from '../../../src/features/access/model/outage.ts';
 import { providerFindings } from '../../../src/features/access/problems.ts';
+import { loginCredentials } from '../../../src/features/access/provider/api.ts';
 import { providerRoutes } from '../../../src/features/access/provider/routes.ts';
 import { generateKey, privateKeyText } from '../../../src/ssh/private-key.ts';
 import { publicKeyLine } from '../../../src/ssh/public-key.ts';
@@ -22,7 +23,7 @@ it('reports a provider that a login could not reach, and does not blame the visi
   const [key, keyFile] = [generateKey(), join(dir, 'secrets.key')];
   writeFileSync(keyFile, privateKeyText(key), { mode: 0o600 });
   const issuer = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const sealed = sealCredentials('login', 'secret', publicKeyLine(key.publicKey));
+  const sealed = sealCredentials(loginCredentials, 'secret', publicKeyLine(key.publicKey));
   const provider = { issuer, clientId: 'c', groupsClaim: 'groups', sealed, method: 'basic', since: 1 };
   const outages = outageWatch(() => provider, Date.now);
   const logIn = providerRoutes({

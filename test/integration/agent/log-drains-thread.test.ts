@@ -25,7 +25,7 @@ it('begins no further batch for a drain that is removed or changed', { timeout: 
   const drains = [{ name: 'loki', origin: '', sealed, apps: null, requests: true, by: '', ...times }];
   let progress = noProgress;
   const thread = startThread(
-    threadProgram(pathToFileURL(join(packageRoot(), 'dist/log-drain-worker.cjs'))),
+    threadProgram(pathToFileURL(join(packageRoot(), 'dist/log-drains-worker.cjs'))),
     { drains, folders: host.folders, positions: join(host.folder, 'positions'), keyFile, hostname: 'web1' },
     (report) => {
       if ('progress' in report) progress = report.progress;

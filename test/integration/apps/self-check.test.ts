@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { expect, it, onTestFinished } from 'vitest';
+import { scopeOf } from '../../../src/apps/model/address-scope.ts';
 import { whyNotOurs } from '../../../src/features/certificates/agent/self-check.ts';
 import { loopbackCertificate, newKey } from '../../../src/features/certificates/agent/signing-request.ts';
-import { mayFollow, scopeOf } from '../../../src/features/certificates/check-rules.ts';
+import { mayFollow } from '../../../src/features/certificates/check-rules.ts';
 import { freePorts } from '../../support/free-port.ts';
 import { skipped } from '../../support/skipped.ts';
 

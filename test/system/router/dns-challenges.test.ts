@@ -10,6 +10,7 @@ import { awaitRecord, challengeName } from '../../../src/features/certificates/a
 import { type Certificates, startCertificates } from '../../../src/features/certificates/agent.ts';
 import { usesIngressCredentials } from '../../../src/features/certificates/settings.ts';
 import { ingressRoutes, type RouteOptions } from '../../../src/features/ingress/agent/routes.ts';
+import { ingressCredentials } from '../../../src/features/ingress/api.ts';
 import { rfc2136Zones } from '../../../src/features/ingress/dns/rfc2136.ts';
 import { readSettings } from '../../../src/features/ingress/settings.ts';
 import { packageRoot } from '../../../src/native/load.ts';
@@ -123,7 +124,7 @@ describe.skipIf(skipped(obstacle === null, 'DNS-01 without lego', obstacle ?? ''
   it('uses the present credentials of ingress dns, which then cannot be removed', async () => {
     expect(await order('rfc2136 --from-ingress')).toEqual({ code: 1, output: expect.stringContaining('no provider') });
     const lend = (secret: string) => {
-      const sealed = sealCredentials('ingress', JSON.stringify(variablesOf({ ...knot, secret })), publicKey);
+      const sealed = sealCredentials(ingressCredentials, JSON.stringify(variablesOf({ ...knot, secret })), publicKey);
       return agent.records.set({ 'ingress-dns/rfc2136': { code: 'rfc2136', names: ['*.lent.test'], ttl: 60, sealed } });
     };
     await lend(randomBytes(32).toString('base64'));

@@ -23,7 +23,7 @@ import { findProgram } from '../../../src/base/find-program.ts';
 import { isObject } from '../../../src/base/json.ts';
 import { connectCluster } from '../../../src/client/cluster.ts';
 import { readKeys } from '../../../src/features/access/identity.ts';
-import type { Access } from '../../../src/features/backups/access.ts';
+import { type Access, backupCredentials } from '../../../src/features/backups/access.ts';
 import { newestOf } from '../../../src/features/backups/catalog.ts';
 import { chooseState } from '../../../src/features/backups/command/host/choose-state.ts';
 import { markAsDrill } from '../../../src/features/backups/command/host/detach.ts';
@@ -113,7 +113,7 @@ describe.skipIf(skipped(obstacle === null, 'backups', obstacle ?? '')).each(kind
   /** The requests of `keys replace`, which needs systemd. */
   async function changePassword(password: string): Promise<unknown> {
     const client = await connectCluster({ to: host.addr, tokenFile: host.path('config/tokens') }, []);
-    const sealed = sealCredentials('backups', password, (await view()).publicKey ?? '');
+    const sealed = sealCredentials(backupCredentials, password, (await view()).publicKey ?? '');
     const ask = (name: string, body: object) =>
       cluster.until('an unlocked repository', async () => {
         const reply = await client.post(`/v1/cluster-backups/${name}`, body, { timeoutMs: repositoryMs });

@@ -1,7 +1,8 @@
 import './alerts.css';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { type AlertsAnswer, storedNameOf } from '../../../src/features/alerts/api.ts';
+import type { AlertsAnswer } from '../../../src/features/alerts/api.ts';
+import { storedNameOf } from '../../../src/features/alerts/model/receiver-names.ts';
 import type { BodyOf } from '../../../src/http/endpoint.ts';
 import { usePoll } from '../cantal/poll.ts';
 import { ProblemList } from '../cluster/problem-list.tsx';

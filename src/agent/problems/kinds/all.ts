@@ -1,11 +1,5 @@
-// Each kind of problem is declared once, in a file of this folder. The checks only find and describe the cases.
+// Each kind of problem is declared once, in this folder or by its feature. The checks only find and describe the cases.
 
-import { loginKinds } from '../../../features/access/problems/kinds.ts';
-import { backupKinds } from '../../../features/backups/problems/kinds.ts';
-import { databaseKinds } from '../../../features/databases/problems.ts';
-import { ingressKinds } from '../../../features/ingress/problems/kinds.ts';
-import { datacenterKinds } from '../../../features/sites/problems/link-kinds.ts';
-import { standbyKinds } from '../../../features/sites/problems/standby-kinds.ts';
 import { type Causes, type Declaration, declaring } from '../model/declaration.ts';
 import { appKinds } from './apps.ts';
 import { clusterKinds } from './cluster.ts';
@@ -15,6 +9,7 @@ import { daemonKinds } from './daemons.ts';
 import { damageKinds } from './damage.ts';
 import { diskKinds } from './disks.ts';
 import { divergedKinds } from './diverged.ts';
+import { featureKinds } from './features.generated.ts';
 import { hostKinds } from './hosts.ts';
 import { imageKinds } from './images.ts';
 import { monitoringKinds, ruleCauses } from './monitoring.ts';
@@ -27,20 +22,15 @@ export const problemKinds = {
   ...daemonKinds,
   ...diskKinds,
   ...networkKinds,
-  ...ingressKinds,
-  ...loginKinds,
   ...connectionKinds,
   ...containerKinds,
   ...schedulingKinds,
   ...appKinds,
-  ...backupKinds,
   ...damageKinds,
   ...divergedKinds,
-  ...databaseKinds,
   ...imageKinds,
-  ...datacenterKinds,
-  ...standbyKinds,
   ...monitoringKinds,
+  ...featureKinds,
 };
 
 export type ProblemKind = keyof typeof problemKinds;

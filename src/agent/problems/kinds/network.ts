@@ -53,4 +53,12 @@ export const networkKinds = {
     },
     manual: 'a host has not switched to its [tunnel](tunnel.md), or has none although it needs one or others have one',
   }),
+  'proxies-differ': kind({
+    severity: 'warning',
+    // `setup` changes one host after the other.
+    afterMs: 300_000,
+    page: 'peers',
+    advice: advice`Give all routers the same list, as in: ${stellwerk('setup', '--trusted-proxy', '10.0.0.2')}. If only the addresses of Cloudflare differ: ${stellwerk('setup', '--refresh-cloudflare')}`,
+    manual: 'the routers trust different [proxies](../guides/behind-a-proxy.md)',
+  }),
 };

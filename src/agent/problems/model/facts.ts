@@ -15,7 +15,6 @@ import type { DatacentersView } from '../../../datacenters/api.ts';
 import type { Outage } from '../../../features/access/model/outage.ts';
 import type { BackupsView } from '../../../features/backups/model/api.ts';
 import type { IngressFacts } from '../../../features/ingress/api.ts';
-import type { OwnDrain } from '../../../features/log-drains/api.ts';
 import type { KeptFile } from '../../../formats/stored-file.ts';
 import type { Freeze } from '../../../lithos/daemons/api.ts';
 import type { PathsStatus } from '../../../lithos/paths/api.ts';
@@ -26,6 +25,9 @@ import type { SyncView } from '../../../sync/api.ts';
 import type { Member } from '../../../verwalter/ports.ts';
 import type { VerwalterStatus } from '../../../verwalter/verwalter.ts';
 import type { RecordFacts } from '../../records/store.ts';
+import type { Finding } from './problem.ts';
+
+export type Check = (facts: NodeFacts) => readonly Finding[];
 
 /** What a node knows about itself. */
 export interface NodeFacts {
@@ -40,7 +42,8 @@ export interface NodeFacts {
   readonly apps?: AppsFacts | undefined;
   /** Only the leader has it. */
   readonly backups?: Pick<BackupsView, 'tasks' | 'drill'> | null | undefined;
-  readonly logDrains?: readonly OwnDrain[] | undefined;
+  /** What running features have found in their own state. */
+  readonly findings?: readonly Finding[] | undefined;
   readonly providerOutage?: Outage | null | undefined;
   readonly records?: RecordFacts | undefined;
   readonly keptFiles?: readonly KeptFile[] | undefined;

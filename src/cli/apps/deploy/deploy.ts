@@ -1,3 +1,4 @@
+import type { DeployInCluster } from '../../../apps/deployment/build/in-cluster.ts';
 import { deploy } from '../../../apps/deployment/deploy.ts';
 import type { PromoteOptions } from '../../../apps/deployment/promote.ts';
 import { stageOf } from '../../../apps/model/stages.ts';
@@ -8,9 +9,14 @@ import { onRelease } from './session.ts';
 
 export type DeployOptions = ReleaseOptions & RequestOptions;
 
+const inCluster: DeployInCluster = async (opened, wish) =>
+  (await import('../../../features/builder/remote-deploy.ts')).deployInCluster(opened, wish);
+
 export function runDeploy(given: string | undefined, options: DeployOptions): Promise<void> {
   const ofStage = { ...options, stage: options.stage ?? stageOf(given ?? '')?.stage };
-  return onRelease('deploy', ofStage, (_, connections) => deploy(connections, deployRequest(given, options)));
+  return onRelease('deploy', ofStage, (_, connections) =>
+    deploy(connections, deployRequest(given, options), inCluster),
+  );
 }
 
 export async function runPromote(

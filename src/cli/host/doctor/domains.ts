@@ -3,13 +3,13 @@
 import { Resolver } from 'node:dns/promises';
 import pLimit from 'p-limit';
 import type { AgentOptions } from '../../../agent/options/agent.ts';
+import { scopeOf } from '../../../apps/model/address-scope.ts';
 import { readinessPath, routerHeader } from '../../../apps/router/readiness.ts';
 import { readChoices } from '../../../apps/setup/choices.ts';
 import { newestList } from '../../../apps/setup/cloudflare.ts';
 import { readHostSettings } from '../../../apps/setup/host-files.ts';
 import { isLoopback, joinAddr } from '../../../base/address.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
-import { scopeOf } from '../../../features/certificates/check-rules.ts';
 import type { IngressView } from '../../../features/ingress/api.ts';
 import { ingressView } from '../../../features/ingress/command/view.ts';
 import { type ShortAnswer, shortRequest } from '../../../http/short-request.ts';

@@ -5,6 +5,7 @@ import { version } from '../../../base/version.ts';
 import { backendStatus } from '../../../http/backends/choose.ts';
 import { containerAddon } from '../../../native/container.ts';
 import { loadAddon, packageRoot } from '../../../native/load.ts';
+import { featureWorkers } from './features.generated.ts';
 import type { Finding } from './finding.ts';
 
 const reinstall = 'install the package again (Debian: apt-get install --reinstall ./stellwerk_*.deb)';
@@ -135,7 +136,7 @@ export function packageFiles(root: string, lists = sumFiles(root)): Finding {
 /** One file of each part. If there is no list of checksums, these show whether the copy is complete. */
 const neededFiles = [
   ...['bin/stellwerk.js', 'dist/main.js', 'dist/agent.cjs', 'dist/libraries.txt', 'dist/web/index.html'],
-  ...['bulk', 'front', 'log-drain', 'log-search', 'reader', 'scheduler', 'sync'].map(
+  ...['bulk', 'front', 'log-search', 'reader', 'scheduler', 'sync', ...featureWorkers].map(
     (thread) => `dist/${thread}-worker.cjs`,
   ),
 ];

@@ -1,9 +1,9 @@
 // Judges what the router makes of a request that has come through the proxies of a domain.
 
+import { scopeOf } from '../../../apps/model/address-scope.ts';
 import { cloudflare } from '../../../apps/setup/cloudflare.ts';
 import { isInNetworks } from '../../../base/address.ts';
 import { advice, stellwerk } from '../../../base/advice.ts';
-import { scopeOf } from '../../../features/certificates/check-rules.ts';
 import { groupedFindings, type Verdict } from './domain-findings.ts';
 import type { Finding } from './finding.ts';
 

@@ -1,9 +1,9 @@
 // Asks a router, through whatever stands before it, how it sees the request.
 import { isIP } from 'node:net';
+import { scopeOf } from '../../../apps/model/address-scope.ts';
 import { routerHeader } from '../../../apps/router/readiness.ts';
 import { joinAddr } from '../../../base/address.ts';
 import { isObject, tryParseJson } from '../../../base/json.ts';
-import { scopeOf } from '../../../features/certificates/check-rules.ts';
 import { type ShortAnswer, shortRequest } from '../../../http/short-request.ts';
 import type { Visit } from './proxy-findings.ts';
 

@@ -13,6 +13,7 @@ import { answerOf, ask, call } from '../../../client/call.ts';
 import { realTime } from '../../../client/clock.ts';
 import { poll } from '../../../client/poll.ts';
 import { readKeys } from '../../../features/access/identity.ts';
+import { backupCredentials } from '../../../features/backups/access.ts';
 import { repositoryMs, withListingMs } from '../../../features/backups/command/show.ts';
 import { readTokens, receiveKeyName, type Token } from '../../../http/access/token.ts';
 import { tunnelInterface } from '../../../lithos/tunnel/api.ts';
@@ -106,7 +107,7 @@ async function changePassword(options: AgentOptions, phase: Phase, password: str
     const reply = await ask(agent, 'POST /v1/cluster-backups/retire-passwords', { timeoutMs: withListingMs });
     return resultOf(reply, (retirement) => ({ retirement }));
   }
-  const body = { sealed: sealCredentials('backups', password, publicKey ?? '') };
+  const body = { sealed: sealCredentials(backupCredentials, password, publicKey ?? '') };
   const reply = await ask(agent, 'POST /v1/cluster-backups/password', { body, timeoutMs: repositoryMs });
   return resultOf(reply, ({ isChanged }) => ({ isUnchanged: isChanged === false }));
 }

@@ -12,7 +12,7 @@ import { exits, UsageError } from '../../../client/exits.ts';
 import type { BodyOf } from '../../../http/endpoint.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
 import { warn } from '../../../terminal/tell.ts';
-import type { ProviderView } from '../provider/api.ts';
+import { loginCredentials, type ProviderView } from '../provider/api.ts';
 
 interface ProviderOptions extends RemoteOptions {
   readonly clientId?: string;
@@ -62,7 +62,7 @@ async function sealedSecret({ publicKey }: ProviderView): Promise<string> {
   const secret = (canAsk() ? await askLine('Secret of the client: ', false) : readTextFile(0)).trim();
   if (secret === '' || Buffer.byteLength(secret) > maxSecretBytes)
     throw new UsageError(`expected the secret of the client on standard input, with at most ${maxSecretBytes} bytes`);
-  return sealCredentials('login', secret, publicKey);
+  return sealCredentials(loginCredentials, secret, publicKey);
 }
 
 async function run({ cluster, print }: Session, issuer: string | undefined, options: ProviderOptions): Promise<number> {

@@ -10,7 +10,7 @@ const fixes: Readonly<Record<LoginLack, Advice>> = {
   tls: advice`Remove that key. If a proxy terminates TLS, trust its address on each router, as in: ${stellwerk('setup', '--trusted-proxy', '10.0.0.2')}`,
 };
 
-export const loginKinds = {
+export const kinds = {
   'login-impossible': kind<{ readonly lack: LoginLack }>({
     severity: 'error',
     // The order of a certificate takes less.

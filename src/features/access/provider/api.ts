@@ -1,4 +1,10 @@
 // The login through a provider of OpenID Connect. The web UI and the commands import this file too.
+import type { CredentialsKind } from '../../../apps/model/credentials.ts';
+
+export const loginCredentials: CredentialsKind = {
+  namespace: 'stellwerk.login',
+  what: 'the secret for the provider of logins',
+};
 
 export const providerPath = '/v1/provider';
 export const providerLoginPath = '/v1/login/provider';

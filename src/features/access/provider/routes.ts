@@ -16,7 +16,7 @@ import { publicKeyLine } from '../../../ssh/public-key.ts';
 import type { OutageWatch } from '../model/outage.ts';
 import type { LinkOptions } from '../sessions/links.ts';
 import { type Account, accountIn, matchOf, peopleIn, providerSessionMs } from './accounts.ts';
-import { callbackPage, type ProviderView } from './api.ts';
+import { callbackPage, loginCredentials, type ProviderView } from './api.ts';
 import {
   acceptedMethod,
   authorizationUrl,
@@ -57,7 +57,7 @@ export function providerRoutes(options: ProviderOptions): readonly Route[] {
 
   function secretOf(sealed: string): string {
     try {
-      return openCredentials('login', sealed, keyFile);
+      return openCredentials(loginCredentials, sealed, keyFile);
     } catch (error) {
       throw new RequestFailure(409, errorText(error));
     }

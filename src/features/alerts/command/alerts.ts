@@ -9,7 +9,8 @@ import { onCluster, type Session } from '../../../cli/remote/session.ts';
 import { call } from '../../../client/call.ts';
 import { exits, unconfirmedExit } from '../../../client/exits.ts';
 import { plain } from '../../../terminal/plain.ts';
-import { type AlertsAnswer, storedNameOf } from '../api.ts';
+import type { AlertsAnswer } from '../api.ts';
+import { storedNameOf } from '../model/receiver-names.ts';
 
 interface SilenceOptions extends RemoteOptions {
   readonly host?: string;

@@ -1,20 +1,22 @@
 // The secret part of a stored receiver.
 
 import * as v from 'valibot';
-import { openCredentials, sealCredentials } from '../../../apps/model/credentials.ts';
+import { type CredentialsKind, openCredentials, sealCredentials } from '../../../apps/model/credentials.ts';
 import { tryParseJson } from '../../../base/json.ts';
 import { type Parsed, tryParse } from '../../../base/schema.ts';
+
+const receiverCredentials: CredentialsKind = { namespace: 'stellwerk.notify', what: 'its URL' };
 
 const targetSchema = v.object({ url: v.string(), roots: v.exactOptional(v.string()) });
 
 export type Target = Parsed<typeof targetSchema>;
 
 export function sealTarget(target: Target, publicKey: string): string {
-  return sealCredentials('notify', JSON.stringify(target), publicKey);
+  return sealCredentials(receiverCredentials, JSON.stringify(target), publicKey);
 }
 
 export function openTarget(sealed: string, keyFile: string): Target {
-  const target = tryParse(targetSchema, tryParseJson(openCredentials('notify', sealed, keyFile)));
+  const target = tryParse(targetSchema, tryParseJson(openCredentials(receiverCredentials, sealed, keyFile)));
   if (target === undefined) throw new Error('the sealed value has no URL');
   return target;
 }

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { openCredentials } from '../../../apps/model/credentials.ts';
 import { parseJson } from '../../../base/json.ts';
 import { type Parsed, parse } from '../../../base/schema.ts';
-import { type Access, openAccess, passwordProblem, sealAccess } from '../access.ts';
+import { type Access, backupCredentials, openAccess, passwordProblem, sealAccess } from '../access.ts';
 import type { Backup } from '../catalog.ts';
 import { type BackupContext, inRepository, patienceMs, resticOptions } from '../context.ts';
 import type { Retirement } from '../model/api.ts';
@@ -21,7 +21,7 @@ async function keysOf(restic: Restic): Promise<Parsed<typeof keyList>> {
 
 /** Adds the password to the repository, and makes it that of the cluster. Returns false if it was that already. */
 export async function usePassword(context: BackupContext, sealedPassword: string): Promise<boolean> {
-  const password = openCredentials('backups', sealedPassword, context.secretsKeyFile);
+  const password = openCredentials(backupCredentials, sealedPassword, context.secretsKeyFile);
   const problem = passwordProblem(password);
   if (problem !== null) throw new Error(problem);
   return inRepository(context, patienceMs.request, async (restic, target) => {

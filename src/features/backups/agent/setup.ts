@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, existsSync, mkdtempSync, rmdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { Origin } from '../../../apps/model/drill.ts';
 import { errorText } from '../../../base/error-text.ts';
 import type { BodyOf } from '../../../http/endpoint.ts';
 import { askPeer } from '../../../http/peers/ask-peer.ts';
@@ -11,7 +12,7 @@ import { askMembers, valueOrReason } from '../../../verwalter/ask-hosts.ts';
 import { type Access, locationOf, openAccess, sealAccess } from '../access.ts';
 import { type BackupContext, isRecovering, patienceMs, resticOptions } from '../context.ts';
 import { backupsContract as contract } from '../contract.ts';
-import type { Origin, SetupAnswer, SetupRequest } from '../model/api.ts';
+import type { SetupAnswer, SetupRequest } from '../model/api.ts';
 import { policyRecord, readShared, type Target, targetRecord } from '../records.ts';
 import { mayDelete, proveAccess, repositoryId } from '../repository.ts';
 import { ResticError, withRestic } from '../restic.ts';

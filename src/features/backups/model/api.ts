@@ -1,4 +1,5 @@
 // The HTTP API of backups in a restic repository. A volume is named `APP/VOLUME`. Times are milliseconds since the epoch.
+import type { Origin } from '../../../apps/model/drill.ts';
 
 export const backupsPath = '/v1/cluster-backups';
 
@@ -22,20 +23,6 @@ export interface BackupsView {
   /** The cluster only reads the repository, so `tasks` is empty. */
   readonly drill?: Origin;
 }
-
-/** The recovery with which a cluster began. */
-export type Origin = {
-  /** The id of the lost cluster. */
-  readonly cluster: string;
-  /** The id of the backup of its state. */
-  readonly backup: string;
-  /** When it was recovered. */
-  readonly atMs: number;
-  /** The time that the operator has asked for. */
-  readonly untilMs?: number;
-  /** How far the logs of databases were replayed. Default: `untilMs`. */
-  readonly instantMs?: number;
-};
 
 export interface TaskView {
   /** The holder of the volume. Null: the leader does it. */

@@ -25,7 +25,7 @@ const ofBackup = {
   causes: { followsOutage: true },
 } as const;
 
-export const backupKinds = {
+export const kinds = {
   'backup-failed': kind<BackupTask>({
     ...ofBackup,
     advice: (task) =>

@@ -5,7 +5,7 @@ import { utcText } from '../../../base/time-text.ts';
 import { type RequestTo, route } from '../../../http/implement.ts';
 import { json, RequestFailure, type Route } from '../../../http/route.ts';
 import { dnsProviderRecords } from '../../ingress/records.ts';
-import type { AcmeView, OrderView, RenewAnswer } from '../acme-api.ts';
+import { type AcmeView, acmeCredentials, type OrderView, type RenewAnswer } from '../acme-api.ts';
 import { certificatesContract as contract } from '../contract.ts';
 import type { Choice } from '../decide.ts';
 import { accountRecords, bindingName, providerRecords, requestRecords } from '../records.ts';
@@ -137,7 +137,7 @@ async function checkCredentials(
   const { checkedVariables, suitsBuiltIn } = await import('../../ingress/dns/credentials.ts');
   const { openCredentials } = await import('../../../apps/model/credentials.ts');
   try {
-    const text = openCredentials('acme', sealed, secretsKeyFile);
+    const text = openCredentials(acmeCredentials, sealed, secretsKeyFile);
     return suitsBuiltIn(code, code === 'hook' && text === '{}' ? {} : checkedVariables(text));
   } catch (error) {
     throw new RequestFailure(400, (error as Error).message);

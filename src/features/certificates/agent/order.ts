@@ -6,8 +6,9 @@ import { openCredentials } from '../../../apps/model/credentials.ts';
 import { redactCredentials } from '../../../base/credentials.ts';
 import { shortened } from '../../../base/shortened.ts';
 import { utcText } from '../../../base/time-text.ts';
-import type { ProviderCode } from '../../ingress/api.ts';
+import { ingressCredentials, type ProviderCode } from '../../ingress/api.ts';
 import { openZones, variablesIn } from '../../ingress/dns/open.ts';
+import { acmeCredentials } from '../acme-api.ts';
 import { bundleOf } from '../bundle.ts';
 import { withIssued } from '../catalog.ts';
 import { retryDelayMs } from '../decide.ts';
@@ -92,7 +93,8 @@ export async function connectTo(
 ): Promise<AcmeClient> {
   const { url, rootsFile, secretsKeyFile } = options;
   const open =
-    binding && (() => ({ keyId: binding.keyId, key: openCredentials('acme', binding.sealed, secretsKeyFile) }));
+    binding &&
+    (() => ({ keyId: binding.keyId, key: openCredentials(acmeCredentials, binding.sealed, secretsKeyFile) }));
   return acmeClient({
     ...options,
     roots: rootsFile && readFileSync(rootsFile, 'utf8'),
@@ -142,7 +144,9 @@ function solverOf(domain: string, job: Job): Omit<Solver, 'onValidation'> {
     async solve(token, validate) {
       const { code, sealed, fromIngress, isBuiltIn } = provider;
       if (sealed === '') throw new Error(`"stellwerk ingress dns" no longer has the credentials of ${code}`);
-      const variables = variablesIn(openCredentials(fromIngress ? 'ingress' : 'acme', sealed, job.secretsKeyFile));
+      const variables = variablesIn(
+        openCredentials(fromIngress ? ingressCredentials : acmeCredentials, sealed, job.secretsKeyFile),
+      );
       const challenge = { ...job, domain, token, provider, variables, onLeftover };
       if (!isBuiltIn) return withRecord(challenge, validate);
       const texts = await openZones(code as ProviderCode, variables, job.configDir ?? '/etc/verwalter');

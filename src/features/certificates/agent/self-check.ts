@@ -3,11 +3,12 @@
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { isIP, isIPv6 } from 'node:net';
+import { scopeOf } from '../../../apps/model/address-scope.ts';
 import { joinAddr } from '../../../base/address.ts';
 import { shortened } from '../../../base/shortened.ts';
 import { version } from '../../../base/version.ts';
 import { AnswerTimeout, shortRequest } from '../../../http/short-request.ts';
-import { mayFollow, redirectProblem, scopeOf } from '../check-rules.ts';
+import { mayFollow, redirectProblem } from '../check-rules.ts';
 
 export interface SelfCheck {
   /** The ports that the authority uses. */

@@ -12,7 +12,7 @@ import { call } from '../../../client/call.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import type { BodyOf } from '../../../http/endpoint.ts';
 import { askLine, canAsk } from '../../../terminal/ask.ts';
-import type { AcmeView, OrderView } from '../acme-api.ts';
+import { type AcmeView, acmeCredentials, type OrderView } from '../acme-api.ts';
 
 interface DnsOptions extends WaitOptions {
   readonly credentials?: string;
@@ -159,5 +159,5 @@ async function readKey(): Promise<string> {
 async function sealedFor({ cluster }: Session, read: () => Promise<string>): Promise<string> {
   const { publicKey } = await acmeView(cluster);
   if (publicKey === null) throw new Error('this host is not set up for apps; run there: stellwerk setup');
-  return sealCredentials('acme', await read(), publicKey);
+  return sealCredentials(acmeCredentials, await read(), publicKey);
 }

@@ -10,7 +10,7 @@ import { exits } from '../../../client/exits.ts';
 import { poll } from '../../../client/poll.ts';
 import { plainText } from '../../../terminal/plain.ts';
 import { progressLine } from '../../../terminal/progress-line.ts';
-import type { DnsPlan, IngressView, NameStatus, ProviderCode } from '../api.ts';
+import { type DnsPlan, type IngressView, ingressCredentials, type NameStatus, type ProviderCode } from '../api.ts';
 import { ingressView, nameText, troubleLines } from './view.ts';
 
 export interface DnsOptions extends WaitOptions {
@@ -47,7 +47,7 @@ export async function setProvider(
   const { publicKey } = await ingressView(cluster);
   if (publicKey === null) throw new Error('this host is not set up for apps; run there: stellwerk setup');
   const variables = code === 'hook' && credentials === undefined ? '{}' : await readVariables(credentials);
-  const sealed = sealCredentials('ingress', variables, publicKey);
+  const sealed = sealCredentials(ingressCredentials, variables, publicKey);
   const body = { code, names, sealed, plan, ...(ttl !== undefined && { ttl: ttl / 1000 }) };
   const answer = await call(cluster, 'POST /v1/ingress/dns', { body, timeoutMs: changeMs });
   process.stderr.write(plainText(answer.changes.filter(({ isUnserved }) => isUnserved).map(unservedText)));

@@ -6,7 +6,7 @@ import { keyFileOf } from '../../../apps/setup/keys.ts';
 import { redactCredentials } from '../../../base/credentials.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { shortened } from '../../../base/shortened.ts';
-import type { ProviderCode } from '../api.ts';
+import { ingressCredentials, type ProviderCode } from '../api.ts';
 import { checkedVariables, secretsIn, type Variables } from './credentials.ts';
 import type { OpenProvider, Texts, Zones } from './provider.ts';
 
@@ -20,7 +20,11 @@ export function dnsHookOf(configDir: string): string {
 export function providerOpener(configDir: string): OpenProvider {
   return async ({ code, sealed }) => {
     const { openCredentials } = await import('../../../apps/model/credentials.ts');
-    return openZones(code, variablesIn(openCredentials('ingress', sealed, keyFileOf(configDir, 'secrets'))), configDir);
+    return openZones(
+      code,
+      variablesIn(openCredentials(ingressCredentials, sealed, keyFileOf(configDir, 'secrets'))),
+      configDir,
+    );
   };
 }
 

@@ -1,7 +1,7 @@
 // Decides which records a name should have.
 
 import { isIPv4 } from 'node:net';
-import { scopeOf } from '../../certificates/check-rules.ts';
+import { scopeOf } from '../../../apps/model/address-scope.ts';
 import type { RouterView } from '../api.ts';
 import type { RouterHealth } from './router-health.ts';
 

@@ -5,7 +5,7 @@ import { hookPath, type ObstacleCode, obstacleFix, vrrpFix } from '../admission.
 /** An address changes its host within 5 s, and the routers are asked every 3 s. */
 const afterMs = 10_000;
 
-export const ingressKinds = {
+export const kinds = {
   'address-unheld': kind({
     severity: 'error',
     afterMs,
@@ -45,14 +45,6 @@ export const ingressKinds = {
         ? `Put the provider's hook at ${hookPath} there; see docs/reference/ingress.md.`
         : obstacleFix(obstacle),
     manual: 'a router cannot take a floating address, or takes it only as a last resort',
-  }),
-  'proxies-differ': kind({
-    severity: 'warning',
-    // `setup` changes one host after the other.
-    afterMs: 300_000,
-    page: 'peers',
-    advice: advice`Give all routers the same list, as in: ${stellwerk('setup', '--trusted-proxy', '10.0.0.2')}. If only the addresses of Cloudflare differ: ${stellwerk('setup', '--refresh-cloudflare')}`,
-    manual: 'the routers trust different [proxies](../guides/behind-a-proxy.md)',
   }),
   'dns-stale': kind<{ readonly provider: string }>({
     severity: 'error',

@@ -1,10 +1,13 @@
-import { declared } from '../../../agent/problems/kinds/all.ts';
+import { declaring } from '../../../agent/problems/model/declaration.ts';
 import type { NodeFacts } from '../../../agent/problems/model/facts.ts';
 import type { Finding } from '../../../agent/problems/model/problem.ts';
 import { isSameBuild, siteAppOf } from '../../../apps/model/site-releases.ts';
 import { type AppState, appsOf } from '../../../apps/model/state.ts';
 import { ownEntry } from '../../../base/own-entry.ts';
 import type { SiteView } from '../../../datacenters/api.ts';
+import { datacenterKinds } from './link-kinds.ts';
+
+const declared = declaring(datacenterKinds);
 
 /** Apps with `sites` whose other sites have got another deployment. */
 export function appSiteFindings({ apps, datacenters }: Pick<NodeFacts, 'apps' | 'datacenters'>): readonly Finding[] {

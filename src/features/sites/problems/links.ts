@@ -1,7 +1,10 @@
-import { declared } from '../../../agent/problems/kinds/all.ts';
+import { declaring } from '../../../agent/problems/model/declaration.ts';
 import type { NodeFacts } from '../../../agent/problems/model/facts.ts';
 import type { Finding } from '../../../agent/problems/model/problem.ts';
 import type { SiteView } from '../../../datacenters/api.ts';
+import { datacenterKinds } from './link-kinds.ts';
+
+const declared = declaring(datacenterKinds);
 
 /** Other data centres that are not reachable, and mistakes in the links. */
 export function datacenterFindings({

@@ -1,6 +1,9 @@
-import { declared } from '../../../agent/problems/kinds/all.ts';
+import { declaring } from '../../../agent/problems/model/declaration.ts';
 import type { NodeFacts } from '../../../agent/problems/model/facts.ts';
 import type { Finding } from '../../../agent/problems/model/problem.ts';
+import { standbyKinds } from './standby-kinds.ts';
+
+const declared = declaring(standbyKinds);
 
 /** Only the leader knows the other site. */
 export function standbyFindings({ apps }: Pick<NodeFacts, 'apps'>): readonly Finding[] {

@@ -1,6 +1,9 @@
 import * as v from 'valibot';
+import type { CredentialsKind } from '../../../apps/model/credentials.ts';
 import type { Parsed } from '../../../base/schema.ts';
 import { recordKind } from '../../../formats/record-kind.ts';
+
+export const standbyCredentials: CredentialsKind = { namespace: 'stellwerk.standby', what: 'the key of the pair' };
 
 /** The fields of `PartnerLimits`. */
 export const partnerLimits = {

@@ -8,7 +8,7 @@ import { type ReplyOf, type RequestTo, route } from '../../../http/implement.ts'
 import { json, problem, type Reply, type Route } from '../../../http/route.ts';
 import { standbyContract as contract } from './contract.ts';
 import type { VolumeCall } from './messages.ts';
-import { partnerRecords } from './records.ts';
+import { partnerRecords, standbyCredentials } from './records.ts';
 
 export interface StandbyRouteOptions {
   readonly records: Pick<Records, 'all' | 'set'>;
@@ -56,9 +56,9 @@ async function change(
   const { sealed: former = '', ...kept } = before ?? {};
   const { apps = before?.apps, spaceBytes = before?.spaceBytes, mbit = before?.mbit } = wish;
   const limits = { ...(apps && { apps }), ...(spaceBytes && { spaceBytes }), ...(mbit && { mbit }) };
-  const sealed = key === undefined ? former : sealCredentials('standby', key, publicKey);
+  const sealed = key === undefined ? former : sealCredentials(standbyCredentials, key, publicKey);
   if (key !== undefined || JSON.stringify(limits) !== JSON.stringify(kept))
     await records.set(partnerRecords.change(site, { ...limits, sealed }));
-  const shown = created ?? (wish.showKey && openCredentials('standby', sealed, secretsKeyFile));
+  const shown = created ?? (wish.showKey && openCredentials(standbyCredentials, sealed, secretsKeyFile));
   return json({ here, site, ...limits, ...(shown && { key: shown }) });
 }

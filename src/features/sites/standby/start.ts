@@ -26,7 +26,7 @@ import { isCleared } from './clearance.ts';
 import { standbyContract } from './contract.ts';
 import { pairView, partnerFacts } from './facts.ts';
 import { Partnership, type PartnershipOptions } from './partnership.ts';
-import { partnerRecords } from './records.ts';
+import { partnerRecords, standbyCredentials } from './records.ts';
 import { type PairedApp, pairsOf } from './report.ts';
 import { ownRouters } from './routers.ts';
 import { standbyRoutes } from './routes.ts';
@@ -93,7 +93,7 @@ export function startStandbys(options: StandbyOptions, { stops, warn }: Lifetime
     admitted = grounds;
     const keys = (options.settings() === null ? [] : partners).flatMap(([site, { sealed }]) => {
       try {
-        return [[site, openCredentials('standby', sealed, secretsKeyFile)] as const];
+        return [[site, openCredentials(standbyCredentials, sealed, secretsKeyFile)] as const];
       } catch (error) {
         warn(`the site ${site}: ${errorText(error)}`);
         return [];

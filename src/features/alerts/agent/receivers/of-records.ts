@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { RecordStore } from '../../../../agent/records/store.ts';
 import { errorText } from '../../../../base/error-text.ts';
-import { storedKeyOf } from '../../api.ts';
+import { storedKeyOf } from '../../model/receiver-names.ts';
 import { checkedKind, receiverKinds } from '../../receivers/address.ts';
 import { openTarget } from '../../receivers/sealing.ts';
 import { type ReceiverRecord, receiverRecords } from '../../records.ts';

@@ -7,9 +7,10 @@ import { type ReplyOf, type RequestTo, route } from '../../../../http/implement.
 import { type JsonReply, json, problem, type Refusal, type Route } from '../../../../http/route.ts';
 import { readPrivateKeys } from '../../../../ssh/private-key.ts';
 import { publicKeyLine } from '../../../../ssh/public-key.ts';
-import { type NotifyAnswer, storedKeyOf, type TestResult } from '../../api.ts';
+import type { NotifyAnswer, TestResult } from '../../api.ts';
 import { alertsContract as contract } from '../../contract.ts';
 import type { Links } from '../../links.ts';
+import { storedKeyOf } from '../../model/receiver-names.ts';
 import { linkRecord, type ReceiverRecord, receiverRecords } from '../../records.ts';
 import { openReceiver, type StoredEntry } from './of-records.ts';
 import type { Receiver } from './receiver.ts';

@@ -6,14 +6,13 @@ import { isMap, isScalar, parseDocument } from 'yaml';
 import { newRecord } from '../../../../agent/records/merge.ts';
 import { entriesOfText, textOfEntries } from '../../../../agent/records/stored.ts';
 import { removedRecords } from '../../../../agent/removal/records.ts';
-import { drillKey } from '../../../../apps/model/drill.ts';
+import { drillKey, type Origin } from '../../../../apps/model/drill.ts';
 import { sandboxOf } from '../../../../apps/model/names.ts';
 import { recordsFileName } from '../../../../apps/model/records-files.ts';
 import { appsStateOf } from '../../../../apps/model/state.ts';
 import { isObject, type Json } from '../../../../base/json.ts';
 import { readTextFile } from '../../../../base/text-file.ts';
 import { peekSchedule } from '../../../../verwalter/schedule/storage.ts';
-import type { Origin } from '../../model/api.ts';
 import { agentConfigFile, storageDirOf } from '../../state/host.ts';
 import { masterOn } from '../../state/volumes.ts';
 

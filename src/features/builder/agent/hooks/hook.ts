@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import * as v from 'valibot';
-import { openCredentials, sealCredentials } from '../../../../apps/model/credentials.ts';
+import { type CredentialsKind, openCredentials, sealCredentials } from '../../../../apps/model/credentials.ts';
 import { tryParseJson } from '../../../../base/json.ts';
 import { type Parsed, parse } from '../../../../base/schema.ts';
 import { readTextFile } from '../../../../base/text-file.ts';
@@ -10,6 +10,8 @@ import { generateKey, privateKeyText, publicLineOf } from '../../../../ssh/priva
 import { wasRemovedAfter } from '../../git/branches.ts';
 import { hookRecords, type StoredHook } from '../../records.ts';
 import type { HookPorts } from './ports.ts';
+
+const webhookCredentials: CredentialsKind = { namespace: 'stellwerk.webhook', what: 'the secret of the webhook' };
 
 const secretsSchema = v.object({ secret: v.string(), privateKey: v.string() });
 
@@ -26,10 +28,14 @@ export function newCredentials(
 ): Pick<StoredHook, 'sealed' | 'deployKey'> & { readonly secret: string } {
   const key = generateKey();
   const secrets: HookSecrets = { secret: randomBytes(24).toString('hex'), privateKey: privateKeyText(key) };
-  const sealed = sealCredentials('webhook', JSON.stringify(secrets), publicLineOf(readTextFile(keyFile), keyFile));
+  const sealed = sealCredentials(
+    webhookCredentials,
+    JSON.stringify(secrets),
+    publicLineOf(readTextFile(keyFile), keyFile),
+  );
   return { sealed, deployKey: key.line.trim(), secret: secrets.secret };
 }
 
 export function secretsOf({ sealed }: StoredHook, keyFile: string): HookSecrets {
-  return parse(secretsSchema, tryParseJson(openCredentials('webhook', sealed, keyFile)));
+  return parse(secretsSchema, tryParseJson(openCredentials(webhookCredentials, sealed, keyFile)));
 }

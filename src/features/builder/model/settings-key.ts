@@ -1,0 +1,2 @@
+/** The shared record with the settings. */
+export const builderRecord = 'builder/settings';
