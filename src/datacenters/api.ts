@@ -59,8 +59,6 @@ export interface DealView {
   readonly renewed_ms: number;
 }
 
-export const datacentersPath = '/v1/datacenters';
-
 /** Whether the figures of a site describe the past. */
 export function isOutdated({ state }: SiteView): boolean {
   return state !== 'here' && state !== 'reachable';

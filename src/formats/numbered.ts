@@ -1,20 +1,7 @@
 // For JSON objects that name their format in a field, and for readers that tolerate damage but not a newer format.
 import { readFileSync } from 'node:fs';
 import { isObject, tryParseJson } from '../base/json.ts';
-import { type FormatName, formats, knownFormat, NewerFormat } from './table.ts';
-
-/** The text of an object with the field `format`. */
-export function numberedText(format: FormatName, fields: object): string {
-  return `${JSON.stringify({ ...fields, format: formats[format].number })}\n`;
-}
-
-/** The object without its field `format`. Throws like `knownFormat`. */
-export function withoutNumber(format: FormatName, stored: unknown): unknown {
-  if (!isObject(stored)) return stored;
-  const { format: found, ...fields } = stored;
-  knownFormat(format, found);
-  return fields;
-}
+import { type FormatName, formats, NewerFormat } from './table.ts';
 
 /** Null for a known format, and for damage. */
 export function newerFormat(format: FormatName, found: unknown): NewerFormat | null {

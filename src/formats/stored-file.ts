@@ -1,7 +1,7 @@
 // A daemon that starts without a stored file would overwrite it with its next write. So the file is moved aside first.
 import { lstatSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { type FormatName, formats, knownFormat, NewerFormat } from './table.ts';
+import { type FormatName, formats, NewerFormat } from './table.ts';
 
 const keptPattern = /^damaged-\d+\.(.+)$/;
 
@@ -52,14 +52,6 @@ export function keptFilesIn(folder: string): readonly KeptFile[] {
     // Stores create their folders with the first write.
     return [];
   }
-}
-
-/** The list `field` of a file `{"version": NUMBER, FIELD: […]}`. Throws if the file has another form or a newer format. */
-export function storedList(format: FormatName, file: unknown, field: string): readonly unknown[] {
-  const { version, [field]: list } = (file ?? {}) as Readonly<Record<string, unknown>>;
-  knownFormat(format, version);
-  if (!Array.isArray(list)) throw new Error(`no list "${field}"`);
-  return list;
 }
 
 /** The text of a file with these fields, in the present format. */

@@ -1,9 +1,8 @@
 // What the hosts of a model cluster report about themselves. Unlike the routes of apps, these are part of the model.
 import type { Overview, OverviewNode } from '../../src/agent/overview/api.ts';
-import { type VolumesView, volumesPath } from '../../src/apps/storage/model/view.ts';
+import type { VolumesView } from '../../src/apps/storage/model/view.ts';
 import { hashJson } from '../../src/base/canonical-json.ts';
 import { version } from '../../src/base/version.ts';
-import { ingressPath } from '../../src/features/ingress/api.ts';
 import { type HttpRequest, json, type Route } from '../../src/http/route.ts';
 import type { Schedule } from '../../src/verwalter/schedule/schedule.ts';
 import type { ModelCluster } from './model-cluster.ts';
@@ -23,9 +22,9 @@ export function reportRoutes(
     '/v1/schedule': () => scheduleOf(model),
     '/v1/drained': () => ({}),
     '/v1/overview': () => overviewOf(model),
-    [ingressPath]: () => ({ routers: [], addresses: [], providers: [], dns: null, domains: [], publicKey: null }),
+    '/v1/ingress': () => ({ routers: [], addresses: [], providers: [], dns: null, domains: [], publicKey: null }),
     '/v1/sync/ready': () => uploads.placed(),
-    [volumesPath]: ({ query }) => volumes(query.get('app')),
+    '/v1/volumes': ({ query }) => volumes(query.get('app')),
   };
   return Object.entries(answers).map(([path, answer]) => ({
     method: 'GET',

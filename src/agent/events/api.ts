@@ -92,8 +92,3 @@ export interface EventFilter {
 
 export const usualEvents = 100;
 export const maxEvents = 5_000;
-
-export function eventsPath({ kinds, ...filter }: EventFilter): string {
-  const given = Object.entries({ ...filter, kind: kinds?.join(',') }).filter(([, value]) => value != null);
-  return `/v1/events?${new URLSearchParams(given.map(([name, value]): [string, string] => [name, `${value}`]))}`;
-}

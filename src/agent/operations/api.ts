@@ -1,7 +1,6 @@
 // What commands and pages see of long operations.
 import { formatBytes } from '../../base/quantities.ts';
 
-export const operationsPath = '/v1/operations';
 /** With status 503: the client should repeat its request. */
 export const noLeaderCode = 'no-leader';
 
@@ -53,15 +52,6 @@ export type OperationView = OperationSummary & {
 export interface OperationsView {
   /** The newest comes first. */
   readonly operations: readonly OperationSummary[];
-}
-
-export interface StartRequest {
-  /** 12 hex digits. The client chooses it, so that it can repeat a request whose answer was lost. */
-  readonly id: string;
-  readonly kind: string;
-  readonly input: unknown;
-  /** The name of the person, if the token has none. */
-  readonly by?: string;
 }
 
 /** With status 409. */

@@ -7,8 +7,6 @@ import { removedRecords } from '../removal/records.ts';
 import { peersContract as contract } from './contract.ts';
 import { drainedRecords } from './records.ts';
 
-export const drainedKind = drainedRecords.kind;
-
 export interface DrainOptions {
   readonly records: Pick<RecordStore, 'all' | 'set'>;
   readonly peers: Pick<Peers, 'self' | 'members'>;

@@ -3,8 +3,6 @@ import type { Cluster } from '../../cluster/shell.ts';
 import type { RecordStore } from '../records/store.ts';
 import { removedRecords } from './records.ts';
 
-export const removedKind = removedRecords.kind;
-
 const tellAgainMs = 10_000;
 
 export interface RemovalFollowerOptions {

@@ -1,6 +1,5 @@
 // GET /v1/forecast?host=NAME&event=loss|drain: what the scheduler would do. With `keep-volumes`, a drain moves no data.
 
-export const forecastPath = '/v1/forecast';
 /** A client waits this long. The leader continues its work if the client leaves. */
 export const forecastTimeoutMs = 50_000;
 

@@ -4,8 +4,6 @@ import { programsOf } from './contents.ts';
 import { stageOf } from './stages.ts';
 import { type AppsState, appsOf, type ConnectionState } from './state.ts';
 
-export const connectionsPath = '/v1/connections';
-
 export interface ConnectionsView {
   readonly connections: readonly ConnectionView[];
 }

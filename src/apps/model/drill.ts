@@ -2,8 +2,6 @@
 // and reaches the hosts that join.
 import { drillRecord, type Records } from './records.ts';
 
-export const drillKey = drillRecord.key;
-
 /** Undefined: the cluster is no drill. */
 export function drillOf(records: Pick<Records, 'all'>): Origin | undefined {
   return drillRecord.read(records.all('backups').get('drill')) ?? undefined;

@@ -5,8 +5,6 @@ import { formatBytes } from '../../base/quantities.ts';
 import { utcText } from '../../base/time-text.ts';
 import type { StandbyRole, StandbyState, SwitchState } from './standby.ts';
 
-export const standbyPath = '/v1/standby';
-
 export type PartnerLimits = {
   /** Absent: all. */
   readonly apps?: readonly string[];
@@ -14,15 +12,6 @@ export type PartnerLimits = {
   readonly spaceBytes?: number;
   /** For all transfers with the site together. */
   readonly mbit?: number;
-};
-
-/** The body of POST /v1/standby. Null removes a limit. */
-export type PartnerChange = { readonly [Name in keyof PartnerLimits]?: PartnerLimits[Name] | null | undefined } & {
-  readonly site: string;
-  readonly key?: string | undefined;
-  readonly newKey?: true | undefined;
-  readonly showKey?: true | undefined;
-  readonly remove?: true;
 };
 
 export interface PartnerAnswer extends PartnerLimits {

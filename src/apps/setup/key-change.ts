@@ -8,7 +8,6 @@ import { allKeys, keyChangeSchema, keyPhases as phases } from './stored.ts';
 
 export type KeyName = keyof typeof phases;
 export type Phase = (typeof phases)[KeyName][number];
-export type KeyStep = `${KeyName} ${Phase}`;
 
 export const replaceableKeys: readonly KeyName[] = allKeys;
 

@@ -2,9 +2,7 @@
 
 import type { Grant } from '../../http/access/rights.ts';
 import type { BodyOf } from '../../http/endpoint.ts';
-import type { Signed } from '../../ssh/signature.ts';
 
-export const peoplePath = '/v1/people';
 export const maxKeys = 10;
 
 export interface Rights extends Grant {
@@ -32,23 +30,6 @@ export interface PeopleView {
   readonly people: readonly PersonView[];
   /** The agent's own signature is enough for all shares of its host. */
   readonly signs: boolean;
-}
-
-/** An absent list of `Logins` stays as it is. */
-export interface PersonChange extends Partial<Rights>, Logins {
-  readonly name: string;
-  readonly remove?: true;
-  /** The only administrator may end her own access. */
-  readonly allowLockout?: true;
-  /** A key that the person loses may also be taken from the others who have it. */
-  readonly endSharedKeys?: true;
-  /** SHA-256 of a new token, in hex. Absent: the person keeps the token. */
-  readonly digest?: string;
-  /** In the stored form, or as lines of .pub files. Absent: the key of `uploadGrant`, or else those that the person has. */
-  readonly keys?: readonly string[];
-  /** For shares that do not trust deploy.key: the client's grant for the first key, and those for the others. */
-  readonly uploadGrant?: Signed | undefined;
-  readonly uploadGrants?: readonly Signed[];
 }
 
 export interface ChangeAnswer {

@@ -2,9 +2,7 @@
 import { storedKey } from '../../ssh/signing-key.ts';
 import { type Grant, readGrant } from '../../sync/trust/grant.ts';
 import type { Rights } from './people-api.ts';
-import { type Person, stolenRecords } from './records.ts';
-
-export const stolenKind = stolenRecords.kind;
+import type { Person } from './records.ts';
 
 /** The part of a person that a token carries. */
 export function tokenFieldsOf(person: Person): Rights & Pick<Person, 'digest'> {

@@ -22,8 +22,6 @@ export interface AlertsAnswer {
   }[];
 }
 
-export const notifyPath = '/v1/notify';
-
 /** GET /v1/notify */
 export interface NotifyAnswer {
   /** Seals the URL of a new receiver. Null: this host has no key for secrets. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Stops } from '../../agent/daemon.ts';
 import type { AgentNode } from '../../agent/node/node.ts';
-import { drainedKind } from '../../agent/peers/drain.ts';
+import { drainedRecords } from '../../agent/peers/records.ts';
 import { appsOf, appsStateOf } from '../../apps/model/state.ts';
 import { keyFileOf } from '../../apps/setup/keys.ts';
 import { hostOf, joinAddr, localIpOf } from '../../base/address.ts';
@@ -9,7 +9,7 @@ import { systemClock } from '../../base/clock.ts';
 import type { Route } from '../../http/route.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import { deployAuthority } from '../access/deploy-key.ts';
-import { stolenKind } from '../access/person.ts';
+import { stolenRecords } from '../access/records.ts';
 import type { People } from '../access/token-holders.ts';
 import { openBuilder, type RunningBuilder } from './agent/builder.ts';
 import { cacheKeeper } from './agent/caches.ts';
@@ -49,7 +49,7 @@ export function startBuilder(
       const state = appsStateOf(verwalter.schedule()?.data);
       // A build that starts while the instances of a removed app still end belongs to its successor.
       const apps = state && appsOf(state).flatMap(({ name, removing }) => (removing ? [] : name));
-      return { apps, thefts: records.version(stolenKind) };
+      return { apps, thefts: records.version(stolenRecords.kind) };
     },
     async forget(app, isRemoved, isAwaited): Promise<void> {
       if (isRemoved) removeLogs(app);
@@ -71,7 +71,7 @@ export function startBuilder(
       hosts().map(([host, { id, architecture }]) => ({
         host,
         architecture,
-        isDrained: records.get(`${drainedKind}/${id}`) !== null,
+        isDrained: id !== undefined && records.get(drainedRecords.key(id)) !== null,
       })),
     addresses: () => [
       ...new Set([

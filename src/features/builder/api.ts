@@ -1,8 +1,5 @@
 // What commands and pages see of the cluster's builder.
 
-export const builderPath = '/v1/builder';
-export const buildsPath = '/v1/builds';
-
 export interface BuilderLimits {
   /** Null: what the host can spare when the build starts. */
   readonly memoryBytes: number | null;
@@ -137,10 +134,6 @@ export interface BuildsView {
   readonly builds: readonly BuildSummary[];
   /** Hosts that have not answered, and whose builds are missing. */
   readonly silent: readonly string[];
-}
-
-export function buildPath({ host, id }: BuildName): string {
-  return `${buildsPath}/${encodeURIComponent(host)}/${id}`;
 }
 
 export function buildStateOf({ startedMs, exit, cause }: BuildSummary): string {

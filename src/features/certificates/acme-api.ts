@@ -5,8 +5,6 @@ import type { StoredProvider } from './records.ts';
 
 export const acmeCredentials: CredentialsKind = { namespace: 'stellwerk.acme', what: 'the credentials' };
 
-export const acmePath = '/v1/acme';
-
 /** GET /v1/acme */
 export interface AcmeView {
   /** The directory that this host would use. */

@@ -9,8 +9,6 @@ export const ingressCredentials: CredentialsKind = {
   what: 'the credentials of the DNS provider',
 };
 
-export const ingressPath = '/v1/ingress';
-
 export const providerCodes = ['rfc2136', 'cloudflare', 'hook'] as const;
 export type ProviderCode = (typeof providerCodes)[number];
 

@@ -7,7 +7,7 @@ import { openBuilder } from '../../../src/features/builder/agent/builder.ts';
 import { logLimits } from '../../../src/features/builder/agent/log.ts';
 import { queueLimits } from '../../../src/features/builder/agent/queue.ts';
 import { keptBuilds, openBuildStore } from '../../../src/features/builder/agent/store.ts';
-import { type BuildName, buildPath } from '../../../src/features/builder/api.ts';
+import type { BuildName } from '../../../src/features/builder/api.ts';
 import { followBuild } from '../../../src/features/builder/client.ts';
 import { messageLine } from '../../../src/features/builder/messages.ts';
 import type { TaskListener } from '../../../src/features/builder/task.ts';
@@ -15,6 +15,7 @@ import { PeerError } from '../../../src/http/peers/peer-http.ts';
 import { router } from '../../../src/http/router.ts';
 import { scratchFolder } from '../../support/scratch.ts';
 import { until } from '../../support/until.ts';
+import { buildPath } from './paths.ts';
 
 const admin = { principal: 'anna', grant: { role: 'admin', schedulerRoles: null } };
 const ben = { principal: 'ben', grant: { role: 'act', schedulerRoles: ['shop'] } };

@@ -7,7 +7,7 @@ import { Deposed, type OperationContext, type OperationKind } from '../../../src
 import { specOf } from '../../../src/apps/model/state.ts';
 import type { KeptLog } from '../../../src/apps/storage/model/log-api.ts';
 import type { OperationAnswer, OperationName, OperationRequest } from '../../../src/apps/storage/model/operations.ts';
-import { volumesPath, volumesView } from '../../../src/apps/storage/model/view.ts';
+import { volumesView } from '../../../src/apps/storage/model/view.ts';
 import { appView } from '../../../src/apps/views/view.ts';
 import { parse } from '../../../src/base/schema.ts';
 import type { ClusterApi } from '../../../src/client/cluster.ts';
@@ -165,7 +165,7 @@ export class Model extends OrderCluster {
     if (path === '/v1/overview') return { nodes: [], problems: [] };
     if (/\/releases\/\d+$/.test(path)) return specOf(this.app!, Number(path.split('/').at(-1)));
     if (path.startsWith('/v1/restart/')) return { container: this.#runs(path) ? { phase: 'running' } : null };
-    if (path !== volumesPath) return undefined;
+    if (path !== '/v1/volumes') return undefined;
     const lists = this.connected.map(({ name, pool }) => {
       const kept = (each: string) => ({ ...pool!.kept(each), log: this.logs.get(name) });
       const volumes = Object.fromEntries(pool!.names().map((each) => [`shop/${each}`, kept(each)]));

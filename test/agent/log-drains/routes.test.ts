@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { drillKey } from '../../../src/apps/model/drill.ts';
+import { drillRecord } from '../../../src/apps/model/records.ts';
 import type { Json } from '../../../src/base/json.ts';
 import { type DrainRoutesOptions, drainRoutes } from '../../../src/features/log-drains/agent/routes.ts';
 import { storedDrains } from '../../../src/features/log-drains/records.ts';
@@ -60,7 +60,7 @@ it('moves the beginning of a drain only if a change adds logs', async () => {
 it('says that a drill sends nothing', async () => {
   const { records, add, list } = setUp();
   await add({});
-  await records.set({ [drillKey]: { cluster: 'real' } });
+  await records.set({ [drillRecord.key]: { cluster: 'real' } });
   const problem = expect.stringContaining('is a drill');
   expect(await list()).toMatchObject({ json: { drains: [{ hosts: [{ progress: null, problem }] }] } });
   expect(await add({ test: false })).toEqual({ status: 409, json: { error: problem } });

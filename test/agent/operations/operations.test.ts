@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it, vi } from 'vitest';
-import { type OperationsView, operationsPath, stateOf } from '../../../src/agent/operations/api.ts';
+import { type OperationsView, stateOf } from '../../../src/agent/operations/api.ts';
 import { Deposed, type OperationContext, type OperationKind } from '../../../src/agent/operations/kind.ts';
 import { slotCount } from '../../../src/agent/operations/state.ts';
 import { cancelOperation, followOperation, runOperation, untilEnded } from '../../../src/cli/remote/operations/run.ts';
@@ -35,7 +35,7 @@ function withKind(run: (context: Context, input: Input) => Promise<number>) {
   return {
     ...{ ...all, kind, changes, ada },
     start: (input: Input = {}, own = id, { cluster } = ada) =>
-      cluster.post(operationsPath, { id: own, kind: 'test', input }),
+      cluster.post('/v1/operations', { id: own, kind: 'test', input }),
     states: (host: keyof typeof all.hosts = 'h3') => all.hosts[host].runner.list().map(stateOf),
   };
 }
@@ -264,10 +264,10 @@ describe('rights', () => {
     const [ben, input] = [client('ben', grant), { ...subject, option: 'private' }];
     await start(input);
     const replies = [
-      await ben.cluster.get(operationsPath),
-      await ben.cluster.get(`${operationsPath}/${id}`),
+      await ben.cluster.get('/v1/operations'),
+      await ben.cluster.get(`/v1/operations/${id}`),
       await start(input, id, ben),
-      await ben.cluster.post(`${operationsPath}/${id}/cancel`, {}),
+      await ben.cluster.post(`/v1/operations/${id}/cancel`, {}),
     ] as const;
     expect(replies.map(({ status }) => status)).toEqual([200, follow, change, change]);
     expect((replies[0].value as OperationsView).operations).toHaveLength(listed);

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { publishedUi } from '../../../src/apps/model/published-ui.ts';
 import { appLines } from '../../../src/cli/apps/status-text.ts';
-import { providerPath } from '../../../src/features/access/provider/api.ts';
 import { json, type Route } from '../../../src/http/route.ts';
 import { ModelCluster } from '../../support/model-cluster.ts';
 import { modelCommands } from '../../support/model-commands.ts';
@@ -14,7 +13,7 @@ async function published() {
     publishedUi(model.state, () => [{ domain: '', source: 'acme', notAfter: null, problem: 'it fails' }]);
   const answers = {
     '/v1/ui': () => ({ published: ui() }),
-    [providerPath]: () => ({ provider: { issuer: 'https://id.test' }, redirectUri: `${ui()?.url}/login/callback` }),
+    '/v1/provider': () => ({ provider: { issuer: 'https://id.test' }, redirectUri: `${ui()?.url}/login/callback` }),
   };
   const routes = Object.entries(answers).map(
     ([path, answer]): Route => ({ method: 'GET', path, access: 'read', summary: '', handle: () => json(answer()) }),

@@ -3,7 +3,7 @@
 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { type OperationsView, operationsPath } from '../../../src/agent/operations/api.ts';
+import type { OperationsView } from '../../../src/agent/operations/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { packageRoot } from '../../../src/native/load.ts';
 import { postgresVersion } from '../../soak/apps/project.ts';
@@ -69,7 +69,7 @@ ${quick}
       cluster.until(
         `the step ${name}`,
         async () => {
-          const { operations } = await cluster.entry.get<OperationsView>(operationsPath);
+          const { operations } = await cluster.entry.get<OperationsView>('/v1/operations');
           return operations.find(
             ({ exit, steps }) => exit === null && steps.filter((each) => each === name).length >= times,
           )?.id;
@@ -221,7 +221,7 @@ ${quick}
         },
       );
       expect(drain.output()).toContain(waits);
-      const { operations } = await cluster.entry.get<OperationsView>(operationsPath);
+      const { operations } = await cluster.entry.get<OperationsView>('/v1/operations');
       expect(operations.filter(({ exit }) => exit === null)).toHaveLength(2);
       expect(drain.output()).not.toMatch(/its data moves|is empty/);
 

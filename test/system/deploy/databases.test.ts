@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { ensureText } from '../../../src/apps/setup/files.ts';
-import { type BackupsView, backupsPath } from '../../../src/features/backups/model/api.ts';
+import type { BackupsView } from '../../../src/features/backups/model/api.ts';
 import { postgresVersion } from '../../soak/apps/project.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
@@ -231,7 +231,7 @@ stages: {"*": {environ: {MODE: test, HOOK: none}}}
     const repository = await cheapRepository(join(cluster.dir, 'shared'));
     await output(`backups setup ${repository.join(' ')}`);
     await cluster.until('the test restore', async () => {
-      const { failure, last } = (await cluster.entry.get<BackupsView>(backupsPath)).tasks.verify ?? {};
+      const { failure, last } = (await cluster.entry.get<BackupsView>('/v1/cluster-backups')).tasks.verify ?? {};
       return failure ?? last;
     });
     const text = await output('backups status');

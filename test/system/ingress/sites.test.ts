@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import { newAppKeys } from '../../../src/apps/setup/keys.ts';
-import { type DatacentersView, datacentersPath } from '../../../src/datacenters/api.ts';
+import type { DatacentersView } from '../../../src/datacenters/api.ts';
 import type { IngressView } from '../../../src/features/ingress/api.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { hostsObstacle } from '../../support/cluster/cluster.ts';
@@ -161,7 +161,9 @@ describe.skipIf(skipped(obstacle === null, 'an app in two sites', obstacle ?? ''
     expect(await pages()).toEqual([expect.stringContaining('v3'), expect.stringContaining('v3')]);
     expect(await jobSites()).toEqual(['ams', undefined]);
     await cluster.until('the same report in both', async () => {
-      const [here, there] = (await fra.get<DatacentersView>(datacentersPath)).sites.map(({ figures }) => figures?.apps);
+      const [here, there] = (await fra.get<DatacentersView>('/v1/datacenters')).sites.map(
+        ({ figures }) => figures?.apps,
+      );
       return here?.shop !== undefined && isDeepStrictEqual(here, there);
     });
   });

@@ -1,8 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { drillKey } from '../../../src/apps/model/drill.ts';
-import type { Records } from '../../../src/apps/model/records.ts';
+import { drillRecord, type Records } from '../../../src/apps/model/records.ts';
 import type { Site } from '../../../src/apps/model/sites.ts';
 import { routerPath } from '../../../src/apps/router/layout.ts';
 import { type Certificates, startCertificates } from '../../../src/features/certificates/agent.ts';
@@ -128,7 +127,7 @@ describe.skipIf(skipped(obstacle === null, 'certificates by ACME', obstacle ?? '
   });
 
   step('orders nothing in a drill', async () => {
-    await records.set({ [drillKey]: { cluster: 'lost', backup: 'state', atMs: 0 } });
+    await records.set({ [drillRecord.key]: { cluster: 'lost', backup: 'state', atMs: 0 } });
     want('drill.test');
     await until(() => others[0]?.views()[0]?.problem?.includes('drill'), entries);
     expect(entryOf('drill.test')).toBeUndefined();

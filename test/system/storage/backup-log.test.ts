@@ -20,7 +20,7 @@ import type { LogPart } from '../../../src/features/backups/log/parts.ts';
 import { fetchWithLog } from '../../../src/features/backups/log/replay.ts';
 import { repeatedParts } from '../../../src/features/backups/log/retention.ts';
 import { saveLogPart } from '../../../src/features/backups/log/transfer.ts';
-import { type BackupsView, backupsPath } from '../../../src/features/backups/model/api.ts';
+import type { BackupsView } from '../../../src/features/backups/model/api.ts';
 import { listBackups, readPart } from '../../../src/features/backups/repository.ts';
 import { type Restic, withRestic } from '../../../src/features/backups/restic.ts';
 import { checkBackup } from '../../../src/features/backups/state/read.ts';
@@ -62,7 +62,7 @@ describe.skipIf(skipped(obstacle === null, 'the log in backups', obstacle ?? '')
     const sql = async (text: string) =>
       (await succeed(run(['db', 'console', 'db', '--', '-XAtq'], text))).stdout.trim();
     const notes = () => sql("SELECT string_agg(note, ' ' ORDER BY id) FROM orders");
-    const view = () => cluster.entry.get<BackupsView>(backupsPath);
+    const view = () => cluster.entry.get<BackupsView>('/v1/cluster-backups');
     const task = async () => (await view()).tasks[volume];
     const access = () => ({ repository: folder, password: 'a made-up password' });
     const inRepository = <T>(use: (restic: Restic) => Promise<T>) =>

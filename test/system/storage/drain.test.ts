@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished } from 'vitest';
-import { type OperationsView, type OperationView, operationsPath } from '../../../src/agent/operations/api.ts';
+import type { OperationsView, OperationView } from '../../../src/agent/operations/api.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { stellwerk } from '../../support/cluster/host.ts';
@@ -36,8 +36,8 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(ended.code, ended.output).toBe(code);
     return ended.output;
   }
-  const operations = async () => (await entry.get<OperationsView>(operationsPath)).operations;
-  const newest = async () => entry.get<OperationView>(`${operationsPath}/${(await operations())[0]?.id}`);
+  const operations = async () => (await entry.get<OperationsView>('/v1/operations')).operations;
+  const newest = async () => entry.get<OperationView>(`/v1/operations/${(await operations())[0]?.id}`);
   const otherThan = (...hosts: readonly { readonly name: string }[]) =>
     cluster.hosts.find(({ name }) => !hosts.some((each) => each.name === name))!;
 

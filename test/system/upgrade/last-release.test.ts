@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import type { AppView } from '../../../src/apps/model/api.ts';
 import type { ElectionView } from '../../../src/cluster/views.ts';
-import { type BackupsView, backupsPath } from '../../../src/features/backups/model/api.ts';
+import type { BackupsView } from '../../../src/features/backups/model/api.ts';
 import { isConverted } from '../../../src/formats/apps-state.ts';
 import type { DoorTable } from '../../../src/lithos/doors/api.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
@@ -48,7 +48,8 @@ describe.skipIf(isSkipped)(`hosts of version ${lastRelease}`, () => {
   let early: readonly [AppHost, AppHost];
 
   const volume = async () => (await cluster.app('shop')).storage?.[0];
-  const lastBackup = async () => (await cluster.entry.get<BackupsView>(backupsPath)).tasks['shop/data']?.last?.id;
+  const lastBackup = async () =>
+    (await cluster.entry.get<BackupsView>('/v1/cluster-backups')).tasks['shop/data']?.last?.id;
 
   /** Reads the copy itself, because the state that the hosts report might be wrong. */
   async function expectCopied(): Promise<void> {

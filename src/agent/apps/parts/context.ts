@@ -17,9 +17,10 @@ import { nameInSchedule, rolesOfNode } from '../../../verwalter/render/variables
 import type { Verwalter } from '../../../verwalter/verwalter.ts';
 import type { Stops } from '../../daemon.ts';
 import type { AgentPorts } from '../../options/ports.ts';
-import { drainedKind } from '../../peers/drain.ts';
+import { drainedRecords } from '../../peers/records.ts';
 import type { RecordStore } from '../../records/store.ts';
-import { removalOf, removedKind } from '../../removal/follow.ts';
+import { removalOf } from '../../removal/follow.ts';
+import { removedRecords } from '../../removal/records.ts';
 import type { TreeAccess } from '../../tree.ts';
 import type { Storage } from './storage.ts';
 
@@ -71,8 +72,8 @@ export function appsContext(options: AppsOptions, lifetime: AppsContext['lifetim
     state: () => appsStateOf(verwalter.schedule()?.data),
     role: routerRole(verwalter, peers.self),
     isRemoved: () => removalOf(records, peers) !== null,
-    isRemovedHost: (id) => records.get(`${removedKind}/${id}`) != null,
-    isDrained: (id) => records.get(`${drainedKind}/${id}`) !== null,
+    isRemovedHost: (id) => records.get(removedRecords.key(id)) != null,
+    isDrained: (id) => records.get(drainedRecords.key(id)) !== null,
     seen: { folders: undefined, containers: [] },
   };
 }

@@ -8,7 +8,7 @@ import { hasDamagedSchedule } from '../../../verwalter/schedule/storage.ts';
 import { otherHosts } from '../../peers/other-hosts.ts';
 import { type OtherKeys, otherKeys, refusesKeys } from '../../peers/other-keys.ts';
 import { isShutOut } from '../../problems/estranged.ts';
-import { removedKind } from '../../removal/follow.ts';
+import { removedRecords } from '../../removal/records.ts';
 import type { AppsContext } from './context.ts';
 import type { Routing } from './routing.ts';
 
@@ -40,7 +40,7 @@ export function startHosting(context: AppsContext, { router }: Routing): Hosting
     state: () => (settings() && !isRemoved() ? state() : null),
     table: () => host.table,
     isRemoved: isRemovedHost,
-    isTakenBack: (id) => records.isUnset(`${removedKind}/${id}`),
+    isTakenBack: (id) => records.isUnset(removedRecords.key(id)),
     onChange: later.wake,
     warn: lifetime.warn,
   });

@@ -1,4 +1,3 @@
-import { advice } from '../../../base/advice.ts';
 import { type Causes, kind } from '../model/declaration.ts';
 
 /** Allows for a restart of the receiver, during which its data waits. */

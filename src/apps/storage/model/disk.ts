@@ -3,8 +3,6 @@ import { type Advice, stellwerk } from '../../../base/advice.ts';
 import type { Space } from '../../../base/disk-budget.ts';
 import type { PoolState, VolumeUsage } from './keeper-api.ts';
 
-export const diskPath = '/v1/disk';
-
 /** GET /v1/disk[?host=NAME]. */
 export interface DisksView {
   readonly hosts: Readonly<Record<string, HostDisk>>;

@@ -8,8 +8,6 @@ import type { VolumeState } from '../../model/volume-state.ts';
 import type { KeeperList, Snapshot, SnapshotMark, SnapshotReason, SnapshotSet } from './keeper-api.ts';
 import { type LogView, logView } from './log-view.ts';
 
-export const volumesPath = '/v1/volumes';
-
 /** GET /v1/volumes[?app=APP]. The figures are about 2 s old, unless the query has `fresh`. */
 export interface VolumesView {
   readonly volumes: readonly VolumeView[];

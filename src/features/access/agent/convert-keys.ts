@@ -17,8 +17,6 @@ import { accessContract as contract } from '../contract.ts';
 import { keysOf } from '../person.ts';
 import { grantRecords, personRecords } from '../records.ts';
 
-export const convertPath = '/v1/keys/convert';
-
 export type Conversion = Answer<'POST /v1/keys/convert'>;
 
 export interface ConvertOptions {

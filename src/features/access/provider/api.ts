@@ -6,9 +6,6 @@ export const loginCredentials: CredentialsKind = {
   what: 'the secret for the provider of logins',
 };
 
-export const providerPath = '/v1/provider';
-export const providerLoginPath = '/v1/login/provider';
-export const providerStartPath = '/v1/login/provider/start';
 /** The page of the web UI to which the provider returns the browser. */
 export const callbackPage = '/login/callback';
 
@@ -17,11 +14,6 @@ export interface ProviderSettings {
   readonly clientId: string;
   /** The claim that lists the groups of an account. */
   readonly groupsClaim: string;
-}
-
-export interface ProviderChange extends ProviderSettings {
-  /** The secret of the client, sealed with `publicKey`. */
-  readonly sealed: string;
 }
 
 export interface ProviderView {

@@ -1,10 +1,5 @@
 // The web UI and the commands import this file too.
 
-export const sessionsPath = '/v1/sessions';
-export const endSessionsPath = '/v1/sessions/end';
-export const linksPath = '/v1/sessions/links';
-export const appSessionPath = '/v1/sessions/apps';
-
 export const linkMs = { usual: 10 * 60_000, min: 1_000, max: 86_400_000 } as const;
 
 export interface SessionView {

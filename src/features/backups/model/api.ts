@@ -1,8 +1,6 @@
 // The HTTP API of backups in a restic repository. A volume is named `APP/VOLUME`. Times are milliseconds since the epoch.
 import type { Origin } from '../../../apps/model/drill.ts';
 
-export const backupsPath = '/v1/cluster-backups';
-
 /** GET /v1/cluster-backups. Every node answers from its shared records, without asking the repository. */
 export interface BackupsView {
   /** Without credentials. Null: backups are off, and `tasks` is empty. */

@@ -66,7 +66,3 @@ export interface PushView {
 export function pushesPath(app: string): string {
   return `/v1/git/${app}/pushes`;
 }
-
-export function pushPath({ app, host, id }: PushName): string {
-  return `${pushesPath(app)}/${encodeURIComponent(host)}/${id}`;
-}

@@ -42,10 +42,6 @@ export interface HookView extends HookSettings {
   readonly secret?: string;
 }
 
-export function hookPath(app: string): string {
-  return `/v1/git/${app}/webhook`;
-}
-
 export function isPending({ state }: Delivery): boolean {
   return state === 'waiting' || state === 'building';
 }

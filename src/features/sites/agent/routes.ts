@@ -1,14 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import type { RecordStore } from '../../../agent/records/store.ts';
-import type { Answer } from '../../../http/endpoint.ts';
 import { route } from '../../../http/implement.ts';
 import { json, problem, type Route } from '../../../http/route.ts';
 import type { DatacenterPart } from '../agent.ts';
 import { datacentersContract as contract } from '../contract.ts';
 import { linkRecord, type Stored, unlinked } from '../records.ts';
 import { changed, type LinkOptions, linkPortOf } from './settings.ts';
-
-export type LinkAnswer = Answer<'POST /v1/link'>;
 
 export function datacenterRoutes(part: DatacenterPart, records: RecordStore, options: LinkOptions): readonly Route[] {
   return [

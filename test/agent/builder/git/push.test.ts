@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { builderPath } from '../../../../src/features/builder/api.ts';
-import { type OpenedPush, pushesPath, pushPath } from '../../../../src/features/builder/git/api.ts';
+import { type OpenedPush, pushesPath } from '../../../../src/features/builder/git/api.ts';
 import { previewLifetimeMs, stageAppOf } from '../../../../src/features/builder/git/branches.ts';
 import { until } from '../../../support/until.ts';
+import { pushPath } from '../paths.ts';
 import { gitRig } from './rig.ts';
 
 const fine = (text = '') => ({ code: 0, output: expect.stringContaining(text) });
@@ -70,7 +70,7 @@ describe('git push', { timeout: 120_000 }, () => {
     const opened = (await api().post(pushesPath('shop'), {}, { timeoutMs: 60_000 })).value as OpenedPush;
     expect((await api('previews').post(`${pushPath(opened)}/pack`, { data: null })).status).toBe(404);
     await api().post(`${pushPath(opened)}/close`, {});
-    await api().post(builderPath, { isEnabled: false });
+    await api().post('/v1/builder', { isEnabled: false });
     expect((await push('main')).output).toContain('stellwerk builder enable');
     expect(orders).toEqual([]);
   });

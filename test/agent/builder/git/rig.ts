@@ -14,7 +14,6 @@ import { connectCluster } from '../../../../src/client/cluster.ts';
 import { openBuilder } from '../../../../src/features/builder/agent/builder.ts';
 import { startGit } from '../../../../src/features/builder/agent/git/start.ts';
 import { openBuildStore } from '../../../../src/features/builder/agent/store.ts';
-import { builderPath } from '../../../../src/features/builder/api.ts';
 import type { DeployOrder } from '../../../../src/features/builder/messages.ts';
 import type { Task, TaskEnd, TaskListener } from '../../../../src/features/builder/task.ts';
 import { noSessionRules } from '../../../../src/http/access/browser-sessions.ts';
@@ -148,7 +147,7 @@ export async function gitRig() {
     () => server.stop(0),
   );
   const api = (as = 'anna') => agentClient(server.url, secretOf(as));
-  accepted(await api().post(builderPath, { isEnabled: true }));
+  accepted(await api().post('/v1/builder', { isEnabled: true }));
 
   ensureText(join(dir, 'receive.key'), receiveKey);
   const receive = `${program} receive --to 127.0.0.1:${server.port} --key-file ${dir}/receive.key -- "$PERSON"`;

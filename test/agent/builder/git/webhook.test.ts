@@ -5,18 +5,19 @@ import { ensureText } from '../../../../src/apps/setup/files.ts';
 import { readTextFile } from '../../../../src/base/text-file.ts';
 import { sealedAgain } from '../../../../src/features/access/agent/convert-keys.ts';
 import { maxPending } from '../../../../src/features/builder/agent/hooks/ledger.ts';
-import { type BuildView, buildPath } from '../../../../src/features/builder/api.ts';
+import type { BuildView } from '../../../../src/features/builder/api.ts';
 import { isLive } from '../../../../src/features/builder/git/branches.ts';
-import { type HookView, hookPath, isPending } from '../../../../src/features/builder/git/hook-api.ts';
+import { type HookView, isPending } from '../../../../src/features/builder/git/hook-api.ts';
 import { hookRecords, ledgerRecords, type StoredHook } from '../../../../src/features/builder/records.ts';
 import { clientHeader } from '../../../../src/http/access/published.ts';
 import { maxWebhookBytes, webhooksPath } from '../../../../src/http/webhook.ts';
 import { generateKey, keysOfText, privateKeyText } from '../../../../src/ssh/private-key.ts';
 import { accepted } from '../../../support/accepted.ts';
 import { until } from '../../../support/until.ts';
+import { buildPath } from '../paths.ts';
 import { gitRig } from './rig.ts';
 
-const [path, key] = [hookPath('shop'), hookRecords.key('shop')];
+const [path, key] = ['/v1/git/shop/webhook', hookRecords.key('shop')];
 const wish = { url: 'https://forge.test/shop.git', branch: 'main', hasPreviews: true, hostKeys: [] };
 
 /** The project's own repository stands for the forge. No route accepts a folder, so it goes into the record. */

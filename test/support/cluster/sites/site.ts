@@ -1,6 +1,6 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type DatacentersView, datacentersPath, type SiteView } from '../../../../src/datacenters/api.ts';
+import type { DatacentersView, SiteView } from '../../../../src/datacenters/api.ts';
 import { packageRoot } from '../../../../src/native/load.ts';
 import { succeed } from '../../running.ts';
 import { until } from '../../until.ts';
@@ -121,7 +121,7 @@ export class Site extends Cluster {
   }
 
   view(): Promise<DatacentersView> {
-    return this.entry.get(datacentersPath);
+    return this.entry.get('/v1/datacenters');
   }
 
   async sees({ name }: Site): Promise<SiteView | undefined> {

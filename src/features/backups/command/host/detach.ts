@@ -6,8 +6,9 @@ import { isMap, isScalar, parseDocument } from 'yaml';
 import { newRecord } from '../../../../agent/records/merge.ts';
 import { entriesOfText, textOfEntries } from '../../../../agent/records/stored.ts';
 import { removedRecords } from '../../../../agent/removal/records.ts';
-import { drillKey, type Origin } from '../../../../apps/model/drill.ts';
+import type { Origin } from '../../../../apps/model/drill.ts';
 import { sandboxOf } from '../../../../apps/model/names.ts';
+import { drillRecord } from '../../../../apps/model/records.ts';
 import { recordsFileName } from '../../../../apps/model/records-files.ts';
 import { appsStateOf } from '../../../../apps/model/state.ts';
 import { isObject, type Json } from '../../../../base/json.ts';
@@ -51,7 +52,7 @@ export function removeInstances(base: string): void {
 
 /** The agent must be stopped, because it would act as the original until it had this record. */
 export function markAsDrill(storageDir: string, keys: readonly Uint8Array[], origin: Origin): void {
-  addRecord(storageDir, keys, drillKey, origin, origin.atMs);
+  addRecord(storageDir, keys, drillRecord.key, origin, origin.atMs);
 }
 
 /** The agent must be stopped. It passes the record on when it meets the other hosts. */
