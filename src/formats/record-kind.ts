@@ -28,6 +28,8 @@ export interface RecordKind<T> {
   get(records: Getter, name: string): T | null;
   /** In order of their names. */
   all(records: Lister): ReadonlyMap<string, T>;
+  /** The lowest number below `count` that names no record. One that does not match the schema keeps its number. */
+  freeNumber(records: Lister, count: number): string | undefined;
   /** For `set` of the store. Null removes the record. */
   change(name: string, value: T | null): Changes;
 }
@@ -68,6 +70,10 @@ export function recordKind<S extends v.GenericSchema>(
     all(records) {
       const values = [...records.all(kind)].map(([name, value]) => [name, read(value)] as const);
       return new Map(values.filter((entry): entry is [string, Parsed<S>] => entry[1] !== null));
+    },
+    freeNumber(records, count) {
+      const taken = records.all(kind);
+      return Array.from({ length: count }, (_, index) => String(index)).find((name) => !taken.has(name));
     },
     change: (name, value) => ({ [key(name)]: storable(value) }),
   };

@@ -167,6 +167,11 @@ describe('shared records', () => {
       'secret 2',
       ['good', 'later'],
     ]);
+    // Nothing may be deleted because this record seems to be absent.
+    expect([restarted.isComplete('invitation'), restarted.isComplete('people')]).toEqual([false, true]);
+    await restarted.setWithoutMajority(invitationRecords.change('odd', good));
+    expect(restarted.isComplete('invitation')).toBe(true);
+    expect(invitationRecords.freeNumber({ all: () => new Map([['0', 'odd']]) }, 2)).toBe('1');
   });
 
   test('records are signed again with the first key, so that a former key can be removed', () => {

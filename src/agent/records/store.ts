@@ -65,7 +65,7 @@ export interface RecordStore {
   onChange(listener: () => void): () => void;
   /** Names of the stored records of this kind that no cluster key verifies. */
   unverified(kind: string): readonly string[];
-  /** False while records of this kind may be in a damaged file, or cannot be verified. */
+  /** False while records of this kind may be in a damaged file, cannot be verified, or do not match their schema. */
   isComplete(kind: string): boolean;
   facts(): RecordFacts;
   /** The endpoint that other nodes call. */
@@ -131,6 +131,11 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
     if (mismatched.has(record.key) || matchesSchema(record)) return;
     mismatched.add(record.key);
     log(`the shared record ${record.key} does not match its schema; it is kept, but counts as not set`);
+  }
+
+  function hasMismatch(kind: string): boolean {
+    const present = [...mismatched].flatMap((key) => (key.startsWith(`${kind}/`) && records.get(key)) || []);
+    return !present.every(matchesSchema);
   }
 
   function digestOf(): string {
@@ -338,7 +343,7 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
       return () => void listeners.delete(listener);
     },
     unverified,
-    isComplete: (kind) => files?.hasDamaged() !== true && unverified(kind).length === 0,
+    isComplete: (kind) => files?.hasDamaged() !== true && unverified(kind).length === 0 && !hasMismatch(kind),
     facts() {
       const inDoubt = files?.unverified(records) ?? [];
       return {

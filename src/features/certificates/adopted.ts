@@ -17,7 +17,7 @@ export async function setAdopted(records: Records, entry: Adopted): Promise<void
   const all = adoptedRecords.all(records);
   const name =
     [...all].find(([, { app, domain }]) => app === entry.app && domain === entry.domain)?.[0] ??
-    Array.from({ length: maxAdopted }, (_, index) => String(index)).find((number) => !all.has(number));
+    adoptedRecords.freeNumber(records, maxAdopted);
   if (name === undefined) throw new Error(`a site keeps at most ${maxAdopted} certificates of other sites`);
   await records.set(adoptedRecords.change(name, entry));
 }

@@ -37,7 +37,7 @@ export async function setOrdered(records: Records, entry: Entry, inUse: readonly
   const entries = orderedRecords.all(records);
   const name =
     [...entries].findLast(([, { domain }]) => domain === entry.domain)?.[0] ??
-    Array.from({ length: maxOrdered }, (_, index) => String(index)).find((number) => !entries.has(number)) ??
+    orderedRecords.freeNumber(records, maxOrdered) ??
     [...entries].find(([, { domain }]) => !inUse.includes(domain))?.[0];
   if (name === undefined) throw new Error(`a cluster can order certificates for at most ${maxOrdered} domains`);
   // An issued certificate must not be lost, because the authority limits how often it can be ordered.
