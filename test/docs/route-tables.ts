@@ -1,34 +1,13 @@
-// The tables of docs/reference/routes.md.
+// The table of docs/reference/routes.md. OpenAPI cannot describe WebSockets.
 import { markdownTable } from '../../src/base/markdown-table.ts';
 import { markdownText } from '../../src/base/markdown-text.ts';
-import type { Route, Stream } from '../../src/http/route.ts';
+import type { Answer } from '../../src/http/endpoint.ts';
 
-type Listed = Pick<Route, 'method' | 'path' | 'access' | 'summary'>;
+export type RouteIndex = Answer<'GET /v1'>;
 
-/** The answer to `GET /v1`. */
-export interface RouteIndex {
-  readonly routes: readonly Listed[];
-  readonly streams: readonly Pick<Stream, 'path' | 'summary'>[];
-}
-
-/** Paths between agents, the files of a page, and the repetition of Prometheus' API, which the page explains once. */
-const omitted = /^\/v1\/peer\/|\/graphiql\/|^\/v1\/cluster\/api\//;
-
-export function routeTables({ routes, streams }: RouteIndex): Readonly<Record<string, string>> {
-  const shown = routes.filter(({ access, path }) => access !== 'cluster' && !omitted.test(path));
-  const requests = shown.flatMap((route) => {
-    const equal = shown.filter(({ access, summary }) => access === route.access && summary === route.summary);
-    return equal[0] === route ? [[requestsOf(equal), route.access, markdownText(route.summary)]] : [];
-  });
+export function routeTables({ streams }: RouteIndex): Readonly<Record<string, string>> {
   const sockets = streams
-    .filter(({ path }) => !omitted.test(path))
+    .filter(({ path }) => !path.startsWith('/v1/peer/'))
     .map(({ path, summary }) => [`\`${path}\``, markdownText(summary.replace(/^WebSocket:? /, ''))]);
-  return {
-    requests: markdownTable(['request', 'access', 'purpose'], requests),
-    WebSockets: markdownTable(['path', 'purpose'], sockets),
-  };
-}
-
-function requestsOf(routes: readonly Listed[]): string {
-  return routes.map(({ method, path }) => `\`${method} ${path}\``).join(', ');
+  return { WebSockets: markdownTable(['path', 'purpose'], sockets) };
 }

@@ -1,5 +1,5 @@
-// The parts of an agent declare their routes when they start. So this test writes their page, and not `npm run generate`,
-// which must work without a build.
+// The parts of an agent declare their WebSockets when they start. So this test writes their table, and not
+// `npm run generate`, which must work without a build.
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { pageWithTables } from '../../scripts/docs/tables.mjs';
