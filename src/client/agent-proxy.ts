@@ -15,8 +15,9 @@ export interface AgentProxy {
   readonly upgrade: (asked: IncomingMessage, client: Duplex) => void;
 }
 
+/** Without `transfer-encoding`, Node.js would send the chunks of a DELETE with no framing. */
 const passedHeaders =
-  /^(accept(-encoding)?|content-(type|length)|deadline|idempotency-key|(if-)?range|if-none-match|sec-websocket-.*)$/;
+  /^(accept(-encoding)?|content-(type|length)|transfer-encoding|deadline|idempotency-key|(if-)?range|if-none-match|sec-websocket-.*)$/;
 
 /** If the agent does not answer, the proxy calls `onError` and closes the sender's connection. */
 export function agentProxy(send: Send, onError: (error: Error) => void): AgentProxy {
@@ -37,8 +38,7 @@ export function agentProxy(send: Send, onError: (error: Error) => void): AgentPr
         answer.writeHead(reply.statusCode ?? 502, reply.headers);
         pipeline(reply, answer, ignore);
       });
-      if (asked.method === 'POST') asked.pipe(sent);
-      else sent.end();
+      asked.pipe(sent);
     },
     upgrade(asked, client) {
       forward(asked)

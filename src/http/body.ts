@@ -88,8 +88,15 @@ function parsed(what: string, parse: () => unknown): Parsed {
   try {
     return { kind: 'value', value: parse() };
   } catch (error) {
-    return { kind: 'refused', status: 400, error: `the body is not ${what}: ${(error as Error).message}` };
+    return { kind: 'refused', status: 400, error: `the body is not ${what}: ${reasonOf(error as Error)}` };
   }
+}
+
+/** V8's message may quote the body, whose secrets must reach neither the answer nor the audit log. */
+function reasonOf(error: Error): string {
+  if (!(error instanceof SyntaxError)) return error.message;
+  const place = /JSON( at position \d+ \(line \d+ column \d+\))$/.exec(error.message)?.[1] ?? '';
+  return `a syntax error${place}`;
 }
 
 function utf8(bytes: Buffer): string {
@@ -101,7 +108,16 @@ function utf8(bytes: Buffer): string {
  * not text.
  */
 export function fromCbor(bytes: Uint8Array): unknown {
-  return asJson(decode(bytes, { useMaps: true, rejectDuplicateMapKeys: true, allowUndefined: false }), 0);
+  return asJson(decoded(bytes), 0);
+}
+
+function decoded(bytes: Uint8Array): unknown {
+  try {
+    return decode(bytes, { useMaps: true, rejectDuplicateMapKeys: true, allowUndefined: false });
+  } catch {
+    // The library's message may quote the data.
+    throw new Error('it is malformed, or has a tag, a repeated key or undefined');
+  }
 }
 
 /** More levels than any valid body has, and far fewer than the stack allows. */
