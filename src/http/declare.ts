@@ -11,6 +11,11 @@ export function typed<T>(): Typed<T> {
 /** An answer that is no JSON, such as a file, a page or a redirect. */
 export const noJson: v.GenericSchema<never> = v.never();
 
+/** The description appears in the OpenAPI document. */
+export function described<S extends v.GenericSchema>(schema: S, description: string) {
+  return v.pipe(schema, v.description<v.InferOutput<S>, string>(description));
+}
+
 /** A parameter of a query that is true if it is present, with any value. */
 export const flag: v.GenericSchema<string | undefined, boolean> = describedAs(
   v.pipe(

@@ -13,20 +13,16 @@ import type {
 } from '../../apps/model/api.ts';
 import type { ConnectionsView } from '../../apps/model/connections.ts';
 import type { ImageDamage, ImageDamages } from '../../apps/model/missing-images.ts';
-import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
+import { appName, secretName } from '../../apps/model/name-schemas.ts';
 import type { Release } from '../../apps/model/release.ts';
 import type { SecretReleaseAnswer } from '../../apps/model/secret-release.ts';
 import type { DetailedUsageView, TrendsView } from '../../apps/model/usage.ts';
 import { longestSeconds, maxPoints, shortestIntervalSeconds } from '../../apps/usage/period.ts';
 import { isObject } from '../../base/json.ts';
 import { describedAs, schemaOf, table, text, whole } from '../../base/schema.ts';
-import { flag, numeral, repeated, typed } from '../../http/declare.ts';
+import { described, flag, numeral, repeated, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
-
-function described<S extends v.GenericSchema>(schema: S, description: string) {
-  return v.pipe(schema, v.description<v.InferOutput<S>, string>(description));
-}
 
 const strings = v.array(v.string());
 const releaseNumber = numeral(whole(1));
@@ -38,7 +34,6 @@ const period = {
   metric: v.optional(described(v.string(), 'A metric that the app offers, or empty for its first one.')),
 };
 
-const secretName = text(secretNamePattern, 'the name of an environment variable');
 const sealed = described(v.nullable(text(/^v2:/, 'a sealed value or null')), 'Null removes the secret.');
 const isPutBack = v.optional(described(v.boolean(), 'It withdraws a change whose release has failed.'));
 const secretsBody = v.union([
@@ -162,7 +157,7 @@ export const appsContract = {
   'POST /v1/apps/:app/secrets': {
     ...forDeployers,
     summary: 'Stores or removes sealed secrets for the next release',
-    params: { app: text(appNamePattern, 'a name such as shop or shop_staging') },
+    params: { app: appName },
     body: secretsBody,
     answer: typed<{ readonly untold: readonly string[] }>(),
   },

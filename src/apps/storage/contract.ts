@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { figure, orAbsent } from '../../base/lenient.ts';
 import { schemaOf, text, whole } from '../../base/schema.ts';
-import { flag, typed } from '../../http/declare.ts';
+import { described, flag, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
-import { appNamePattern } from '../model/names.ts';
+import { appName } from '../model/name-schemas.ts';
 import type { DisksView, HostDisk } from './model/disk.ts';
 import { snapshotIdPattern } from './model/keeper-api.ts';
 import { type OperationAnswer, type OperationRequest, operationNames } from './model/operations.ts';
@@ -12,12 +12,7 @@ import type { DiscardedFiles, WrittenData, WrittenView } from './model/written.t
 import { listSchema, usageSchema } from './pool/messages.ts';
 import { poolStateEntries } from './pool/stored.ts';
 
-const appName = text(appNamePattern, 'a name such as shop or shop_staging');
 const operationName = v.picklist(operationNames, `expected one of ${operationNames.join(', ')}`);
-
-function optional<T>(schema: v.GenericSchema<T>, description: string) {
-  return v.exactOptional(v.pipe(schema, v.description(description)));
-}
 
 const snapshotPlace = v.object({
   app: appName,
@@ -27,11 +22,11 @@ const snapshotPlace = v.object({
 });
 
 const operationEntries = {
-  to: optional(v.string(), 'For rename and clone: another volume of the app'),
-  label: optional(v.string(), 'Makes the request repeatable. Required for rewind, copy and clone'),
-  snapshot: optional(v.string(), 'For discard'),
-  atMs: optional(whole(0, 8.64e15), 'For rewind: the time of the last commit'),
-  from: optional(snapshotPlace, 'For copy. It needs the right to act on that app too'),
+  to: v.exactOptional(described(v.string(), 'For rename and clone: another volume of the app')),
+  label: v.exactOptional(described(v.string(), 'Makes the request repeatable. Required for rewind, copy and clone')),
+  snapshot: v.exactOptional(described(v.string(), 'For discard')),
+  atMs: v.exactOptional(described(whole(0, 8.64e15), 'For rewind: the time of the last commit')),
+  from: v.exactOptional(described(snapshotPlace, 'For copy. It needs the right to act on that app too')),
 };
 
 const operationAnswer = schemaOf<OperationAnswer>()(

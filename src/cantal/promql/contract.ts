@@ -1,7 +1,7 @@
 // Prometheus has its own format for errors, so the parameters are plain texts here, and routes.ts checks them.
 import * as v from 'valibot';
 import { table } from '../../base/schema.ts';
-import { repeated, typed } from '../../http/declare.ts';
+import { described, repeated, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
 import type { Labels } from '../query/dataset.ts';
 import type { Data } from './answer.ts';
@@ -15,9 +15,8 @@ export interface Success<T> {
   readonly infos?: readonly string[];
 }
 
-const described = (what: string) => v.optional(v.pipe(v.string(), v.description(what)));
-const expression = described('An expression of PromQL; required');
-const time = described('Seconds since 1970, or RFC 3339');
+const expression = v.optional(described(v.string(), 'An expression of PromQL; required'));
+const time = v.optional(described(v.string(), 'Seconds since 1970, or RFC 3339'));
 const selectors = { 'match[]': repeated(v.string()) };
 const read = { access: 'read', shows: {} } as const;
 
@@ -30,7 +29,12 @@ const instant = {
 const range = {
   ...read,
   summary: 'PromQL over time',
-  query: { query: expression, start: time, end: time, step: described('A duration such as 15s, or seconds') },
+  query: {
+    query: expression,
+    start: time,
+    end: time,
+    step: v.optional(described(v.string(), 'A duration such as 15s, or seconds')),
+  },
   answer: typed<Success<Data>>(),
 };
 const series = {

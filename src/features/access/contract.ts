@@ -1,23 +1,25 @@
 import * as v from 'valibot';
 import { isValidName, namePattern } from '../../http/access/token.ts';
-import { typed } from '../../http/declare.ts';
+import { described, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
 import type { ChangeAnswer, PeopleView, SignedView } from './people-api.ts';
 import { digestSchema, emailsSchema, groupsSchema, rightsSchema, signedSchema } from './records.ts';
 
 const nameRule = 'a name has letters, digits, _ . @ - and at most 64 of them, and is none of the reserved names';
 
-function described<S extends v.GenericSchema>(schema: S, description: string) {
-  return v.optional(v.pipe(schema, v.description(description)));
-}
-
 const anyChange = {
   name: v.pipe(v.string(nameRule), v.regex(namePattern, nameRule), v.check(isValidName, nameRule)),
-  allowLockout: described(v.boolean(), 'The only administrator may end her own access'),
-  endSharedKeys: described(v.boolean(), 'A key that the person loses may also be taken from the others who have it'),
-  stolen: described(v.boolean(), 'The change follows a theft, so the cluster accepts it also during an upgrade'),
-  uploadGrant: described(signedSchema, 'For shares that do not trust deploy.key: the grant for the first key'),
-  uploadGrants: described(v.array(signedSchema), 'The grants for the other keys'),
+  allowLockout: v.optional(described(v.boolean(), 'The only administrator may end her own access')),
+  endSharedKeys: v.optional(
+    described(v.boolean(), 'A key that the person loses may also be taken from the others who have it'),
+  ),
+  stolen: v.optional(
+    described(v.boolean(), 'The change follows a theft, so the cluster accepts it also during an upgrade'),
+  ),
+  uploadGrant: v.optional(
+    described(signedSchema, 'For shares that do not trust deploy.key: the grant for the first key'),
+  ),
+  uploadGrants: v.optional(described(v.array(signedSchema), 'The grants for the other keys')),
 };
 
 const personChange = v.variant('remove', [
@@ -25,13 +27,21 @@ const personChange = v.variant('remove', [
     ...anyChange,
     remove: v.optional(v.literal(false)),
     ...rightsSchema.entries,
-    digest: described(digestSchema, 'SHA-256 of a new token, in hex. Without it, the person keeps the token'),
-    keys: described(
-      v.array(v.string()),
-      'In the stored form, or as lines of .pub files. Default: the keys of the grants, or else those that the person has',
+    digest: v.optional(
+      described(digestSchema, 'SHA-256 of a new token, in hex. Without it, the person keeps the token'),
     ),
-    emails: described(emailsSchema, 'Accounts of the provider that log in as the person. Default: as they are'),
-    groups: described(groupsSchema, 'Groups of the provider whose members get these rights. Default: as they are'),
+    keys: v.optional(
+      described(
+        v.array(v.string()),
+        'In the stored form, or as lines of .pub files. Default: the keys of the grants, or else those that the person has',
+      ),
+    ),
+    emails: v.optional(
+      described(emailsSchema, 'Accounts of the provider that log in as the person. Default: as they are'),
+    ),
+    groups: v.optional(
+      described(groupsSchema, 'Groups of the provider whose members get these rights. Default: as they are'),
+    ),
   }),
   v.object({ ...anyChange, remove: v.literal(true) }),
 ]);
@@ -59,9 +69,9 @@ export const accessContract = {
     access: 'admin',
     summary: 'The releases and images that only the given keys have signed',
     body: v.object({
-      keys: described(v.array(v.string()), 'Fingerprints. Default: the keys that the person has lost last'),
-      since: described(v.number(), 'Milliseconds since 1970'),
-      remove: described(v.boolean(), 'Deletes these images, and marks the keys as stolen'),
+      keys: v.optional(described(v.array(v.string()), 'Fingerprints. Default: the keys that the person has lost last')),
+      since: v.optional(described(v.number(), 'Milliseconds since 1970')),
+      remove: v.optional(described(v.boolean(), 'Deletes these images, and marks the keys as stolen')),
     }),
     answer: typed<SignedView>(),
   },

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { schemaOf, whole } from '../../base/schema.ts';
-import { typed } from '../../http/declare.ts';
+import { described, typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
 import {
   type BackupsView,
@@ -16,11 +16,7 @@ import {
 } from './model/api.ts';
 import { originSchema } from './stored.ts';
 
-function textFor(description: string): v.GenericSchema<string> {
-  return v.pipe(v.string(), v.description(description));
-}
-
-const sealedAccess = textFor('The address and the credentials of the repository, sealed for publicKey');
+const sealedAccess = described(v.string(), 'The address and the credentials of the repository, sealed for publicKey');
 
 /** A misspelt field would leave the retention as it is, so it is refused. */
 const policyChanges = schemaOf<Partial<Policy>>()(
@@ -47,7 +43,7 @@ const setupRequest = schemaOf<SetupRequest>()(
 const fetchRequest = schemaOf<FetchRequest>()(
   v.object({
     backup: v.string(),
-    volume: textFor('APP/VOLUME'),
+    volume: described(v.string(), 'APP/VOLUME'),
     host: v.string(),
     log: v.optional(v.object({ untilMs: v.optional(whole()) })),
   }),
@@ -90,7 +86,7 @@ export const backupsContract = {
   'POST /v1/cluster-backups/password': {
     access: 'admin',
     summary: 'Adds a password to the repository, and uses it',
-    body: v.object({ sealed: textFor('The password, sealed for publicKey') }),
+    body: v.object({ sealed: described(v.string(), 'The password, sealed for publicKey') }),
     answer: typed<{ readonly isChanged: boolean }>(),
   },
   'POST /v1/cluster-backups/retire-passwords': {
@@ -118,13 +114,13 @@ export const backupsContract = {
   'POST /v1/cluster-backups/accept': {
     access: 'admin',
     summary: 'Gives up the backups that the present data lacks since a reset',
-    body: v.object({ subject: textFor('APP, APP/VOLUME or state') }),
+    body: v.object({ subject: described(v.string(), 'APP, APP/VOLUME or state') }),
     answer: typed<Readonly<Record<string, readonly LeftBackup[]>>>(),
   },
   'POST /v1/cluster-backups/forget': {
     access: 'admin',
     summary: 'Deletes a backup, or all backups of another cluster',
-    body: v.object({ id: textFor('Of a backup or of a cluster') }),
+    body: v.object({ id: described(v.string(), 'Of a backup or of a cluster') }),
     answer: typed<readonly BackupView[]>(),
   },
   'POST /v1/cluster-backups/fetch': {

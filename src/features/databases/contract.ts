@@ -1,12 +1,11 @@
 // The inputs of the long operations on databases. The contract of all operations loads them.
 import * as v from 'valibot';
-import { appNamePattern } from '../../apps/model/names.ts';
+import { appName as app } from '../../apps/model/name-schemas.ts';
 import { stageOf } from '../../apps/model/stages.ts';
 import { schemaOf, text, whole } from '../../base/schema.ts';
 import { engines } from './engines.ts';
 import { type Restore, restoreKind } from './restore.ts';
 
-const app = text(appNamePattern, 'a name such as shop or shop_staging');
 const name = text(/^\w[\w.-]*$/, 'a name');
 
 /** A database in one release. Nobody can ask the cluster for a release that no action has named yet. */

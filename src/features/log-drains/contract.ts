@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { appNamePattern } from '../../apps/model/names.ts';
+import { appName } from '../../apps/model/name-schemas.ts';
 import { text } from '../../base/schema.ts';
 import { typed } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
@@ -8,11 +8,7 @@ import { lossSchema } from './stored.ts';
 
 const maxApps = 100;
 const appsText = `expected 1 to ${maxApps} names such as shop or shop_staging`;
-const apps = v.pipe(
-  v.array(text(appNamePattern, 'a name such as shop or shop_staging'), appsText),
-  v.minLength(1, appsText),
-  v.maxLength(maxApps, appsText),
-);
+const apps = v.pipe(v.array(appName, appsText), v.minLength(1, appsText), v.maxLength(maxApps, appsText));
 
 /** The hosts that get a change only when they return. */
 interface Untold {

@@ -1,11 +1,10 @@
 // The first and the last line on the socket of the service. See protocol.ts.
 import * as v from 'valibot';
-import { appNamePattern } from '../../../apps/model/names.ts';
+import { appName as app } from '../../../apps/model/name-schemas.ts';
 import { type Parsed, schemaOf, text, whole } from '../../../base/schema.ts';
 import { shortList } from '../messages.ts';
 import type { TaskEnd, TaskOrder } from '../task.ts';
 
-const app = text(appNamePattern);
 const addresses = shortList(text(/^[\w.:/%[\]-]{1,255}$/));
 
 const order = schemaOf<TaskOrder>()(
