@@ -144,7 +144,10 @@ describe('actions', () => {
     crashed.crash('a');
     expect(await crashed.call(crashed.b, 'POST', '/v1/action', 1)).toMatchObject({
       status: 503,
-      json: { error: 'asking the leader: connection refused; check the current state before you retry' },
+      json: {
+        error: 'asking the leader: connection refused; check the current state before you retry',
+        code: 'timeout',
+      },
     });
   });
 

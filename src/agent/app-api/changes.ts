@@ -1,11 +1,10 @@
 // Scales, restarts, rolls back and runs jobs, with the checks of the commands. Each returns when the leader has accepted it.
-import { candidateFindings, intentFindings } from '../../apps/deployment/check/checks.ts';
 import { type CheckVerdict, decide, requireConsent } from '../../apps/deployment/check/decide.ts';
-import { type Findings, findings } from '../../apps/deployment/check/finding.ts';
-import { keptPlanOf } from '../../apps/deployment/cluster/kept-release.ts';
+import { findings } from '../../apps/deployment/check/finding.ts';
 import { appsView, requireSchedule, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { lossWarnings, lostByShrinking, writtenOf } from '../../apps/deployment/cluster/written.ts';
-import { readableRelease, type Session } from '../../apps/deployment/session.ts';
+import { checkRollback } from '../../apps/deployment/rollback.ts';
+import type { Session } from '../../apps/deployment/session.ts';
 import type { AppAction, AppView, ProcessView } from '../../apps/model/api.ts';
 import { oneSiteText } from '../../apps/model/app-sites.ts';
 import { countAfter } from '../../apps/model/process-text.ts';
@@ -19,7 +18,7 @@ export async function scale(session: Session, name: string, instances: number | 
   const count = countAfter(process, instances);
   const written = count < process.wanted ? (await writtenOf(cluster, app)).instances : [];
   const lost = lostByShrinking(view, written, new Map([[name, count]]));
-  const consent = await consentTo(session, losses(lossWarnings(app, lost, 'If that instance ends, the change')));
+  const consent = await consentTo(session, lossWarnings(app, lost, 'If that instance ends, the change'));
   const sent = await send(session, { action: 'scale', process: name, instances, ...consent });
   return { kind: 'instances', atMs: sent.atMs, revision: sent.revision, processes: [name], oldMs: 0 };
 }
@@ -31,28 +30,18 @@ export async function restart(session: Session, name: string | undefined): Promi
   if (chosen.length === 0) throw new RequestFailure(409, `${app} has no processes other than databases`);
   const processes = chosen.map((each) => each.name);
   const lost = (await writtenOf(cluster, app)).instances.filter((it) => processes.includes(it.process) && !it.isKept);
-  await consentTo(session, losses(lossWarnings(app, lost, 'The restart')));
+  await consentTo(session, lossWarnings(app, lost, 'The restart'));
   const { atMs, revision } = await send(session, { action: 'restart', ...(name !== undefined && { process: name }) });
   const oldMs = Math.max(0, ...chosen.flatMap(({ instances }) => instances.map(({ since }) => since)));
   return { kind: 'instances', atMs, revision, processes, oldMs };
 }
 
 export async function rollBack(session: Session, wanted: number | undefined): Promise<Change> {
-  const view = await existingApp(session);
-  const [old, plan] = await Promise.all([
-    readableRelease(session, view),
-    keptPlanOf(session.cluster, session.app, { to: wanted }),
-  ]);
-  // The checks judge this release, and not the one that a later deployment makes the previous one.
+  await existingApp(session);
+  const { plan, question, consent } = await checkRollback(session, { to: wanted });
+  await requireConsent(session, question);
+  // The checks have judged this release, and not the one that a later deployment makes the previous one.
   const to = plan?.to ?? wanted;
-  const intent = { kind: 'rollback', session, view, kept: to } as const;
-  // A rollback is urgent, so a release that is unreadable or damaged only limits its checks.
-  const ofRelease = plan
-    ? await candidateFindings({ ...intent, old, release: plan.release, keptPlan: plan }).catch(() =>
-        findings('doubt', 'release-outdated', plan.doubts),
-      )
-    : [];
-  const consent = await consentTo(session, [...(await intentFindings(intent)), ...ofRelease]);
   const careful = !session.options.yes;
   return update(session, { action: 'rollback', careful, ...(to !== undefined && { to }), ...consent });
 }
@@ -82,12 +71,8 @@ async function send({ app, cluster, report }: Session, action: AppAction) {
   return { ...answer, atMs: Date.now() };
 }
 
-function losses(texts: readonly string[]): Findings {
-  return findings('doubt', 'files-discarded', texts);
-}
-
-async function consentTo(session: Session, found: Findings): Promise<CheckVerdict['consent']> {
-  const { question, consent } = decide(session, found);
+async function consentTo(session: Session, losses: readonly string[]): Promise<CheckVerdict['consent']> {
+  const { question, consent } = decide(session, findings('doubt', 'files-discarded', losses));
   await requireConsent(session, question);
   return consent;
 }

@@ -1,16 +1,14 @@
 import * as v from 'valibot';
-import { appNamePattern, secretNamePattern } from '../../apps/model/names.ts';
+import { maxValueBytes, tooLong } from '../../apps/model/dotenv.ts';
+import { appName as app, secretName } from '../../apps/model/name-schemas.ts';
 import { maxInstances } from '../../apps/model/release.ts';
-import { anyObject, type Parsed, text, whole } from '../../base/schema.ts';
-import { numeral } from '../../http/declare.ts';
+import { anyObject, describedAs, type Parsed, text, whole } from '../../base/schema.ts';
+import { described, numeral } from '../../http/declare.ts';
 import type { Contract } from '../../http/endpoint.ts';
 
-function described<S extends v.GenericSchema>(schema: S, description: string) {
-  return v.pipe(schema, v.description<v.InferOutput<S>, string>(description));
-}
-
-const app = text(appNamePattern, 'a name such as shop or shop_staging');
-const ofSecret = { app, name: text(secretNamePattern, 'the name of an environment variable') };
+const ofSecret = { app, name: secretName };
+const secretText = text(/^[^\0]+$/, 'a text that is not empty and has no NUL');
+const value = describedAs(v.pipe(secretText, v.maxBytes(maxValueBytes, tooLong)), described(secretText, tooLong));
 const yes = v.optional(described(v.boolean(), 'Accepts all warnings, also the loss of written files'), false);
 
 const resultSchema = v.object({
@@ -48,7 +46,7 @@ export const appApiContract = {
     ...change,
     summary: 'Sets a secret, and restarts the processes that get it',
     params: ofSecret,
-    body: v.strictObject({ value: text(/^[^\0]*$/, 'a text without NUL'), yes }),
+    body: v.strictObject({ value, yes }),
   },
   'DELETE /v1/apps/:app/secrets/:name': {
     ...change,
@@ -77,7 +75,7 @@ export const appApiContract = {
     summary: 'Returns to the code of an earlier release, with the present secrets and data',
     body: v.strictObject({ to: v.optional(described(whole(1), 'Default: the previous release')), yes }),
   },
-  'POST /v1/apps/:app/jobs/:name/runs': { ...change, summary: 'Runs a job now' },
+  'POST /v1/apps/:app/jobs/:name/runs': { ...change, summary: 'Runs a job now', body: v.strictObject({ yes }) },
   'GET /v1/apps/:app/results/:id': {
     access: 'act',
     byRole: true,

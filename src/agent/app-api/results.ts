@@ -2,10 +2,11 @@
 
 import { appView } from '../../apps/deployment/cluster/requests.ts';
 import type { Session } from '../../apps/deployment/session.ts';
+import { verdictOn } from '../../apps/deployment/start/verdict.ts';
 import type { AppView, InstanceView } from '../../apps/model/api.ts';
 import { endText, isQueued } from '../../apps/model/job-view.ts';
 import { shortfallLines } from '../../apps/model/process-notes.ts';
-import { failedVerdict, hasSettled, isStuck, updateIn } from '../../apps/model/progress.ts';
+import { hasSettled, isStuck, updateIn } from '../../apps/model/progress.ts';
 import { ask } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
@@ -38,7 +39,7 @@ async function resultOf(session: Session, change: Change): Promise<Result> {
   if (change.kind === 'build') return ofBuild(session, change);
   const view = await appView(session.cluster, session.app, '');
   if (view === null || view.removing) return failed('no-app', `${session.app} has been removed.`);
-  const found = view.revision < change.revision ? null : inView(view, change);
+  const found = view.revision < change.revision ? null : await inView(session, view, change);
   if (found !== null) return found;
   return Date.now() < change.atMs + arrivalMs
     ? running('The leader has accepted the change.')
@@ -46,28 +47,27 @@ async function resultOf(session: Session, change: Change): Promise<Result> {
 }
 
 /** Null: the view does not have the change. */
-function inView(view: AppView, change: ChangeOf<'update' | 'instances' | 'run'>): Result | null {
-  if (change.kind === 'update') return ofUpdate(view, change);
+async function inView(
+  session: Session,
+  view: AppView,
+  change: ChangeOf<'update' | 'instances' | 'run'>,
+): Promise<Result | null> {
+  if (change.kind === 'update') return ofUpdate(session, view, change);
   return change.kind === 'run' ? ofRun(view, change) : ofInstances(view, change);
 }
 
-function ofUpdate(view: AppView, change: ChangeOf<'update'>): Result | null {
+async function ofUpdate({ cluster, app }: Session, view: AppView, change: ChangeOf<'update'>): Promise<Result | null> {
   const update = updateIn(view, change);
   if (update === null) return null;
-  const { release, outcome, steps, failure, successor, stranded } = update;
+  const { release, outcome, steps } = update;
   if (outcome === 'running') return { ...running(steps.at(-1)?.text ?? 'The update begins.'), release };
-  if (outcome !== 'done') {
-    const reason = successor ? `r${successor.release} by ${successor.by} has replaced it` : (failure?.text ?? outcome);
-    const code = successor ? 'superseded' : (failure?.cause?.code ?? outcome);
-    return { ...failed(code, `${failedVerdict(update)}: ${reason}`), release, warnings: stranded ? [stranded] : [] };
-  }
-  const unplaced = view.processes.filter((each) => each.unplaced !== null);
-  const missing = [
-    ...unplaced.flatMap((each) => shortfallLines(view.name, each, null)),
-    ...(stranded ? [stranded] : []),
-  ];
-  const text = [`r${release} serves.`, ...missing].join('\n');
-  return { ...(missing.length === 0 ? succeeded(text) : failed(partlyCode, text)), release };
+  const warnings: string[] = [];
+  const report = { warn: (text: string) => void warnings.push(text) };
+  const judged = await verdictOn({ client: cluster, app, report }, view, update);
+  if (judged.kind === 'failed')
+    return { ...failed(judged.code, `${judged.verdict}: ${judged.reason}`), release, warnings };
+  const text = [`r${release} serves.`, ...judged.missing].join('\n');
+  return { ...(judged.missing.length === 0 ? succeeded(text) : failed(partlyCode, text)), release, warnings };
 }
 
 function ofInstances(view: AppView, { processes, oldMs, atMs }: ChangeOf<'instances'>): Result {
@@ -101,6 +101,7 @@ async function ofBuild({ cluster }: Session, { host, id }: ChangeOf<'build'>): P
   if (exit === null) return { ...running(progress?.trim() ?? `Build ${id} on ${host} is under way.`), ...numbered };
   const [warnings, ending]: [string[], string[]] = [[], []];
   const { write } = warningSink(warnings);
+  let needsConsent = false;
   // It throws the error that the summary has too.
   await followBuild(
     cluster,
@@ -108,15 +109,14 @@ async function ofBuild({ cluster }: Session, { host, id }: ChangeOf<'build'>): P
     {
       write(event, lines, isAside) {
         write(event, lines, isAside);
+        if (event.kind === 'unanswered') needsConsent = true;
         if (event.kind === 'failure' || event.kind === 'result') ending.push(...lines);
       },
     },
   ).catch(() => {});
   const text = error ?? ending.join('\n');
   if (exit === exits.fine) return { ...succeeded(text), ...numbered, warnings };
-  // A build has only the text of its error.
-  if (error?.includes('there is no terminal for the question'))
-    return { ...failed(consentCode, consentText), warnings };
+  if (needsConsent) return { ...failed(consentCode, consentText), warnings };
   const code = cause ?? (exit === exits.partly ? partlyCode : exit === exits.usage ? 'invalid' : 'failed');
   return { ...failed(code, text), ...numbered, warnings };
 }

@@ -12,7 +12,7 @@ import {
   RequestFailure,
   type Route,
 } from '../../http/route.ts';
-import { idempotency } from '../../verwalter/actions/idempotency.ts';
+import { idempotency, keyProblem } from '../../verwalter/actions/idempotency.ts';
 import { requireDeployer } from '../apps/for-deployers.ts';
 import type { AgentApi } from '../operations/run.ts';
 import { senderOf } from '../operations/sender.ts';
@@ -22,6 +22,12 @@ import { type Change, changeIn, resultIdOf } from './result-id.ts';
 import type { ApiSession } from './session.ts';
 
 type Answer = JsonReply<Accepted> | JsonReply<Refusal>;
+
+interface Outcome {
+  readonly answer: Answer;
+  /** A repetition with the same key gets this answer, and does nothing. */
+  readonly isFinal: boolean;
+}
 
 interface Asked {
   readonly raw: HttpRequest;
@@ -34,10 +40,10 @@ const changes = () => import('./changes.ts');
 const secrets = () => import('./secrets.ts');
 
 export function appApiRoutes(hostname: string, apiFor: (starter: Starter) => AgentApi): readonly Route[] {
-  const keys = idempotency<Answer>({
+  const keys = idempotency<Outcome>({
     nowMs: Date.now,
-    isVain: ({ status }) => status >= 400,
-    bytesOf: (reply) => JSON.stringify(reply).length,
+    isVain: ({ isFinal }) => !isFinal,
+    bytesOf: ({ answer }) => JSON.stringify(answer).length,
   });
 
   async function inSession<T>({ raw, params: { app }, body }: Asked, work: (session: ApiSession) => Promise<T>) {
@@ -46,7 +52,12 @@ export function appApiRoutes(hostname: string, apiFor: (starter: Starter) => Age
     return work(sessionFor(caller)).catch((error: unknown) => Promise.reject(asRefusal(error)));
   }
 
-  async function accept(request: Asked, start: (session: ApiSession) => Promise<Change>): Promise<Answer> {
+  /** `actsOnce`: the scheduler recognises a repetition, so even an uncertain attempt may be repeated. */
+  async function accept(
+    request: Asked,
+    start: (session: ApiSession) => Promise<Change>,
+    actsOnce = false,
+  ): Promise<Answer> {
     const { raw, params } = request;
     requireDeployer(raw.grant, params.app);
     const begin = (): Promise<Answer> =>
@@ -56,21 +67,21 @@ export function appApiRoutes(hostname: string, apiFor: (starter: Starter) => Age
         return { ...json({ result, warnings: session.warnings }, 202), headers: { location: result } };
       });
     if (raw.idempotencyKey === undefined) return begin();
-    if (!/^[!-~]{1,255}$/.test(raw.idempotencyKey))
-      return problem(400, 'Idempotency-Key: 1 to 255 visible ASCII characters');
+    const badKey = keyProblem(raw.idempotencyKey);
+    if (badKey !== null) return problem(400, badKey);
     // Only a digest is kept, because the body may have a secret.
     const attempt = keys.once(
       `${raw.principal}\n${raw.idempotencyKey}`,
       digestOf(raw.method, raw.path, raw.body),
       () => {
-        const final = begin().catch((error: unknown) =>
-          error instanceof RequestFailure ? error.reply : problem(500, errorText(error)),
-        );
+        const final = begin()
+          .catch((error: unknown) => (error instanceof RequestFailure ? error.reply : problem(500, errorText(error))))
+          .then((answer) => ({ answer, isFinal: answer.status < 400 || (isUncertain(answer) && !actsOnce) }));
         return { registered: final, final };
       },
     );
     if (attempt === 'other') return problem(422, 'this Idempotency-Key belongs to another request', 'used-key');
-    return attempt.final;
+    return (await attempt.final).answer;
   }
 
   return [
@@ -99,7 +110,7 @@ export function appApiRoutes(hostname: string, apiFor: (starter: Starter) => Age
     route(contract, 'POST /v1/apps/:app/jobs/:name/runs', (request) => {
       const { principal, params, idempotencyKey = randomUUID() } = request;
       const token = digestOf(principal, params.name, idempotencyKey).slice(0, 16);
-      return accept(request, async (session) => (await changes()).runJob(session, params.name, token));
+      return accept(request, async (session) => (await changes()).runJob(session, params.name, token), true);
     }),
     route(contract, 'GET /v1/apps/:app/results/:id', async (request) => {
       const { grant, params, query } = request;
@@ -110,6 +121,11 @@ export function appApiRoutes(hostname: string, apiFor: (starter: Starter) => Age
       return json(await inSession(request, (session) => awaitResult(session, change, query.wait * 1000)));
     }),
   ];
+}
+
+/** The change may have been made. A second attempt would see another state, in which a rollback has another target. */
+function isUncertain({ status, json }: Answer): boolean {
+  return status === 500 || ('code' in json && json.code === 'timeout');
 }
 
 function digestOf(...values: readonly unknown[]): string {

@@ -1,9 +1,8 @@
 // The value is sealed first, so nothing else sees it. As for the web UI, this host signs the release.
-import { seal, storeSecrets } from '../../apps/deployment/build/release-secrets.ts';
+import { restoreSecrets, seal, sealedIn, storeSecrets } from '../../apps/deployment/build/release-secrets.ts';
 import { checkIntent, checkRelease } from '../../apps/deployment/check/check.ts';
-import { type Session, secretsOf, storedRelease } from '../../apps/deployment/session.ts';
+import { secretsOf, storedRelease } from '../../apps/deployment/session.ts';
 import { warnOfEndedRuns } from '../../apps/deployment/start/passwords.ts';
-import type { SecretsView } from '../../apps/model/api.ts';
 import { hashOf, withSecrets } from '../../apps/model/secret-release.ts';
 import { call } from '../../client/call.ts';
 import { RequestFailure } from '../../http/route.ts';
@@ -43,7 +42,7 @@ export async function changeSecret(session: ApiSession, name: string, value: str
   // Stored first, so that the next deployment has the value even if this agent ends.
   await storeSecrets(session, changes);
   const later = { ...session, cluster: session.patient };
-  const putBack = (): Promise<void> => replaceStored(later, name, sealed, before);
+  const putBack = (): Promise<void> => restoreSecrets(later, changes, known, true);
   const change = await update(
     session,
     switches ? { action: 'switch', release: id, from } : { action: 'deploy', release: id, over, ...consent },
@@ -58,15 +57,4 @@ export async function changeSecret(session: ApiSession, name: string, value: str
       .then(({ state, code }) => (state === 'failed' && code !== partlyCode ? putBack() : undefined))
       .catch(() => {});
   return change;
-}
-
-function sealedIn({ secrets }: SecretsView, name: string): string | null {
-  return (Object.hasOwn(secrets, name) && secrets[name]?.sealed) || null;
-}
-
-/** Keeps a value that somebody else has stored meanwhile. */
-async function replaceStored(session: Session, name: string, own: string | null, sealed: string | null): Promise<void> {
-  if (sealedIn(await secretsOf(session), name) !== own) return;
-  const request = { params: { app: session.app }, body: { name, sealed, isPutBack: true } };
-  await call(session.cluster, 'POST /v1/apps/:app/secrets', request);
 }

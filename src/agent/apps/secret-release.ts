@@ -1,4 +1,4 @@
-// A browser has no upload key. So the agent signs a release for it, but only the serving one with other secrets.
+// A browser or a script has no upload key. So the agent signs a release for it, but only the serving one with other secrets.
 
 import { derivedRelease } from '../../apps/model/release.ts';
 import { type SecretReleaseAnswer, withSecrets } from '../../apps/model/secret-release.ts';
@@ -30,7 +30,7 @@ async function uploadRelease(
   const { release, switches, refusal } = withSecrets(old, changes, principal);
   if (refusal !== null) throw new RequestFailure(400, refusal);
   if (JSON.stringify(release.secrets).length > maxBytes) throw new RequestFailure(413, tooLarge);
-  const marked = derivedRelease(release, principal, `${release.note} (web UI)`, { code: 'browser' });
+  const marked = derivedRelease(release, principal, `${release.note} (web UI or API)`, { code: 'browser' });
   const id = await uploadDerived(options, app.name, marked, `Use your own key: stellwerk secrets set ${app.name} NAME`);
   return { id, from: app.release, switches };
 }

@@ -80,6 +80,6 @@ async function replyOf(asked: Promise<HttpReply>): Promise<HttpReply> {
     if (error instanceof Error && 'status' in error && typeof error.status === 'number')
       return problem(error.status, text);
     // The leader may have died with the action. If only the connection failed, it may still run it.
-    return problem(503, `${text}; check the current state before you retry`);
+    return problem(503, `${text}; check the current state before you retry`, 'timeout');
   }
 }

@@ -52,7 +52,7 @@ export async function rollBackWithData(
 }
 
 /** A rollback is urgent, so a release that is unreadable or damaged only limits its checks. */
-async function checkRollback(
+export async function checkRollback(
   session: Session,
   wish: KeptWish,
 ): Promise<CheckVerdict & { readonly plan: KeptPlan | null }> {

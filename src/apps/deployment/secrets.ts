@@ -6,11 +6,11 @@ import { hashOf, withSecrets } from '../model/secret-release.ts';
 import { stageOf } from '../model/stages.ts';
 import { packRelease } from '../project/image/pack-release.ts';
 import type { Changes } from './build/release-secrets.ts';
-import { storeSecrets } from './build/release-secrets.ts';
+import { restoreSecrets, storeSecrets } from './build/release-secrets.ts';
 import { checkIntent, checkRelease } from './check/check.ts';
 import { send, signerOf } from './send/send.ts';
 import type { Session } from './session.ts';
-import { secretsOf, storedRelease } from './session.ts';
+import { storedRelease } from './session.ts';
 import { rollOut } from './start/follow.ts';
 import { warnOfEndedRuns } from './start/passwords.ts';
 import { start } from './start/start.ts';
@@ -75,17 +75,9 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
     : start(session, release, packed.id, { ...consent, over });
   const code = await started.catch(async (error: Error) => {
     if (error instanceof AgentUnreachable) leftStored(error);
-    await restore(session, changes, known).catch(() => leftStored(error));
+    await restoreSecrets(session, changes, known).catch(() => leftStored(error));
     throw error;
   });
-  if (code === exits.notFine && !switches) await restore(session, changes, known).catch(leftStored);
+  if (code === exits.notFine && !switches) await restoreSecrets(session, changes, known).catch(leftStored);
   return code;
-}
-
-/** Puts back the values of `known`, except those that somebody else has changed meanwhile. */
-async function restore(session: Session, changes: Changes, known: SecretsView): Promise<void> {
-  const now = await secretsOf(session);
-  const sealedIn = ({ secrets }: SecretsView, name: string): string | null => secrets[name]?.sealed ?? null;
-  const own = [...changes].filter(([name, sealed]) => sealedIn(now, name) === sealed);
-  await storeSecrets(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])));
 }

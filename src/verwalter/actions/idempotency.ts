@@ -29,6 +29,11 @@ export const keptMs = 86_400_000;
 export const maxKeys = 10_000;
 export const maxAnswerBytes = 16 * 1024 * 1024;
 
+/** Null: the header is absent or valid. */
+export function keyProblem(key: string | null | undefined): string | null {
+  return key == null || /^[!-~]{1,255}$/.test(key) ? null : 'Idempotency-Key: 1 to 255 visible ASCII characters';
+}
+
 interface Known<Reply> {
   attempt: Attempt<Reply>;
   readonly fingerprint: string;

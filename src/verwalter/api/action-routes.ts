@@ -6,14 +6,13 @@ import { type Answer, pathOf } from '../../http/endpoint.ts';
 import { route } from '../../http/implement.ts';
 import { type HttpRequest, type JsonReply, problem, type Route } from '../../http/route.ts';
 import { defaultDeadlineMs, type TrackedReply } from '../actions/action-tracker.ts';
+import { keyProblem } from '../actions/idempotency.ts';
 import type { Policy } from '../policy.ts';
 import type { Verwalter } from '../verwalter.ts';
 import { verwalterContract as contract, deadlineRule, deadlineSeconds } from './contract.ts';
 import { type OtherNodes, relayed } from './other-nodes.ts';
 
 type ActionName = 'POST /v1/action' | 'POST /v1/wait_action';
-
-const keyPattern = /^[\x21-\x7e]{1,255}$/;
 
 /** An action is a part of the scheduler's input, whose tables may nest 100 levels deep. */
 const maxActionNesting = 64;
@@ -36,9 +35,8 @@ export function actionRoutes(
       if (refused !== null) return problem(403, refused);
       const deadlineMs = deadlineMsOf(query.deadline, request.deadline);
       if (deadlineMs === null) return problem(400, `deadline: ${deadlineRule}`);
-      if (idempotencyKey !== null && !keyPattern.test(idempotencyKey)) {
-        return problem(400, 'Idempotency-Key: 1 to 255 visible ASCII characters');
-      }
+      const badKey = keyProblem(idempotencyKey);
+      if (badKey !== null) return problem(400, badKey);
       const sender = { principal, address };
       const value = policy.actionOf(request, schedule);
       const completed = verwalter.status().phase === 'leading' ? await policy.complete?.(value) : undefined;

@@ -1,6 +1,6 @@
 // A script with a token and curl. It runs the functions and the examples of docs/guides/http-api.md.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -9,6 +9,7 @@ import type { SecretsView } from '../../../src/apps/model/api.ts';
 import { isChange } from '../../../src/client/upgrade-rule.ts';
 import { splitName } from '../../../src/http/endpoint.ts';
 import { tarOf } from '../../apps/project/oci-archive.ts';
+import { selfSigned } from '../../apps/self-signed.ts';
 import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-cluster.ts';
 import { serveImages } from '../../support/cluster/registry.ts';
 import { withLibraries } from '../../support/libraries.ts';
@@ -67,6 +68,8 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
   }
 
   const page = async (path = '/') => (await cluster.entry.http(`http://shop.apps.test${path}`)).body;
+  /** The router's persistent connections can reach a former instance for 2 s after an update. */
+  const seen = (path?: string) => expect.poll(() => page(path), { timeout: 4_000 });
   const instances = async () => (await cluster.app('shop')).processes[0]?.instances ?? [];
   const starts = async () => (await instances()).filter(({ state }) => state === 'ready').map(({ since }) => since);
   const release = async () => (await cluster.app('shop')).release;
@@ -107,7 +110,9 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
       [`POST shop/deploy -d '{${image}}'`, '409 builder-off'],
       [`POST shop/deploy -d '{${image}, "settings": {"memroy": 1}}'`, '400 invalid'],
       [`POST shop/deploy -d '{"image": "./shop.tar"}'`, '400 invalid'],
-      [`PUT shop/secrets/0 -d '{"value": ""}'`, '400 invalid'],
+      [`PUT shop/secrets/0 -d '{"value": "a"}'`, '400 invalid'],
+      [`PUT shop/secrets/KEY -d '{"value": ""}'`, '400 invalid'],
+      [`POST shop/jobs/report/runs -d '{"args": []}'`, '400 invalid'],
       [`PUT shop/secrets/KEY -d '{"value": 1}'`, '400 invalid'],
       [`PUT shop/processes/web/scale -d '{"instances": -1}'`, '400 invalid'],
       [`POST shop/rollback -d '{"release": 1}'`, '400 invalid'],
@@ -118,7 +123,7 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
       ['DELETE shop/secrets/KEY', '404 not-found'],
       ['GET shop/results/none', '404 not-found'],
       [`POST blog/deploy -d '{${image}}'`, '403 forbidden'],
-      [`PUT blog/secrets/KEY -d '{"value": ""}'`, '403 forbidden'],
+      [`PUT blog/secrets/KEY -d '{"value": "a"}'`, '403 forbidden'],
       ['DELETE blog/secrets/KEY', '403 forbidden'],
       [`PUT blog/processes/web/scale -d '{"instances": 1}'`, '403 forbidden'],
       ['POST blog/restart', '403 forbidden'],
@@ -148,13 +153,13 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
     await works('deploy $REGISTRY/shop:2');
     expect(await run('deploy $REGISTRY/shop:9')).toMatchObject({ state: 'failed', code: 'failed' });
     expect(await run('deploy $REGISTRY/shop:3')).toMatchObject({ state: 'failed', release: 3 });
-    expect(await page()).toContain('v2');
-    expect(await page('/environ')).toContain('EARLY=s3cret-early');
+    await seen().toContain('v2');
+    await seen('/environ').toContain('EARLY=s3cret-early');
   });
 
   step('sets a secret, which restarts the app only if the value is new', async () => {
     await example(`change PUT shop/secrets/API_KEY -d '{"value": "s3cret-one"}'`);
-    expect(await page('/environ')).toContain('API_KEY=s3cret-one');
+    await seen('/environ').toContain('API_KEY=s3cret-one');
     const before = await release();
     await works(`change PUT shop/secrets/API_KEY -d '{"value": "s3cret-one"}'`, atOther());
     expect(await release()).toBe(before);
@@ -164,19 +169,19 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
     expect(await refusal(`POST shop/rollback -d '{"to": 99}'`)).toBe('404 not-found');
     ofV2 = await release();
     await example('change POST shop/rollback');
-    expect(await page()).toContain('v1');
-    expect(await page('/environ')).toContain('API_KEY=s3cret-one');
+    await seen().toContain('v1');
+    await seen('/environ').toContain('API_KEY=s3cret-one');
     await works(`change POST shop/rollback -d '{"to": ${ofV2}}'`);
-    expect(await page()).toContain('v2');
+    await seen().toContain('v2');
     for (const _ of [1, 2]) await example(`change POST shop/rollback -H 'Idempotency-Key: undo-17'`);
-    expect(await page()).toContain('v1');
+    await seen().toContain('v1');
     expect(await refusal('POST shop/rollback')).toBe('404 not-found');
     expect(await refusal(`POST shop/restart -H 'Idempotency-Key: undo-17'`)).toBe('422 used-key');
   });
 
   step('removes a secret, and withdraws one whose release fails', async () => {
     await example('change DELETE shop/secrets/API_KEY');
-    expect(await page('/environ')).not.toContain('API_KEY');
+    await seen('/environ').not.toContain('API_KEY');
     expect(await refusal('DELETE shop/secrets/API_KEY')).toBe('404 not-found');
     expect(await run(`change PUT shop/secrets/EXIT -d '{"value": "3"}'`)).toMatchObject({ state: 'failed' });
     await expect.poll(secrets, patiently).toEqual(['EARLY']);
@@ -214,7 +219,7 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
     });
     expect(await inside('shop', 'read day < /data/app.sqlite; echo $day')).toBe('monday\n');
     await works(`change POST shop/rollback -d '{"to": ${ofV2}, "yes": true}'`);
-    expect(await page()).toContain('v2');
+    await seen().toContain('v2');
   });
 
   step('keeps the volume of a stage with a new image, and learns of a failed job', async () => {
@@ -237,6 +242,26 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
     expect(await refusal(`PUT shop/secrets/LATE -d '{"value": "s3cret-late"}'`)).toBe('409 app-busy');
     expect(await secrets()).toEqual(['EARLY']);
     await cluster.act('shop', { action: 'unlock' });
+  });
+
+  step('sends PUT and DELETE through the published web UI', async () => {
+    const { certificate, key } = selfSigned('DNS:ui.own.test');
+    const [certificateFile, keyFile] = [join(cluster.home, 'ui.crt'), join(cluster.home, 'ui.key')];
+    writeFileSync(certificateFile, certificate);
+    writeFileSync(keyFile, key);
+    writeFileSync(
+      join(cluster.home, '.curlrc'),
+      `cacert ${certificateFile}\nresolve ui.own.test:443:${cluster.entry.ip}\n`,
+    );
+    await succeed(cluster.run(['certificates', 'add', 'ui.own.test', certificateFile, keyFile]));
+    await succeed(cluster.run(['ui', 'publish', 'ui.own.test']));
+    const published = { AGENT: 'https://ui.own.test', CURL_HOME: cluster.home };
+    await expect
+      .poll(async () => (await shell('api $AGENT/v1/session', published)).output, patiently)
+      .toContain('"ci"');
+    await works(`change PUT shop_new/secrets/KEY -d '{"value": "s3cret-published"}'`, published);
+    expect(await refusal(`DELETE shop_new/secrets/KEY -d '{"yes": 1}'`, published)).toBe('400 invalid');
+    await works('change DELETE shop_new/secrets/KEY', published);
   });
 
   step('leaves an entry in the audit log, but no secret in any file', async () => {

@@ -340,7 +340,10 @@ describe.skipIf(noBrowser(what) || skipped(obstacle === null, what, obstacle ?? 
     }
     expect(await set('VERSION', 'from-a-secret', 'done')).not.toContain('from-a-secret');
     await serves('from-a-secret');
-    expect((await cluster.app('shop')).releases[0]).toMatchObject({ by: 'ben', note: 'secret VERSION (web UI)' });
+    expect((await cluster.app('shop')).releases[0]).toMatchObject({
+      by: 'ben',
+      note: 'secret VERSION (web UI or API)',
+    });
 
     // A correction during the deployment must not be shown as its success.
     const form = page.getByRole('form', { name: 'Set a secret' });

@@ -24,7 +24,7 @@ const bodies: Readonly<Record<string, object>> = {
   '/v1/apps/:app/secrets': { secrets: {} },
   '/v1/apps/:app/secret-release': { secrets: {} },
   '/v1/apps/:app/verify-images': { images: [] },
-  '/v1/apps/:app/secrets/:name': { value: '' },
+  '/v1/apps/:app/secrets/:name': { value: 'x' },
   '/v1/apps/:app/deploy': { image: './none' },
   '/v1/apps/:app/processes/:name/scale': { instances: 1 },
   '/v1/apps/:app/restart': { process: 'none' },

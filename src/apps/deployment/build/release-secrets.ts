@@ -13,7 +13,7 @@ import { referredNames } from '../../project/program/references.ts';
 import type { Settings } from '../../project/settings.ts';
 import { decide } from '../check/decide.ts';
 import { findings } from '../check/finding.ts';
-import type { Session } from '../session.ts';
+import { type Session, secretsOf } from '../session.ts';
 
 /** The databases of `project` must be processes already. */
 export function chooseSecrets(
@@ -115,9 +115,25 @@ export function seal(
 /** Sealed values by name; null removes a secret. */
 export type Changes = ReadonlyMap<string, string | null>;
 
-export async function storeSecrets({ app, cluster }: Session, changes: Changes): Promise<void> {
-  const body = { secrets: Object.fromEntries(changes) };
+export async function storeSecrets({ app, cluster }: Session, changes: Changes, isPutBack = false): Promise<void> {
+  const body = { secrets: Object.fromEntries(changes), ...(isPutBack && { isPutBack }) };
   if (changes.size > 0) await call(patient(cluster), 'POST /v1/apps/:app/secrets', { params: { app }, body });
+}
+
+export function sealedIn({ secrets }: SecretsView, name: string): string | null {
+  return secrets[name]?.sealed ?? null;
+}
+
+/** Puts back the values of `known`, except those that somebody else has changed meanwhile. */
+export async function restoreSecrets(
+  session: Session,
+  changes: Changes,
+  known: SecretsView,
+  isPutBack = false,
+): Promise<void> {
+  const now = await secretsOf(session);
+  const own = [...changes].filter(([name, sealed]) => sealedIn(now, name) === sealed);
+  await storeSecrets(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), isPutBack);
 }
 
 export interface Passwords {

@@ -46,6 +46,7 @@ export async function requireConsent({ report, options }: Audience, question: st
   if (question === null || options.yes || (options.plan && !options.strict)) return;
   const prompter = options.strict ? undefined : report.prompter;
   if (prompter !== undefined) return prompter.confirm(question);
+  report.print({ kind: 'unanswered', text: question }, []);
   const obstacle = options.strict ? '--strict stops at' : 'there is no terminal for';
   throw new Error(
     unsent(`${obstacle} the question "${question}". Remove the cause of the warnings, or run it once with --yes.`),

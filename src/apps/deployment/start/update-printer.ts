@@ -2,44 +2,36 @@ import type { Cause } from '../../../base/codes.ts';
 import { isMisfit } from '../../../base/codes.ts';
 import { formatSeconds } from '../../../base/durations.ts';
 import type { AgentClient } from '../../../client/agent.ts';
-import { answerOf, ask, callOrNull } from '../../../client/call.ts';
-import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
-import { patiently } from '../../../client/patient.ts';
-import { engineNamed, factsOf } from '../../../features/databases/engines.ts';
-import { unfinishedStart } from '../../../features/databases/unfinished-start.ts';
 import type { AppView, UpdateStep, UpdateView } from '../../model/api.ts';
-import { failedRun, lastLines, processOf, type Runs, runsIn, searchedLines } from '../../model/failed-run.ts';
+import { failedRun, lastLines, processOf, searchedLines } from '../../model/failed-run.ts';
 import { hintsFor } from '../../model/hints.ts';
-import { type LogAnswer, type LogLine, maxLines } from '../../model/logs.ts';
-import { checkAnswerLines, unplacedLines } from '../../model/process-notes.ts';
+import { type LogLine, maxLines } from '../../model/logs.ts';
+import { checkAnswerLines } from '../../model/process-notes.ts';
 import { programIn } from '../../model/programs.ts';
-import { failedVerdict } from '../../model/progress.ts';
-import type { Release } from '../../model/release.ts';
 import { isRepeated } from '../../model/steps.ts';
 import type { Report } from '../report.ts';
+import {
+  type Container,
+  checkFirstStarts,
+  logOf,
+  type Observation,
+  readyWithData,
+  releaseOf,
+  verdictOn,
+  warnOfFirstStart,
+} from './verdict.ts';
 
 /** What the project's files say against the app as it serves. */
 export type WarningsFor = (view: AppView) => readonly string[];
 
-interface Container {
-  readonly container: string;
-  readonly host?: string;
-}
-
-interface Log extends Pick<LogAnswer, 'notes'> {
-  readonly runs: Runs;
-}
-
 const logEveryMs = 1_000;
 /** For the final read of a log. A failed start often overloads its host, but a dead host must not hold up the result. */
 const logPatienceMs = 20_000;
-const unfinishedText =
-  'The first start of a database has ended early, so it may lack its initial data. The release stays.';
 
 /** Prints what is new in the successive views of one update. */
 export class UpdatePrinter {
-  readonly #client: Pick<AgentClient, 'get' | 'clock'>;
+  readonly #observation: Observation;
   readonly #app: string;
   readonly #report: Report;
   readonly #codeOf: number | undefined;
@@ -50,7 +42,7 @@ export class UpdatePrinter {
   #prepareLog: { readonly lines: readonly LogLine[]; readonly readMs: number } = { lines: [], readMs: 0 };
 
   constructor(client: Pick<AgentClient, 'get' | 'clock'>, app: string, report: Report, codeOf?: number) {
-    this.#client = client;
+    this.#observation = { client, app, report };
     this.#app = app;
     this.#report = report;
     this.#codeOf = codeOf;
@@ -73,64 +65,21 @@ export class UpdatePrinter {
   async #printPrepare({ to }: UpdateStep): Promise<void> {
     if (this.#prepare === undefined || (to === undefined && performance.now() - this.#prepareLog.readMs < logEveryMs))
       return;
-    const { runs } = await this.#logOf(this.#prepare, maxLines, to === undefined ? 0 : logPatienceMs);
+    const { runs } = await logOf(this.#observation, this.#prepare, maxLines, to === undefined ? 0 : logPatienceMs);
     const fresh = runs.at(-1)?.slice(this.#prepareLog.lines.length) ?? [];
     this.#report.log(fresh);
     this.#prepareLog = { lines: [...this.#prepareLog.lines, ...fresh], readMs: performance.now() };
   }
 
-  /** A missing log must not hide the result. */
-  async #logOf({ container, host }: Container, lines: number, patienceMs: number): Promise<Log> {
-    const request = { params: { name: container }, query: { lines, host } };
-    try {
-      const send = () => ask(this.#client, 'GET /v1/logs/*name', request);
-      const answer = answerOf(await patiently(clockOf(this.#client), send, patienceMs));
-      return { notes: answer.notes, runs: runsIn(answer.lines, container) };
-    } catch (error) {
-      return { runs: [], notes: [{ host: host ?? '', text: (error as Error).message }] };
-    }
-  }
-
-  /** Returns whether it has warned. */
-  #warnOfFirstStart(instance: Container, { runs }: Log): boolean {
-    const texts = runs.map((lines) => lines.map(({ text }) => text));
-    const warning = unfinishedStart(`${this.#app}/${processOf(instance)}`, texts);
-    if (warning !== undefined) this.#report.warn(warning, 'first-start-unfinished');
-    return warning !== undefined;
-  }
-
-  /** Only the images of SQL servers run scripts in their first start. Returns whether one has not come to its end. */
-  async #checkFirstStarts(started: readonly Container[], number: number): Promise<boolean> {
-    const release = started.length === 0 ? null : await this.#releaseOf(number);
-    let isUnfinished = false;
-    for (const each of started) {
-      const family = engineNamed(factsOf(release?.processes[processOf(each)])?.engine)?.family;
-      if (release !== null && family !== 'postgres' && family !== 'mysql') continue;
-      if (this.#warnOfFirstStart(each, await this.#logOf(each, searchedLines, 0))) isUnfinished = true;
-    }
-    return isUnfinished;
-  }
-
-  #releaseOf(number: number): Promise<Release | null> {
-    return callOrNull(this.#client, 'GET /v1/apps/:app/releases/:number', { params: { app: this.#app, number } });
-  }
-
   /** Returns the exit code. */
-  async result(
-    view: AppView,
-    { release, outcome, failure, successor, isRollback, isFinal, stranded }: UpdateView,
-    warningsFor?: WarningsFor,
-  ): Promise<number> {
+  async result(view: AppView, update: UpdateView, warningsFor?: WarningsFor): Promise<number> {
     const app = this.#app;
+    const { release, outcome, failure, successor, isRollback } = update;
     const end = (...lines: readonly string[]): void =>
       this.#report.print({ kind: 'result', app, release, outcome, urls: view.urls, failure, successor }, lines);
-    if (outcome === 'done') {
-      const isUnfinished = await this.#checkFirstStarts(readyWithData(view, release), release);
-      const missing = [
-        ...missingInstances(view),
-        ...(isUnfinished ? [unfinishedText] : []),
-        ...(stranded ? [stranded] : []),
-      ];
+    const judged = await verdictOn(this.#observation, view, update);
+    if (judged.kind === 'serves') {
+      const { missing } = judged;
       for (const text of view.processes.flatMap(checkAnswerLines)) this.#report.warn(text);
       for (const text of warningsFor?.(view) ?? []) this.#report.warn(text);
       for (const text of view.unprotected ?? []) this.#report.note(text);
@@ -142,9 +91,7 @@ export class UpdatePrinter {
       end(`${serves} after ${formatSeconds(this.#report.totalMs)}.${remarkOn(view)}`, ...missing);
       return missing.length === 0 ? exits.fine : exits.partly;
     }
-    if (stranded) this.#report.warn(stranded);
-    // A release that was replaced does not stay, even if it had failed before.
-    const verdict = failedVerdict({ release, isFinal, failure: successor === null ? failure : null });
+    const { verdict, reason } = judged;
     if (failure?.container !== undefined && isMisfit(failure.cause)) {
       // The server has started well, so its log explains nothing.
       await this.#printHints(release, { ...failure, container: failure.container }, []);
@@ -155,18 +102,17 @@ export class UpdatePrinter {
       const lines = isLogPrinted ? this.#prepareLog.lines.slice(-lastLines) : await this.#printFailure(verdict, failed);
       // A program may have failed for tables that a script has not created, and the next release has another log.
       const others = [...this.#withData.values()].filter(({ container }) => container !== failed.container);
-      await this.#checkFirstStarts(others, release);
+      await checkFirstStarts(this.#observation, others, release);
       await this.#printHints(release, failed, lines);
       if (isLogPrinted) end(`${verdict}: prepare has failed. Its output is above.`);
       else end(`All of it:  stellwerk logs ${app} --release r${release}`);
-    } else if (successor !== null) end(`${verdict}: r${successor.release} by ${successor.by} has replaced it.`);
-    else end(`${verdict}: ${failure?.text ?? outcome}`);
+    } else end(`${verdict}: ${reason}`);
     return exits.notFine;
   }
 
   /** Returns the lines that it has printed. */
   async #printFailure(verdict: string, failed: Container): Promise<readonly LogLine[]> {
-    const log = await this.#logOf(failed, searchedLines, logPatienceMs);
+    const log = await logOf(this.#observation, failed, searchedLines, logPatienceMs);
     const [lines, { notes }] = [failedRun(log.runs).slice(-lastLines), log];
     const who = `${this.#app}/${processOf(failed)}${failed.host === undefined ? '' : ` on ${failed.host}`}`;
     const silence = notes[0] === undefined ? 'wrote nothing.' : `has no readable log: ${notes[0].text}`;
@@ -174,7 +120,7 @@ export class UpdatePrinter {
       `${verdict}. ${who} ${lines.length > 0 ? 'wrote last:' : silence}`,
     ]);
     this.#report.log(lines);
-    this.#warnOfFirstStart(failed, log);
+    warnOfFirstStart(this.#observation, failed, log);
     return lines;
   }
 
@@ -184,7 +130,7 @@ export class UpdatePrinter {
     lines: readonly LogLine[],
   ): Promise<void> {
     // Without the release, the hints are only less specific.
-    const release = (await this.#releaseOf(number)) ?? undefined;
+    const release = (await releaseOf(this.#observation, number)) ?? undefined;
     const name = processOf(failed);
     const hints = hintsFor({
       app: this.#app,
@@ -197,16 +143,6 @@ export class UpdatePrinter {
     });
     for (const text of hints) this.#report.print({ kind: 'hint', text }, [`hint: ${text}`]);
   }
-}
-
-function readyWithData({ processes }: AppView, number: number): readonly Container[] {
-  return processes
-    .flatMap(({ volumes, instances }) => (volumes.length > 0 ? instances : []))
-    .filter(({ release, state, isAgentDown }) => release === number && state === 'ready' && !isAgentDown);
-}
-
-function missingInstances({ name, processes }: AppView): readonly string[] {
-  return processes.flatMap((process) => unplacedLines(name, process, process.ready, null));
 }
 
 function remarkOn({ name, paused, certificates, releases }: AppView): string {
