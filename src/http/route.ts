@@ -101,7 +101,7 @@ export type OtherReply =
       readonly principal?: string | undefined;
     };
 
-/** The functions of agent/access/reading/own-apps.ts. Each removes the other apps from one kind of answer. */
+/** The functions of agent/reading/own-apps.ts. Each removes the other apps from one kind of answer. */
 export type AppFilter =
   | ('alerts' | 'apps' | 'builds' | 'connections' | 'datacenters' | 'events' | 'images' | 'operations' | 'overview')
   | ('problems' | 'schedule' | 'status' | 'usage' | 'volumes');
