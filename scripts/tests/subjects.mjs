@@ -25,6 +25,7 @@ export const subjects = [
     ['src/features/builder/', 'src/cli/host/builder-', 'src/cli/host/ssh/'],
     ['builder', 'git-push', 'apps/builder/', 'web/build-pages'],
   ],
+  [['src/agent/app-api/'], ['deploy/http-api']],
   [['src/agent/exec/'], ['cluster/streams', 'deploy/databases']],
   [['src/agent/events/', 'src/agent/parts/events'], ['deploy/events']],
   [['src/features/log-drains/'], ['deploy/log-drains', 'agent/log-drains']],
