@@ -237,9 +237,9 @@ describe('a change', () => {
 
   test('has no effect if this node cannot store it, or if one of its values is invalid', async () => {
     const { all, folders } = nodes(3);
-    await expect(all[0]?.set({ 'persons/bob': 1, 'persons/x': 'x'.repeat(5000) })).rejects.toThrow(
-      'nothing was changed',
-    );
+    await expect(all[0]?.set({ 'persons/bob': 1, 'persons/x': 'x'.repeat(5000) })).rejects.toMatchObject({
+      reply: { status: 400, json: { error: expect.stringContaining('nothing was changed') } },
+    });
     breakDisk(folders[0]);
     await expect(all[0]?.set({ 'persons/bob': 1 })).rejects.toThrow('nothing was changed');
     expect(valuesOf(all)).toEqual([null, null, null]);

@@ -2,7 +2,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import * as v from 'valibot';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
-import { anyJson, type Parsed, parse, text, tryParse, whole } from '../../base/schema.ts';
+import { anyJson, BadInput, type Parsed, parse, text, tryParse, whole } from '../../base/schema.ts';
 import { rulesOf, usualMaxBytes } from '../../formats/record-kind.ts';
 
 const keyPattern = /^[a-z][a-z-]{0,31}\/[\w.:@-]{1,128}$/;
@@ -33,7 +33,7 @@ const maxValues = 2_000;
 /** Each preview leaves the tombstones of its secrets, so they have a limit of their own. A comparison verifies them all. */
 const maxRecords = 10_000;
 
-/** Throws an Error if the key or the value cannot be stored. */
+/** Throws `BadInput` if the key or the value can never be stored, and another Error if there is no room. */
 export function newRecord(
   keys: readonly Uint8Array[],
   records: SharedRecords,
@@ -48,12 +48,12 @@ export function newRecord(
 }
 
 function requireRoom(records: SharedRecords, key: string, value: Json): void {
-  if (!keyPattern.test(key)) throw new Error(`"${key}" cannot be the name of a shared value`);
+  if (!keyPattern.test(key)) throw new BadInput(`"${key}" cannot be the name of a shared value`);
   const rules = rulesOf(key);
   const maxBytes = rules?.maxBytes ?? usualMaxBytes;
   // No host could read such a record.
   if (rules !== undefined && value !== null) parse(v.object({ [key]: rules.schema }), { [key]: value });
-  if (canonicalJson(value).length > maxBytes) throw new Error(`${key}: longer than ${maxBytes} bytes`);
+  if (canonicalJson(value).length > maxBytes) throw new BadInput(`${key}: longer than ${maxBytes} bytes`);
   const former = records.get(key);
   if (former === undefined && records.size >= maxRecords)
     throw new Error(`${key}: the cluster has used ${maxRecords} names of shared values`);

@@ -3,6 +3,7 @@ import pLimit from 'p-limit';
 import { recordsFileName, unverifiedFileName } from '../../apps/model/records-files.ts';
 import { canonicalJson, hashText } from '../../base/canonical-json.ts';
 import type { Json } from '../../base/json.ts';
+import { BadInput } from '../../base/schema.ts';
 import type { Changes } from '../../formats/record-kind.ts';
 import type { BodyOf } from '../../http/endpoint.ts';
 import { route } from '../../http/implement.ts';
@@ -191,7 +192,10 @@ export function openRecords(options: RecordStoreOptions): RecordStore {
         take(made);
         return made;
       } catch (error) {
-        throw new RequestFailure(507, `nothing was changed: ${(error as Error).message}`);
+        throw new RequestFailure(
+          error instanceof BadInput ? 400 : 507,
+          `nothing was changed: ${(error as Error).message}`,
+        );
       }
     });
   }

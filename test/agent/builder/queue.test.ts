@@ -175,6 +175,7 @@ describe('the builder', () => {
     const { start, enable, world } = twoHosts();
     await enable({ hosts: ['web2'] });
     expect(await start('shop', ben, { host: 'web1' })).toMatchObject({ code: 'no-builder' });
+    expect(await start('shop', ben, { host: 'web9' })).toMatchObject({ error: 'there is no host web9 with a builder' });
     await enable({ hosts: [] });
     const { host } = await start();
     expect((await start('shop_pr-1')).host).toBe(host);

@@ -82,7 +82,9 @@ export function buildRoutes({ calls, hosts, queue, store, add, names }: RouteOpt
     route(contract, 'POST /v1/builds', async ({ body, raw }) => {
       const sender = senderOf(raw);
       requireNone(startRefusal(sender.grant, body.app));
-      return start(body.host ?? (await hosts.hostFor(body.app, body.source.kind === 'commit')), body, sender);
+      const host =
+        body.host === undefined ? await hosts.hostFor(body.app, body.source.kind === 'commit') : known(body.host);
+      return start(host, body, sender);
     }),
     route(contract, 'GET /v1/builds/:host/:id', ({ params: { host, id }, query: { brief, ...query }, raw }) =>
       follow(known(host), { id, ...query, isBrief: brief }, senderOf(raw)),
