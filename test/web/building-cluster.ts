@@ -12,12 +12,17 @@ import { readTokens } from '../../src/http/access/token.ts';
 import { json, type Route, type Stream } from '../../src/http/route.ts';
 import { router } from '../../src/http/router.ts';
 import { startHttp } from '../../src/http/server.ts';
+import { declaredEndpoints } from '../support/declarations.ts';
 import { modelCommands } from '../support/model-commands.ts';
 import { modelRoutes } from '../support/model-routes.ts';
 import { ModelUploads } from '../support/model-uploads.ts';
 import { scratchFolder } from '../support/scratch.ts';
 import { builtUi } from './browser.ts';
 import { simulatedStatus } from './simulated.ts';
+
+const endpoints = await declaredEndpoints();
+/** The routes that stand in for those of an agent show what these do. */
+const showsOf = ({ method, path }: Route) => endpoints.get(`${method} ${path}`)?.shows ?? {};
 
 export interface PlayedBuild extends BuildSummary {
   print(line: string): void;
@@ -79,7 +84,7 @@ export async function buildingCluster({ hasBuilder = true } = {}) {
   const server = await startHttp({
     ...{ host: '127.0.0.1', port: 0, staticDir: builtUi, tokens: readTokens(lines.join(''), 'tokens') },
     routes: guardedRoutes(
-      routes.map((route) => ({ ...route, unshared: true })),
+      routes.map((route) => ({ ...route, shows: showsOf(route), unshared: true })),
       () => Object.keys(model.state.apps),
     ),
     streams: [liveStream(() => answerOf(ofApps, '/v1/overview'))],
@@ -133,6 +138,7 @@ function lackingInModel(now: () => number): readonly Route[] {
   };
   return Object.entries(answers).map(([path, answer]) => ({
     ...{ method: 'GET', path, access: 'read', summary: 'for the pages' },
+
     handle: () => json(answer()),
   }));
 }

@@ -32,6 +32,7 @@ const bodies: Readonly<Record<string, object>> = {
   '/v1/operations': { id: 'OPERATION_OF_APP', kind: 'db-reindex', input: { app: 'APP', name: 'none' } },
   '/v1/builds': { app: 'APP', source: { kind: 'files' }, options: {} },
   '/v1/builder/sign': { text: '' },
+  '/v1/volumes/:app/:volume/:operation': { host: 'none' },
   '/v1/git/:app/pushes/:host/:id/commands': { updates: [], shallow: [], options: [] },
   '/v1/git/:app/pushes/:host/:id/pack': { data: null },
   '/v1/silence': { app: 'APP', for: '1s' },
@@ -120,7 +121,9 @@ export async function tryAll(link: Link, grant: Grant, { routes, streams }: Inde
     // An error may repeat the name that the request has given, and blog has asked for a connection to shop.
     const answer = text.replaceAll(status >= 400 ? 'shop' : '"target":"shop/web"', '');
     for (const mark of leaksIn(answer, grant)) faults.push(`${what} shows ${mark}: ${around(text, mark)}`);
-    if (text.includes('"patch":') && !mayAct(grant, null)) faults.push(`${what} shows a patch`);
+    // The description of the API has a field of this name.
+    if (text.includes('"patch":') && !what.includes('openapi.json') && !mayAct(grant, null))
+      faults.push(`${what} shows a patch`);
     const sealed = /"v2:[^"]*"/.exec(text)?.[0];
     if (sealed && !mayAct(grant, 'shop')) faults.push(`${what} shows a sealed value: ${around(text, sealed)}`);
     if (status === 500 || (isAllowed !== null && isAllowed === [401, 403].includes(status)))
