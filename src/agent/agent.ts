@@ -105,6 +105,7 @@ async function start(options: AgentOptions, ends: Stops): Promise<Running> {
       datacenters: datacenters.ownView,
       clusterName: options.clusterName,
       storageDir: options.storageDir,
+      logDir: options.logDir,
       secretsKeyFile: keyFileOf(options.configDir, 'secrets'),
       intervalMs: options.interval,
     },

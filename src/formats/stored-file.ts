@@ -1,6 +1,7 @@
 // A daemon that starts without a stored file would overwrite it with its next write. So the file is moved aside first.
-import { lstatSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { entriesOf } from '../base/folder-entries.ts';
 import { type FormatName, formats, NewerFormat } from './table.ts';
 
 const keptPattern = /^damaged-\d+\.(.+)$/;
@@ -10,6 +11,9 @@ export interface KeptFile {
   readonly path: string;
   readonly original: string;
 }
+
+/** By this thread. */
+const moved: KeptFile[] = [];
 
 /**
  * Reads a file that the caller will replace later. Returns null if it is missing, or if it cannot be read or parsed. In
@@ -34,12 +38,31 @@ function moveAside(path: string): string {
       const place = join(dirname(path), `damaged-${number}.${basename(path)}`);
       if (lstatSync(place, { throwIfNoEntry: false }) !== undefined) continue;
       renameSync(path, place);
+      moved.push({ path: place, original: path });
       return `it is kept as ${place}`;
     }
   } catch (error) {
     // Stores replace their files by a rename in the same folder, so they fail as well.
     return `nor can it be moved aside: ${(error as Error).message}`;
   }
+}
+
+/**
+ * Follows the files that were moved aside in these folders and in their subfolders. It searches only once, and learns of
+ * later ones as this thread moves them, so that a call lists no folder.
+ */
+export function keptFilesBelow(folders: readonly string[]): () => readonly KeptFile[] {
+  const searched = folders.flatMap((folder) => [
+    join(folder),
+    ...entriesOf(folder).flatMap((entry) => (entry.isDirectory() ? join(folder, entry.name) : [])),
+  ]);
+  const found = searched.flatMap(keptFilesIn);
+  return () => {
+    const later = moved.filter(({ path }) => folders.some((folder) => path.startsWith(join(folder, '/'))));
+    return [...new Map([...found, ...later].map((file) => [file.path, file])).values()].filter(({ path }) =>
+      existsSync(path),
+    );
+  };
 }
 
 export function keptFilesIn(folder: string): readonly KeptFile[] {

@@ -6,7 +6,7 @@ import { keepFileWriter } from '../../src/apps/host/keep-files.ts';
 import { type Choices, readChoices, writeChoices } from '../../src/apps/setup/choices.ts';
 import { openMemory } from '../../src/cluster/memory.ts';
 import { openLedger } from '../../src/features/alerts/agent/ledger.ts';
-import { keptFilesIn } from '../../src/formats/stored-file.ts';
+import { keptFilesBelow, keptFilesIn, readStoredFile } from '../../src/formats/stored-file.ts';
 import { openTlsNodes } from '../../src/http/peers/tls-nodes.ts';
 import { readSavedDoors } from '../../src/lithos/doors/saved.ts';
 import { loadRecords } from '../../src/verwalter/render/render-records.ts';
@@ -43,6 +43,32 @@ describe.each(stores)('%s', (name, open) => {
     expect(lines).toEqual(texts.map(() => expect.stringContaining(`${file} cannot be used`)));
     expect(keptFilesIn(dirname(file)).map(({ path }) => readFileSync(path, 'utf8'))).toEqual(texts);
   });
+});
+
+test('the files that were moved aside are listed until they are deleted, whenever their stores have read them', () => {
+  const damage = (name: string) => {
+    mkdirSync(join(folder, name), { recursive: true });
+    writeFileSync(join(folder, name, 'life'), '');
+    readStoredFile(
+      join(folder, name, 'life'),
+      (bytes) => JSON.parse(`${bytes}`),
+      () => {},
+    );
+    return join(folder, name, 'damaged-1.life');
+  };
+  mkdirSync(join(folder, 'events'));
+  const ofLastRun = join(folder, 'events', 'damaged-1.day.json');
+  writeFileSync(ofLastRun, '');
+  const early = damage('early');
+  const kept = keptFilesBelow([folder]);
+  const late = damage('late');
+  expect(
+    kept()
+      .map(({ path }) => path)
+      .sort(),
+  ).toEqual([early, ofLastRun, late]);
+  rmSync(early);
+  expect(kept()).toHaveLength(2);
 });
 
 test.each(stores.filter(([name]) => ['alerts.json', 'tls-nodes.json', 'doors.json'].includes(name)))(

@@ -11,7 +11,7 @@ import { storedSecrets } from '../../apps/model/stored-secrets.ts';
 import { keyChangeFile } from '../../apps/setup/key-change.ts';
 import { tryParse } from '../../base/schema.ts';
 import { version } from '../../base/version.ts';
-import { keptFilesIn } from '../../formats/stored-file.ts';
+import { keptFilesBelow } from '../../formats/stored-file.ts';
 import { pathOf } from '../../http/endpoint.ts';
 import { route } from '../../http/implement.ts';
 import { askPeer } from '../../http/peers/ask-peer.ts';
@@ -51,6 +51,8 @@ export interface AlertingOptions
   readonly records: RecordStore;
   readonly clusterName: string | null;
   readonly storageDir: string | null;
+  /** It has the records of builds. */
+  readonly logDir?: string;
   /** Opens the receivers of the cluster. Absent: the agent only monitors. */
   readonly secretsKeyFile?: string;
   readonly ui?: () => PublishedUi | null;
@@ -58,8 +60,6 @@ export interface AlertingOptions
   readonly intervalMs: number;
 }
 
-/** Below the storage folder. */
-const storeFolders = ['', 'schedule', 'render', 'history'];
 const peerTimeoutMs = 2_000;
 const maxPeerBytes = 16 * 1024 * 1024;
 
@@ -81,8 +81,7 @@ export function startAlerting(
   const members = () => cluster?.members() ?? [];
   const silences = () => activeSilences(records, nowMs());
   const ledger = openLedger(storageDir === null ? null : join(storageDir, 'alerts.json'), nowMs, warn);
-  // All stores have read their files by now, so no more are moved aside.
-  const kept = storageDir === null ? [] : storeFolders.flatMap((name) => keptFilesIn(join(storageDir, name)));
+  const keptFiles = keptFilesBelow([storageDir, node.logDir].flatMap((folder) => folder ?? []));
   const stopped = new AbortController();
   const stored = storedReceivers(records, secretsKeyFile ?? null, nowMs);
   const ofFiles = () => rules.config().receivers;
@@ -115,7 +114,7 @@ export function startAlerting(
     receivers: part.receivers,
     stored: () => ({
       records: records.facts(),
-      keptFiles: kept.filter(({ path }) => existsSync(path)),
+      keptFiles: keptFiles(),
       changesKeys: secretsKeyFile !== undefined && existsSync(keyChangeFile(dirname(secretsKeyFile))),
     }),
     rules,
