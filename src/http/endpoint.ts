@@ -18,6 +18,8 @@ export type Endpoint = RouteTraits & {
   readonly body?: v.GenericSchema;
   /** Of a status below 300. */
   readonly answer: v.GenericSchema;
+  /** It belongs to the API for scripts, in which a change takes an `Idempotency-Key` and gets the status 202. */
+  readonly forScripts?: true;
 } & (
     | { readonly access: 'read'; readonly shows: Disclosure }
     | { readonly access: Exclude<Access, 'read'>; readonly shows?: never }

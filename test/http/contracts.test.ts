@@ -39,3 +39,22 @@ it('describes numbers in a query as numbers, and leaves out the routes between a
   ]);
   expect(Object.keys(document.paths).filter((path) => path.startsWith('/v1/peer/'))).toEqual([]);
 });
+
+it('describes the protocol of the operations for scripts', () => {
+  const { post } = document.paths['/v1/apps/{app}/deploy'];
+  expect(post).toMatchObject({
+    tags: ['scripts'],
+    description: expect.stringContaining('`conflict`'),
+    parameters: [{ name: 'app' }, { name: 'Idempotency-Key', in: 'header' }],
+    responses: { 202: { headers: { Location: {} } } },
+  });
+  expect(post.requestBody.content['application/json'].schema.properties.settings).toMatchObject({
+    type: 'object',
+    description: expect.stringContaining('stellwerk.yaml'),
+  });
+  expect(document.info.description).toContain('`scripts`');
+  expect(document.paths['/v1/apps/{app}/results/{id}'].get).toMatchObject({
+    tags: ['scripts'],
+    parameters: [{}, {}, { name: 'wait', schema: { type: 'integer', default: 0 } }],
+  });
+});

@@ -8,13 +8,22 @@ import type { Contract } from '../../http/endpoint.ts';
 
 const ofSecret = { app, name: secretName };
 const secretText = text(/^[^\0]+$/, 'a text that is not empty and has no NUL');
-const value = describedAs(v.pipe(secretText, v.maxBytes(maxValueBytes, tooLong)), described(secretText, tooLong));
+/** UTF-8 cannot encode a lone surrogate, so the app would get another value. */
+const wellFormed = v.check((given: string) => given.isWellFormed(), 'expected a text without a lone surrogate');
+const value = describedAs(
+  v.pipe(secretText, wellFormed, v.maxBytes(maxValueBytes, tooLong)),
+  described(secretText, tooLong),
+);
+const aboutSettings =
+  'The keys of stellwerk.yaml, such as {"port": 8080, "memory": "256Mi"}. They replace all settings of the app, so an app that exists needs them.';
 const yes = v.optional(described(v.boolean(), 'Accepts all warnings, also the loss of written files'), false);
 
 const resultSchema = v.object({
   state: v.picklist(['running', 'succeeded', 'failed']),
   text: v.string(),
-  code: v.optional(described(v.string(), 'Why it has failed')),
+  code: v.optional(
+    described(v.string(), 'Why it has failed, such as `crashed`, `needs-consent`, `superseded` or `partly-done`'),
+  ),
   release: v.optional(whole(1)),
   warnings: v.optional(v.array(v.string())),
 });
@@ -29,7 +38,14 @@ const acceptedSchema = v.object({
 export type Accepted = Parsed<typeof acceptedSchema>;
 
 /** `curl -d` needs no header for the type. */
-const change = { access: 'act', byRole: true, anyType: true, params: { app }, answer: acceptedSchema } as const;
+const change = {
+  access: 'act',
+  byRole: true,
+  forScripts: true,
+  anyType: true,
+  params: { app },
+  answer: acceptedSchema,
+} as const;
 
 // The bodies are strict, because a misspelled `to` or `process` would select something else.
 export const appApiContract = {
@@ -38,7 +54,7 @@ export const appApiContract = {
     summary: 'Deploys an image of a registry',
     body: v.strictObject({
       image: text(/^[!-~]{1,512}$/, 'an image such as ghcr.io/acme/shop:1.2'),
-      settings: v.optional(described(anyObject, 'All keys of stellwerk.yaml. An app that exists needs them.')),
+      settings: v.optional(described(anyObject, aboutSettings)),
       yes,
     }),
   },
@@ -79,6 +95,7 @@ export const appApiContract = {
   'GET /v1/apps/:app/results/:id': {
     access: 'act',
     byRole: true,
+    forScripts: true,
     unshared: true,
     summary: 'Whether a change of an app is under way, has succeeded or has failed',
     params: { app },

@@ -21,6 +21,22 @@ const refusal = v.looseObject({
   ),
 });
 
+const scriptsTag = {
+  name: 'scripts',
+  description: 'Each of these changes of an app gets the status 202 and the path of its result.',
+};
+
+const keyHeader = {
+  ...{ name: 'Idempotency-Key', in: 'header', required: false, schema: { type: 'string' } },
+  description: 'A repetition with the same key at the same host gets the former answer, and does nothing.',
+};
+
+const usualCodes = [
+  'The usual codes: 400 `invalid`; 401 `unauthorized`; 403 `forbidden`; 404 `no-app`, `not-found`;',
+  '409 `needs-consent`, `needs-settings`, `builder-off`, `locked`, `app-busy`, `conflict`, `versions-differ`;',
+  '422 `used-key`; 503 `unavailable`, `timeout`.',
+].join(' ');
+
 /** `endpoints` has them by their names. Those that only other agents use are left out. */
 export function openApiDocument(endpoints: ReadonlyMap<string, Endpoint>): object {
   const paths: Record<string, Record<string, object>> = {};
@@ -35,7 +51,11 @@ export function openApiDocument(endpoints: ReadonlyMap<string, Endpoint>): objec
   }
   return {
     openapi: '3.1.0',
-    info: { title: 'Stellwerk', version, license: { name: 'MIT', identifier: 'MIT' } },
+    info: {
+      ...{ title: 'Stellwerk', version, license: { name: 'MIT', identifier: 'MIT' } },
+      description: `To deploy and change apps, begin with the operations that have the tag \`${scriptsTag.name}\`.`,
+    },
+    tags: [scriptsTag],
     servers: [{ url: '/' }],
     security: [{ token: [] }],
     paths,
@@ -49,29 +69,40 @@ export function openApiDocument(endpoints: ReadonlyMap<string, Endpoint>): objec
 }
 
 function operation(name: string, endpoint: Endpoint, description: string): object {
-  const { access, summary, params = {}, query = {}, body, answer } = endpoint;
+  const { access, summary, params = {}, query = {}, body, answer, forScripts } = endpoint;
+  const isChange = forScripts && splitName(name).method !== 'GET';
   const inPath = [...name.matchAll(parameterPattern)].map(([, sign, key = '']) => ({
     ...{ name: key, in: 'path', required: true, schema: jsonSchema(params[key] ?? v.string(), 'input') },
     ...(sign === '*' && { description: 'The rest of the path, whose slashes are not encoded' }),
   }));
   const inQuery = Object.entries(query).map(([key, schema]) => ({
     ...{ name: key, in: 'query', required: !v.is(schema, undefined) },
-    schema: jsonSchema(schema, 'input'),
+    schema: withNumericDefault(jsonSchema(schema, 'input')),
   }));
   const content = answer.type === 'never' ? { '*/*': {} } : asJson(answer, 'output');
+  const location = { description: 'The path of the result', schema: { type: 'string' } };
+  const success = isChange
+    ? { 202: { description: 'The change is accepted', headers: { Location: location }, content } }
+    : { '2XX': { description: 'The answer', content } };
   return {
     operationId: name.toLowerCase().replace(/[^a-z0-9_]+/g, '-'),
-    tags: [/^\w+ \/(?:v1\/)?([a-z]+)/.exec(name)?.[1] ?? 'v1'],
+    tags: [forScripts ? scriptsTag.name : (/^\w+ \/(?:v1\/)?([a-z]+)/.exec(name)?.[1] ?? 'v1')],
     summary,
-    description,
+    description: isChange ? `${description} ${usualCodes}` : description,
     ...(access === 'open' && { security: [] }),
-    parameters: [...inPath, ...inQuery],
+    parameters: [...inPath, ...inQuery, ...(isChange ? [keyHeader] : [])],
     ...(body && { requestBody: { required: !v.is(body, {}), content: asJson(body, 'input') } }),
     responses: {
-      '2XX': { description: 'The answer', content },
+      ...success,
       default: { $ref: '#/components/responses/Refusal' },
     },
   };
+}
+
+/** The default of a parameter is declared as the text that a query would have. */
+function withNumericDefault(schema: JsonSchema): JsonSchema {
+  const isNumber = schema.type === 'integer' || schema.type === 'number';
+  return isNumber && typeof schema.default === 'string' ? { ...schema, default: Number(schema.default) } : schema;
 }
 
 function asJson(schema: v.GenericSchema, side: 'input' | 'output'): object {
