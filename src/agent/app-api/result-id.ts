@@ -8,6 +8,8 @@ const sent = { atMs: whole(), revision: whole() };
 
 const changeSchema = v.variant('kind', [
   v.object({ kind: v.literal('done') }),
+  /** A secret of an app that has no release yet. */
+  v.object({ kind: v.literal('stored') }),
   v.object({ kind: v.literal('build'), host: text(/^\w[\w.-]*$/), id: text(/^\w+$/) }),
   v.object({ kind: v.literal('update'), ...sent, update: whole(), release: whole(), id: v.nullable(v.string()) }),
   /** The change replaces the instances that have started until `oldMs`. */

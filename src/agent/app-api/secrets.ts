@@ -29,7 +29,8 @@ export async function changeSecret(session: ApiSession, name: string, value: str
   const isSame = (other: string | null): boolean => (other && hashOf(other)) === (sealed && hashOf(sealed));
   if (view === null || kept === null || old === null || isSame(serving)) {
     if (!isSame(before)) await storeSecrets(session, changes);
-    return { kind: 'done' };
+    const isFirst = view === null || view.removing || view.releases.length === 0;
+    return { kind: sealed !== null && isFirst ? 'stored' : 'done' };
   }
 
   const { release } = withSecrets(old, changes, cluster.user);
@@ -37,20 +38,24 @@ export async function changeSecret(session: ApiSession, name: string, value: str
   const { over, consent } = await checkRelease(draft);
   const body = { name, sealed };
   const { id, from, switches } = await call(cluster, 'POST /v1/apps/:app/secret-release', { params: { app }, body });
-  if (from !== kept) throw new RequestFailure(409, `another deployment of ${app} has come first`);
+  if (from !== kept) throw new RequestFailure(409, `another deployment of ${app} has come first`, { code: 'conflict' });
   if (switches) warnOfEndedRuns(session, view);
   // Stored first, so that the next deployment has the value even if this agent ends.
   await storeSecrets(session, changes);
   const later = { ...session, cluster: session.patient };
-  const putBack = (): Promise<void> => restoreSecrets(later, changes, known, true);
+  const putBack = (refusal?: unknown) => restoreSecrets(later, { changes, known, from }, refusal, true);
   const change = await update(
     session,
     switches ? { action: 'switch', release: id, from } : { action: 'deploy', release: id, over, ...consent },
   ).catch(async (error: unknown) => {
     // After a timeout, the leader may still start the update.
-    if (!(error instanceof RequestFailure && error.reply.json.code === 'timeout')) await putBack();
+    if (!(error instanceof RequestFailure && error.reply.json.code === 'timeout')) await putBack(error);
     throw error;
   });
+  // A simultaneous request may have replaced the value, and withdrawn its own before this release was accepted.
+  await secretsOf(session)
+    .then((now) => (sealedIn(now, name) === sealed ? undefined : storeSecrets(session, changes)))
+    .catch(() => {});
   // The change of a database's password has no way back. If this fails, the value stays stored, as after an interrupted command.
   if (!switches)
     awaitResult(later, change, followMs)

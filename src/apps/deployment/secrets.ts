@@ -73,11 +73,12 @@ export async function changeSecrets(session: Session, changes: Changes, known: S
   const started = switches
     ? rollOut({ client: cluster, app, action, report, wait: session.options.wait })
     : start(session, release, packed.id, { ...consent, over });
+  const change = { changes, known, from: kept };
   const code = await started.catch(async (error: Error) => {
     if (error instanceof AgentUnreachable) leftStored(error);
-    await restoreSecrets(session, changes, known).catch(() => leftStored(error));
+    await restoreSecrets(session, change, error).catch(() => leftStored(error));
     throw error;
   });
-  if (code === exits.notFine && !switches) await restoreSecrets(session, changes, known).catch(leftStored);
+  if (code === exits.notFine && !switches) await restoreSecrets(session, change).catch(leftStored);
   return code;
 }

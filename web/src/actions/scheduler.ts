@@ -19,7 +19,7 @@ export async function sendAction(role: string, action: AppAction | HostsAction):
     if (!isActionAnswer(answer)) throw new Unconfirmed('The scheduler has taken the request, but has not answered it.');
     if (!('error' in answer)) return answer;
     if (answer.unused !== undefined) throw new LeavesVolumes(answer.error);
-    if (answer.retry !== true || performance.now() >= endMs) throw new Error(answer.error);
+    if (answer.retry !== true || performance.now() >= endMs) throw new Error(answer.error, { cause: answer.code });
   }
 }
 

@@ -5,6 +5,7 @@ import { call } from '../../../client/call.ts';
 import { patient } from '../../../client/patient.ts';
 import { sealSecret } from '../../../lithos/secrets/secret.ts';
 import type { SecretsView } from '../../model/api.ts';
+import { type AppReader, valuesToPutBack, type Withdrawal } from '../../model/put-back.ts';
 import type { DatabaseFacts, Release } from '../../model/release.ts';
 import type { Project } from '../../project/locate.ts';
 import type { Manifest } from '../../project/manifest/manifest.ts';
@@ -13,7 +14,8 @@ import { referredNames } from '../../project/program/references.ts';
 import type { Settings } from '../../project/settings.ts';
 import { decide } from '../check/decide.ts';
 import { findings } from '../check/finding.ts';
-import { type Session, secretsOf } from '../session.ts';
+import { ActionRefused, appView } from '../cluster/requests.ts';
+import { type Session, secretsOf, storedRelease } from '../session.ts';
 
 /** The databases of `project` must be processes already. */
 export function chooseSecrets(
@@ -124,16 +126,20 @@ export function sealedIn({ secrets }: SecretsView, name: string): string | null 
   return secrets[name]?.sealed ?? null;
 }
 
-/** Puts back the values of `known`, except those that somebody else has changed meanwhile. */
+/** `refusal` is the error with which the release was refused, if it was. */
 export async function restoreSecrets(
   session: Session,
-  changes: Changes,
-  known: SecretsView,
+  change: Omit<Withdrawal, 'isOvertaken'>,
+  refusal?: unknown,
   isPutBack = false,
 ): Promise<void> {
-  const now = await secretsOf(session);
-  const own = [...changes].filter(([name, sealed]) => sealedIn(now, name) === sealed);
-  await storeSecrets(session, new Map(own.map(([name]) => [name, sealedIn(known, name)])), isPutBack);
+  const reader: AppReader = {
+    view: (unless) => appView(session.cluster, session.app, unless),
+    release: (number) => storedRelease(session, number),
+    secrets: () => secretsOf(session),
+  };
+  const isOvertaken = refusal instanceof ActionRefused && refusal.code === 'conflict';
+  await storeSecrets(session, await valuesToPutBack(reader, { ...change, isOvertaken }), isPutBack);
 }
 
 export interface Passwords {

@@ -1,5 +1,6 @@
 import type { AppView, SecretsView } from '../../../../src/apps/model/api.ts';
 import { requireIdle } from '../../../../src/apps/model/progress.ts';
+import { type AppReader, valuesToPutBack } from '../../../../src/apps/model/put-back.ts';
 import type { Release } from '../../../../src/apps/model/release.ts';
 import { changedPasswords, withSecrets } from '../../../../src/apps/model/secret-release.ts';
 import {
@@ -138,18 +139,18 @@ async function apply(progress: Progress, app: string, change: SecretChange): Pro
   // Stored first, so that the next deployment has the value even if the page closes.
   if (isNew) await store(app, sealed);
 
-  async function withdrawn(result: Result): Promise<Result> {
+  async function withdrawn(result: Result, isOvertaken = false): Promise<Result> {
     if (!isNew) return result;
-    const note = await secretsOf(app)
-      .then(async (now) => {
-        const own = sealed.filter(([each, value]) => sealedIn(now, each) === value).map(([each]) => each);
+    const reader: AppReader = {
+      view: (unless) => get('GET /v1/apps/:app', { params: { app }, query: { unless } }),
+      release: (number) => get('GET /v1/apps/:app/releases/:number', { params: { app, number } }),
+      secrets: () => secretsOf(app),
+    };
+    const note = await valuesToPutBack(reader, { changes: new Map(sealed), known, from, isOvertaken })
+      .then(async (values) => {
+        const own = [...values.keys()];
         const others = namesOf(change).filter((each) => !own.includes(each));
-        if (own.length > 0)
-          await store(
-            app,
-            own.map((each) => [each, sealedIn(known, each)]),
-            true,
-          );
+        if (own.length > 0) await store(app, [...values], true);
         return [
           own.length > 0 ? `The change of ${own.join(', ')} is withdrawn.` : [],
           others.length > 0 ? `Somebody else has changed ${others.join(', ')} in the meantime.` : [],
@@ -179,7 +180,8 @@ async function apply(progress: Progress, app: string, change: SecretChange): Pro
     );
     return result.outcome === 'failed' && !switches ? withdrawn(result) : result;
   } catch (error) {
-    if (!(error instanceof Unconfirmed)) return withdrawn({ outcome: 'failed', text: (error as Error).message });
+    const { message: text, cause } = error as Error;
+    if (!(error instanceof Unconfirmed)) return withdrawn({ outcome: 'failed', text }, cause === 'conflict');
     throw new Unconfirmed(`${error.message}\nThe change of ${name} is stored, so the next deployment has it.`);
   }
 }
