@@ -1,5 +1,6 @@
 // The builder deploys a project whose only file is stellwerk.yaml. So the agent fetches and unpacks no image itself.
 
+import { notIdleText } from '../../apps/model/progress.ts';
 import { stageOf } from '../../apps/model/stages.ts';
 import { ManifestError } from '../../apps/project/failure.ts';
 import type { Project } from '../../apps/project/locate.ts';
@@ -27,8 +28,11 @@ export async function deployImage(session: ApiSession, image: string, settings: 
   const reference = parseReference(image);
   if ('problem' in reference) throw new RequestFailure(400, reference.problem);
   if (reference.kind !== 'registry') throw new RequestFailure(400, 'image: expected the name of one in a registry');
+  const view = await appOf(session);
+  // The scheduler would refuse only after the build.
+  if (view?.lock) throw new RequestFailure(409, notIdleText(view) ?? '', { code: 'locked' });
   // A release has the results of its settings, from which they cannot be derived.
-  if (settings === undefined && (await appOf(session)) !== undefined)
+  if (settings === undefined && view !== undefined)
     throw new RequestFailure(
       409,
       `${app} exists, and would lose its settings. Send all keys of its ${manifestFile} in "settings", or {} for none`,
@@ -75,6 +79,8 @@ function projectOf(name: string, stage: string | undefined, content: Buffer): Pr
     };
     return stage === undefined ? project : stagedProject(project, stage);
   } catch (error) {
-    throw error instanceof ManifestError ? new RequestFailure(400, `settings: ${error.message}`) : error;
+    if (!(error instanceof ManifestError)) throw error;
+    // The sender has never seen the file to which the positions refer.
+    throw new RequestFailure(400, `settings: ${error.message.replace(/^stellwerk\.yaml(:\d+)*: /gm, '')}`);
   }
 }

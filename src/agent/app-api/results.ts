@@ -3,7 +3,7 @@
 import { appView } from '../../apps/deployment/cluster/requests.ts';
 import type { Session } from '../../apps/deployment/session.ts';
 import { verdictOn } from '../../apps/deployment/start/verdict.ts';
-import type { AppView, InstanceView } from '../../apps/model/api.ts';
+import type { AppView, InstanceView, UpdateView } from '../../apps/model/api.ts';
 import { endText, isQueued } from '../../apps/model/job-view.ts';
 import { shortfallLines } from '../../apps/model/process-notes.ts';
 import { hasSettled, isStuck, updateIn } from '../../apps/model/progress.ts';
@@ -25,6 +25,8 @@ const arrivalMs = 90_000;
 /** The default of --deadline. */
 const settleMs = 300_000;
 
+const reachHint = 'If the registry has a private address, allow it:  stellwerk builder enable --reach ADDRESS';
+
 const running = (text: string): Result => ({ state: 'running', text });
 const succeeded = (text: string): Result => ({ state: 'succeeded', text });
 const failed = (code: string, text: string): Result => ({ state: 'failed', code, text });
@@ -36,6 +38,7 @@ export function awaitResult(session: Session, change: Change, withinMs: number):
 
 async function resultOf(session: Session, change: Change): Promise<Result> {
   if (change.kind === 'done') return succeeded('The change has needed no restart.');
+  if (change.kind === 'stored') return succeeded(`The secret is stored for the first release of ${session.app}.`);
   if (change.kind === 'build') return ofBuild(session, change);
   const view = await appView(session.cluster, session.app, '');
   if (view === null || view.removing) return failed('no-app', `${session.app} has been removed.`);
@@ -52,13 +55,13 @@ async function inView(
   view: AppView,
   change: ChangeOf<'update' | 'instances' | 'run'>,
 ): Promise<Result | null> {
-  if (change.kind === 'update') return ofUpdate(session, view, change);
-  return change.kind === 'run' ? ofRun(view, change) : ofInstances(view, change);
+  if (change.kind === 'run') return ofRun(view, change);
+  if (change.kind === 'instances') return ofInstances(view, change);
+  const update = updateIn(view, change);
+  return update && ofUpdate(session, view, update);
 }
 
-async function ofUpdate({ cluster, app }: Session, view: AppView, change: ChangeOf<'update'>): Promise<Result | null> {
-  const update = updateIn(view, change);
-  if (update === null) return null;
+async function ofUpdate({ cluster, app }: Session, view: AppView, update: UpdateView): Promise<Result> {
   const { release, outcome, steps } = update;
   if (outcome === 'running') return { ...running(steps.at(-1)?.text ?? 'The update begins.'), release };
   const warnings: string[] = [];
@@ -92,16 +95,18 @@ function ofRun(view: AppView, { token }: ChangeOf<'run'>): Result | null {
   return run.outcome === 'done' ? succeeded(text) : failed(run.cause?.code ?? run.outcome, text);
 }
 
-async function ofBuild({ cluster }: Session, { host, id }: ChangeOf<'build'>): Promise<Result> {
+async function ofBuild(session: Session, { host, id }: ChangeOf<'build'>): Promise<Result> {
+  const { cluster, app } = session;
   const query = { from: Number.MAX_SAFE_INTEGER, brief: true };
   const reply = await ask(cluster, 'GET /v1/builds/:host/:id', { params: { host, id }, query });
   if (!reply.ok) throw new RequestFailure(reply.status, reply.refusal.error ?? `there is no build ${id}`);
   const { exit, error, cause, release, progress } = reply.value;
-  const numbered = release === null ? {} : { release };
+  let numbered = release === null ? {} : { release };
   if (exit === null) return { ...running(progress?.trim() ?? `Build ${id} on ${host} is under way.`), ...numbered };
   const [warnings, ending]: [string[], string[]] = [[], []];
   const { write } = warningSink(warnings);
   let needsConsent = false;
+  let hasUpdateFailed = false;
   // It throws the error that the summary has too.
   await followBuild(
     cluster,
@@ -111,12 +116,22 @@ async function ofBuild({ cluster }: Session, { host, id }: ChangeOf<'build'>): P
         write(event, lines, isAside);
         if (event.kind === 'unanswered') needsConsent = true;
         if (event.kind === 'failure' || event.kind === 'result') ending.push(...lines);
+        if (event.kind !== 'result') return;
+        // The summary has no number if the release is unchanged.
+        if (typeof event.release === 'number') numbered = { release: event.release };
+        hasUpdateFailed = event.outcome === 'failed' || event.outcome === 'superseded';
       },
     },
   ).catch(() => {});
   const text = error ?? ending.join('\n');
   if (exit === exits.fine) return { ...succeeded(text), ...numbered, warnings };
   if (needsConsent) return { ...failed(consentCode, consentText), warnings };
+  const view = hasUpdateFailed ? await appView(cluster, app, '') : null;
+  const update = view?.updates.find((each) => each.release === numbered.release && each.outcome !== 'done');
+  if (view && update) {
+    const result = await ofUpdate(session, view, update);
+    return { ...result, warnings: [...new Set([...warnings, ...(result.warnings ?? [])])] };
+  }
   const code = cause ?? (exit === exits.partly ? partlyCode : exit === exits.usage ? 'invalid' : 'failed');
-  return { ...failed(code, text), ...numbered, warnings };
+  return { ...failed(code, text.includes('ECONNREFUSED') ? `${text}\n${reachHint}` : text), ...numbered, warnings };
 }

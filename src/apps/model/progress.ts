@@ -46,10 +46,10 @@ export function failedVerdict(update: {
 
 /** For a release that is based on the serving one. It would cancel an update, and the scheduler would refuse the other cases. */
 export function notIdleText({ name, updates, lock, stopped, standby }: AppView): string | null {
-  if (updates[0]?.outcome === 'running')
-    return `r${updates[0].release} of ${name} is being deployed; try again when that has ended`;
   if (lock)
     return `${name} is locked by ${lock.by}: ${lock.reason}\nTo release the lock: stellwerk apps unlock ${name}`;
+  if (updates[0]?.outcome === 'running')
+    return `r${updates[0].release} of ${name} is being deployed; try again when that has ended`;
   const elsewhere = elsewhereText(name, standby);
   if (elsewhere !== null) return elsewhere;
   return stopped ? stoppedRefusal(name, stopped.by, stopped.reason) : null;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { appApiContract } from '../../../src/agent/app-api/contract.ts';
 import type { SecretsView } from '../../../src/apps/model/api.ts';
+import type { Release } from '../../../src/apps/model/release.ts';
 import { isChange } from '../../../src/client/upgrade-rule.ts';
 import { splitName } from '../../../src/http/endpoint.ts';
 import { tarOf } from '../../apps/project/oci-archive.ts';
@@ -144,7 +145,7 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
       expect.stringContaining('v1'),
       expect.stringContaining('EARLY=s3cret-early'),
     ]);
-    await works('deploy $REGISTRY/shop:1', atOther());
+    expect(await run('deploy $REGISTRY/shop:1', atOther())).toMatchObject({ state: 'succeeded', release: 1 });
     expect(await release()).toBe(1);
   });
 
@@ -152,7 +153,10 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
     expect(await refusal(`POST shop/deploy -d '{"image": "${env.REGISTRY}/shop:2"}'`)).toBe('409 needs-settings');
     await works('deploy $REGISTRY/shop:2');
     expect(await run('deploy $REGISTRY/shop:9')).toMatchObject({ state: 'failed', code: 'failed' });
-    expect(await run('deploy $REGISTRY/shop:3')).toMatchObject({ state: 'failed', release: 3 });
+    expect(await run('deploy $REGISTRY/shop:3')).toMatchObject({
+      ...{ state: 'failed', code: 'crashed', release: 3 },
+      text: expect.stringContaining('with code 3'),
+    });
     await seen().toContain('v2');
     await seen('/environ').toContain('EARLY=s3cret-early');
   });
@@ -222,6 +226,19 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
     await seen().toContain('v2');
   });
 
+  step('keeps the value of the request that wins against a simultaneous one', async () => {
+    for (const [round, at] of [{}, atOther()].entries()) {
+      const put = (who: string, more = {}) =>
+        run(`change PUT shop/secrets/RACE -d '{"value": "${who}${round}"}'`, more);
+      const answers = await Promise.all([put('a'), put('b', at)]);
+      expect(answers.filter(({ state }) => state === 'succeeded')).toHaveLength(1);
+      const serving = await cluster.entry.get<Release>(`/v1/apps/shop/releases/${await release()}`);
+      const stored = await cluster.entry.get<SecretsView>('/v1/apps/shop/secrets');
+      expect(stored.secrets.RACE?.sealed).toBe(serving.secrets.RACE);
+    }
+    await works('change DELETE shop/secrets/RACE');
+  });
+
   step('keeps the volume of a stage with a new image, and learns of a failed job', async () => {
     const settings = {
       ...{ memory: '32Mi', port: 8080, update: { watch: '0s', drain: '0s' }, volumes: { '/data': 'data' } },
@@ -236,10 +253,11 @@ describe.skipIf(skipped(obstacle === null, 'the HTTP API', obstacle ?? ''))('a s
     expect(await run('change POST shop_test/jobs/fail/runs')).toMatchObject({ state: 'failed', code: 'crashed' });
   });
 
-  step('cannot change the secrets of a locked app', async () => {
+  step('cannot deploy a locked app or change its secrets', async () => {
     await cluster.act('shop', { action: 'lock', reason: 'a freeze' });
     await cluster.until('the lock', async () => (await cluster.app('shop')).lock);
-    expect(await refusal(`PUT shop/secrets/LATE -d '{"value": "s3cret-late"}'`)).toBe('409 app-busy');
+    expect(await refusal(`PUT shop/secrets/LATE -d '{"value": "s3cret-late"}'`)).toBe('409 locked');
+    expect(await refusal(`POST shop/deploy -d '{"image": "${env.REGISTRY}/shop:1"}'`)).toBe('409 locked');
     expect(await secrets()).toEqual(['EARLY']);
     await cluster.act('shop', { action: 'unlock' });
   });

@@ -52,5 +52,5 @@ export function distrustedRelease({ session: { app }, view, kept }: Intent): Fin
 }
 
 export function busyApp({ view }: Intent): Findings {
-  return findings('error', 'app-busy', view && notIdleText(view));
+  return findings('error', view?.lock ? 'locked' : 'app-busy', view && notIdleText(view));
 }
