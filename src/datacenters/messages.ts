@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { isTrue } from '../base/lenient.ts';
 import { anyObject, BadInput, type Parsed, parse, text } from '../base/schema.ts';
 import { type ByName, isAmount, isData, readReport, siteNamePattern } from './report.ts';
 
@@ -7,7 +8,6 @@ export const protocols = [1, 1] as const;
 
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
 const word = text(/^[\w.+-]{1,64}$/);
-const flag = v.fallback(v.boolean(), false);
 
 /** The first message in each direction. Its fields keep their meaning in all protocols. */
 const hello = v.object({
@@ -41,13 +41,13 @@ const pulse = v.object({
   /** The sender's time of day, only to show the difference. */
   wall: v.number(),
   /** False: the site has no leader now. */
-  leads: flag,
+  leads: isTrue,
   /** The nodes that the sender sees, including itself. */
   alive: amount,
   /** Milliseconds since the sender has heard each third site. */
   heard: v.pipe(v.optional(v.unknown(), null), v.transform(agesOf)),
   /** The sender prefers the reports of another leader of the receiver's site. */
-  outvoted: flag,
+  outvoted: isTrue,
 });
 
 const beat = v.object({ kind: v.literal('beat'), ...pulse.entries });

@@ -1,5 +1,6 @@
 // The messages between uploader, movers and placer (channel.ts). Fields and methods are only ever added.
 import * as v from 'valibot';
+import { isTrue } from '../base/lenient.ts';
 import { type Schema, schemaOf, whole } from '../base/schema.ts';
 import { type CleanLine, type ClusterImage, type ImageView, imageStates } from './api.ts';
 import { isImagePath } from './image/path.ts';
@@ -112,7 +113,7 @@ export const inquiry = v.object({
   /** How long the answer may wait for the image. */
   waitMs: v.fallback(v.number(), 0),
   /** Somebody only looks at the image. Otherwise an uploader asks. */
-  isQuery: v.fallback(v.boolean(), false),
+  isQuery: isTrue,
 });
 
 export const peerMessages = {

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { rebootPhases, type Silence } from '../../agent/problems/silence.ts';
+import type { Untold } from '../../agent/records/contract.ts';
 import { appNamePattern } from '../../apps/model/names.ts';
 import { validItems } from '../../base/lenient.ts';
 import { text } from '../../base/schema.ts';
@@ -47,11 +48,6 @@ const site = v.pipe(
     'expected an address without a password or a path, such as https://stellwerk.example.com',
   ),
 );
-
-/** The hosts that get a change only when they return. */
-interface Untold {
-  readonly untold: readonly string[];
-}
 
 export const alertsContract = {
   'GET /v1/alerts': {

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { shortId } from '../../agent/problems/alert.ts';
 import { rebootPhases, type Silence, type SilenceScope } from '../../agent/problems/silence.ts';
 import type { RecordStore } from '../../agent/records/store.ts';
-import { orNull } from '../../base/lenient.ts';
+import { isTrue, orNull } from '../../base/lenient.ts';
 import { anyObject, type Parsed } from '../../base/schema.ts';
 import { severities } from '../../base/severity.ts';
 import { presentSilence } from '../../formats/reboot-marks.ts';
@@ -49,7 +49,7 @@ const receiver = v.object({
   /** The `Target`. */
   sealed: v.string(),
   minSeverity: v.fallback(v.picklist(severities), 'warning'),
-  deployments: v.fallback(v.boolean(), false),
+  deployments: isTrue,
   output: v.fallback(v.boolean(), true),
   at: v.fallback(v.number(), 0),
   by: v.fallback(v.string(), ''),

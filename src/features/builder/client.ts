@@ -1,12 +1,12 @@
 // Starts a build in the cluster, and follows it.
 
-import { patiently } from '../../apps/deployment/cluster/requests.ts';
 import type { ReportSink } from '../../apps/deployment/report.ts';
 import { errorOf } from '../../client/agent.ts';
 import { ask, call } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import type { ClusterApi } from '../../client/cluster.ts';
 import { AgentUnreachable, errorWith } from '../../client/exits.ts';
+import { patiently } from '../../client/patient.ts';
 import type { Target } from '../../http/endpoint.ts';
 import type { BuildName, BuildQuestion, BuildRequest, BuildSummary, BuildView } from './api.ts';
 import type { BuildInput } from './messages.ts';

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { Untold } from '../../agent/records/contract.ts';
 import { appName } from '../../apps/model/name-schemas.ts';
 import { text } from '../../base/schema.ts';
 import { typed } from '../../http/declare.ts';
@@ -9,11 +10,6 @@ import { lossSchema } from './stored.ts';
 const maxApps = 100;
 const appsText = `expected 1 to ${maxApps} names such as shop or shop_staging`;
 const apps = v.pipe(v.array(appName, appsText), v.minLength(1, appsText), v.maxLength(maxApps, appsText));
-
-/** The hosts that get a change only when they return. */
-interface Untold {
-  readonly untold: readonly string[];
-}
 
 export const drainsContract = {
   'GET /v1/log-drains': {

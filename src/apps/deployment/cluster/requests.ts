@@ -1,13 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { workOn } from '../../../base/at-once.ts';
 import type { RefusalCode } from '../../../base/codes.ts';
-import type { ClientReply } from '../../../client/agent.ts';
 import { answerOf, ask, call, callOrNull } from '../../../client/call.ts';
-import { clockOf, type WaitClock } from '../../../client/clock.ts';
+import { clockOf } from '../../../client/clock.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { AgentUnreachable } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
-import { patient, patiently as sendPatiently, usualPatienceMs } from '../../../client/patient.ts';
+import { patient, patiently, usualPatienceMs } from '../../../client/patient.ts';
 import { suggestion } from '../../../config/suggest.ts';
 import type {
   ActionAnswer,
@@ -121,7 +120,7 @@ async function answerTo(
       if (reply.status === 504) failure = (await schedulerFailure(cluster)) || failure;
       return reply;
     };
-    const reply = await sendPatiently(clock, send, endMs - clock.nowMs()).catch((error: unknown) => {
+    const reply = await patiently(clock, send, endMs - clock.nowMs()).catch((error: unknown) => {
       throw error instanceof AgentUnreachable && failure !== '' ? new AgentUnreachable(error.message + failure) : error;
     });
     const answer: unknown = answerOf(reply);
@@ -151,14 +150,6 @@ async function schedulerFailure(cluster: Reader): Promise<string> {
   return found === undefined
     ? ''
     : `\nThe leader reports an error of the scheduler: ${found.message}\nSee:  stellwerk status --all`;
-}
-
-export function patiently(
-  clock: WaitClock,
-  send: () => Promise<ClientReply>,
-  patienceMs?: number,
-): Promise<ClientReply> {
-  return sendPatiently(clock, send, patienceMs);
 }
 
 /** Null: there is no such app. With `unless`, see `AppView.tag`; the empty text never waits. */
