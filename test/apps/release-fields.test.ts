@@ -137,6 +137,7 @@ const release: Complete<Release> = {
       backup: false,
       log: true,
       durability: 'strict',
+      manualFailover: true,
     },
   },
 };

@@ -151,8 +151,13 @@ export interface VolumeStorage {
   readonly backup?: false;
   /** It has the log of a database. Its host keeps the past of that log, and moves it out of the pool. */
   readonly log?: true;
-  /** Commits wait until another host has that log. With `strict`, also while there is no such host. */
-  readonly durability?: 'synchronous' | 'strict';
+  /**
+   * Commits wait until another host has that log. With `strict`, also while there is no such host. Absent: `synchronous` if
+   * the cluster allows it and the app is no stage.
+   */
+  readonly durability?: 'synchronous' | 'strict' | 'off';
+  /** The host that has all commits takes over only at the operator's command. */
+  readonly manualFailover?: true;
 }
 
 export interface ReleaseRoute {

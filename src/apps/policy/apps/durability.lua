@@ -53,7 +53,7 @@ end
 ---@return string?
 function durability.refusal(round, app, spec)
   for _, name in ipairs(func.keys(volumes.users(spec))) do
-    if stored.settings(spec, name).durability then
+    if stored.demanded_durability(spec, name) then
       local subject = ('The database with the volume "%s" has the key durability'):format(name)
       if round.host_count < least_hosts then
         return ('%s, which needs at least %d hosts. The cluster has %d. Add hosts, or remove the key.'):format(subject, least_hosts, round.host_count)
@@ -280,7 +280,7 @@ function durability.step(round, app)
     if not identity.claim then identity.replay, identity.resumes = nil, nil end
     -- An update that replaces the volume leaves its promise until the switch.
     if identity.log and not volumes.users(spec)[name] then spec = releases.spec(app, app.release) end
-    local mode = stored.settings(spec, name).durability
+    local mode = stored.demanded_durability(spec, name)
     if mode then
       if not identity.log or identity.log.state == 'ending' then
         identity.log = { epoch = next_epoch(round, app, name), state = 'unprotected', since = round.now }

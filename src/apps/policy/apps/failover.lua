@@ -95,7 +95,7 @@ local function take_over(round, app, spec, first)
   end
   if damage.awaits_copies(round, app, names) then return end
   -- A received log makes up for a copy that is behind. Nothing makes up for a log that may lack commits.
-  local needs_log = stored.settings(spec, first).durability or app.identities[first].log
+  local needs_log = stored.demanded_durability(spec, first) or app.identities[first].log
   local recovery = is_fenced(app, names) and (needs_log or has_recent_copy(round, app, names)) and copies.newest(round, app, group, names)
   if not recovery or recovery.is_outdated or needs_log and not copies.is_whole(round, app, first, recovery) then return end
   copies.recover(round, app, names, recovery)

@@ -48,6 +48,15 @@ end
 ---@return VolumeStorage
 function stored.settings(spec, name) return spec and (spec.storage or {})[name] or {} end
 
+--- What the release asks for, whatever the cluster can do.
+---@param spec Release?
+---@param name string
+---@return 'synchronous'|'strict'?
+function stored.demanded_durability(spec, name)
+  local mode = stored.settings(spec, name).durability
+  return mode ~= 'off' and mode or nil --[[@as 'synchronous'|'strict'?]]
+end
+
 ---@param spec Release?
 ---@param name string
 ---@return integer

@@ -1993,8 +1993,11 @@
 ---@field backup? false
 --- It has the log of a database. Its host keeps the past of that log, and moves it out of the pool.
 ---@field log? true
---- Commits wait until another host has that log. With `strict`, also while there is no such host.
----@field durability? 'strict'|'synchronous'
+--- Commits wait until another host has that log. With `strict`, also while there is no such host. Absent: `synchronous` if
+--- the cluster allows it and the app is no stage.
+---@field durability? 'off'|'strict'|'synchronous'
+--- The host that has all commits takes over only at the operator's command.
+---@field manualFailover? true
 
 --- What an instance has written outside its volumes: nothing that a successor needs, other files, or what looks like data.
 ---@alias WrittenContent 'data'|'files'|'nothing'
