@@ -18,6 +18,7 @@ import { type BenchRow, benchRow, median } from '../row.ts';
 
 const bench = 'volumes';
 const rounds = 3;
+const warmSeconds = 6;
 /** Each volume has a server with the same name. */
 const storage = { data: { copies: 1 }, alone: { copies: 0 }, plain: { snapshots: false } };
 type Server = keyof typeof storage;
@@ -82,11 +83,17 @@ async function* steadyLoad(cluster: DeployCluster, seconds: number): AsyncIterab
 async function* peakRates(cluster: DeployCluster, seconds: number): AsyncIterable<BenchRow> {
   const rates: Record<Server, number[]> = { data: [], alone: [], plain: [] };
   for (let round = 0; round < rounds; round++) {
-    for (const server of servers) rates[server].push(rateIn(await pgbench(cluster, server, `-n -c 4 -T ${seconds}`)));
+    for (const server of servers) {
+      // The first transfers after a quiet time follow each other closely, and the last one of a round comes after it.
+      await pgbench(cluster, server, `-n -c 4 -T ${warmSeconds}`);
+      rates[server].push(rateIn(await pgbench(cluster, server, `-n -c 4 -T ${seconds}`)));
+    }
   }
   const peer = { bench, unit: 'transactions/s', peer: 'plain folder', peerValue: median(rates.plain) };
   yield benchRow({ ...peer, figure: 'peak write rate in a pool', value: median(rates.alone) });
   yield benchRow({ ...peer, figure: 'peak write rate in a pool, with a copy', value: median(rates.data) });
+  const cost = { ...peer, peer: 'without a copy', peerValue: median(rates.alone), value: median(rates.data) };
+  yield benchRow({ ...cost, figure: 'constant writes, rate with a copy' }, { minRatio: 0.9 });
 }
 
 export async function* postgresLoad(cluster: DeployCluster, seconds: number): AsyncIterable<BenchRow> {
@@ -95,5 +102,5 @@ export async function* postgresLoad(cluster: DeployCluster, seconds: number): As
   await deploy(cluster, postgres, { processes, storage });
   for (const server of servers) await cluster.untilPasses('the tables', () => pgbench(cluster, server, '-i -q -s 4'));
   yield* steadyLoad(cluster, seconds);
-  yield* peakRates(cluster, Math.ceil(seconds / 8));
+  yield* peakRates(cluster, Math.ceil(seconds / 2));
 }

@@ -273,6 +273,10 @@ export interface ContainerAddon {
   openVrrp(link: string, own: string, peer?: string): number | NativeFailure;
   /** Null: no packet waits. */
   receiveVrrp(fd: number): VrrpPacket | null;
+  /** Opens a non-blocking fanotify(7) group that reports the file handles of all writes to the file system of `path`. */
+  watchFileSystem(path: string): number | NativeFailure;
+  /** Opens a non-blocking inotify(7) instance that reports writes to the files in these folders. Each has one watch. */
+  watchFolders(paths: readonly string[]): { readonly fd: number; readonly watches: readonly number[] } | NativeFailure;
   /** Resolves when the descriptor has data or an error. It does not keep the process alive. */
   waitReadable(fd: number): Promise<null> | NativeFailure;
   /** Creates a bridge in this process's network and brings it up. */

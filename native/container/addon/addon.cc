@@ -10,6 +10,7 @@
 #include "container/addon/terminal.hpp"
 #include "container/addon/tree.hpp"
 #include "container/addon/vrrp.hpp"
+#include "container/addon/writes.hpp"
 #include "container/process/ending.hpp"
 #include "container/kernel.hpp"
 #include "container/probe.hpp"
@@ -296,6 +297,7 @@ Napi::Object initialise(Napi::Env env, Napi::Object exports) {
   exportNamespaceCalls(env, exports);
   exportResidentCalls(env, exports);
   exportVrrpCalls(env, exports);
+  exportWriteCalls(env, exports);
   exports.Set("probe", Napi::Function::New(env, probe));
   return exports;
 }

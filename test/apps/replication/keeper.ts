@@ -34,6 +34,7 @@ export class KeeperProcess {
   readonly calls: ReplicationKeeper = {
     usage: async () => [],
     list: () => this.#call(() => this.#disk.list()),
+    watch: (volumes) => this.#call(() => this.#watch(volumes)),
     snapshot: (volumes, { reason, hold }) =>
       Promise.all(volumes.map((volume) => this.#call(() => this.#disk.take(volume, reason, hold)))),
     send: (volume, { snapshot, parent, offset = 0 }) =>
@@ -100,6 +101,23 @@ export class KeeperProcess {
     const result = await work();
     await this.#pause(life);
     return result;
+  }
+
+  /** It misses some writes, as the real one does with mmap(2), and gives some false hints. */
+  #watch(volumes: readonly string[]): Readable {
+    const [{ time, random }, life] = [this.#world, this.#life];
+    const stream = new Readable({ read() {} }).on('error', () => {});
+    const countOf = (volume: string) => this.#disk.folders.get(volume)?.writes.length;
+    const look = (before: readonly (number | undefined)[]): void => {
+      if (life !== this.#life) stream.destroy(new KeeperError('failed', 'keeper: socket hang up'));
+      if (stream.destroyed) return;
+      const counts = volumes.map(countOf);
+      for (const [index, volume] of volumes.entries())
+        if (random() < (counts[index] === before[index] ? 0.01 : 0.9)) stream.push(`${volume}\n`);
+      time.after(500, () => look(counts));
+    };
+    look(volumes.map(countOf));
+    return stream;
   }
 
   /** As with btrfs, the same two snapshots always give the same bytes. */

@@ -8,6 +8,7 @@ import {
   readFileSync,
   renameSync,
   rmdirSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -19,10 +20,14 @@ import { HostStorage } from '../../../src/apps/storage/host-storage.ts';
 import { divergencesOn } from '../../../src/apps/storage/model/diverged.ts';
 import type { Snapshot } from '../../../src/apps/storage/model/keeper-api.ts';
 import { weekMs } from '../../../src/apps/storage/model/retention.ts';
+import { describeSubvolume } from '../../../src/apps/storage/pool/btrfs.ts';
 import { thawLeftovers } from '../../../src/apps/storage/pool/freeze.ts';
+import { hostClock } from '../../../src/apps/storage/replication/clock.ts';
+import { Sender } from '../../../src/apps/storage/replication/sender/shell.ts';
+import { stepSender } from '../../../src/apps/storage/replication/sender/step.ts';
 import { findHierarchies } from '../../../src/lithos/instance/cgroups.ts';
 import { identityProblem } from '../../../src/lithos/volumes/identity.ts';
-import { isOnBtrfs, isSubvolume, lockPathOf } from '../../../src/lithos/volumes/pool.ts';
+import { isOnBtrfs, isSubvolume, lockPathOf, logsFolderOf } from '../../../src/lithos/volumes/pool.ts';
 import { inspectVolume, readVolumeRecord } from '../../../src/lithos/volumes/record.ts';
 import { LocalHost } from '../../apps/keeper/local-host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
@@ -62,6 +67,66 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     expect((await a.keeper.list()).volumes['shop/db']?.live?.changed).toBe(true);
     expect(await a.keeper.snapshot(['shop/db'], request)).toMatchObject([{ id: first.id }]);
     expect(read(a.dataOf('shop/db', (await a.snapshot('shop/db')).id, 'file'))).toBe('2');
+  });
+
+  it('names the watched volumes that are written, also without a sync and deep in a folder', async () => {
+    const volumes = ['news/first', 'news/second', 'news/last'];
+    for (const volume of [...volumes, 'news/other']) await a.create(volume, 'mkdir -p a/b; echo 1 > a/b/file');
+    const stream = await a.keeper.watch(volumes);
+    onTestFinished(() => void stream.destroy());
+    let named = '';
+    stream.on('data', (chunk) => {
+      named += chunk;
+    });
+    for (const script of ['echo 2 >> a/b/file', 'mv a/b/file a', 'chmod 600 a/file', 'rm a/file', 'rmdir a/b']) {
+      named = '';
+      a.sh('news/other', 'echo 2 > file');
+      a.sh('news/first', 'cat a/b/file');
+      await a.snapshot('news/first');
+      a.sh('news/second', script);
+      // Events keep their order, so this one ends those of the step.
+      a.sh('news/last', 'echo 2 >> a/b/file');
+      await until(() => named.endsWith('news/last\n'));
+      expect(new Set(named.trim().split('\n')), script).toEqual(new Set(['news/second', 'news/last']));
+    }
+  });
+
+  it('names a watched volume whose log outside the pool is written', async () => {
+    await a.create('news/logged', ': > file');
+    const log = join(logsFolderOf(a.root), (await describeSubvolume(a.path('news/logged'))).uuid);
+    mkdirSync(log, { recursive: true });
+    const stream = await a.keeper.watch(['news/logged']);
+    onTestFinished(() => {
+      stream.destroy();
+      rmSync(log, { recursive: true });
+    });
+    writeFileSync(join(log, 'segment'), 'commit');
+    expect(`${await once(stream, 'data')}`).toBe('news/logged\n');
+  });
+
+  it('lets a write start a transfer without a regular pass', async () => {
+    const volume = 'news/sent';
+    await a.create(volume, 'echo 1 > file');
+    const volumes = [{ volume, id: 'sent', generation: 1, isMissing: false, isPrompt: true }];
+    const pass = async () => sender.follow([{ key: 'b', target: 'b', volumes }], await a.keeper.list());
+    const sender = new Sender({
+      step: stepSender,
+      clock: hostClock,
+      keeper: a.keeper,
+      outbox: { deliver: async (_, { parts }) => void (await copy(a, b, volume, parts[0]!.meta as Snapshot)) },
+      target: () => ({ addr: 'b', hasPool: true }),
+      lastUse: () => undefined,
+      onChange: () => void pass(),
+    });
+    onTestFinished(() => sender.stop());
+    const copied = async () => (await b.snapshots(volume)).map(({ id }) => read(b.dataOf(volume, id, 'file'))).at(-1);
+    await pass();
+    await until(async () => (await copied()) === '1');
+    // Only a pass that has found the volume idle moves the time of the copy beyond its snapshot.
+    const { atMs } = (await a.snapshots(volume))[0]!;
+    await until(() => (sender.progress(volume).get('b')?.upTo ?? 0) > atMs);
+    a.sh(volume, 'echo 2 > file');
+    await until(async () => (await copied()) === '2');
   });
 
   it('takes the timed snapshots of an app from one moment, and freezes its writer for that', async () => {

@@ -331,6 +331,11 @@ export class KeeperError extends Error {
 export interface Keeper extends LogKeeper {
   /** Cheap enough to ask every few seconds. */
   list(): Promise<KeeperList>;
+  /**
+   * An endless stream with a line for each of these volumes soon after a write to its present folder. It misses writes
+   * through mmap(2), and may name a volume that has not changed.
+   */
+  watch(volumes: readonly string[]): Promise<Readable>;
   /** Reads the metadata of all volumes and snapshots, which can take a while. */
   usage(): Promise<readonly VolumeUsage[]>;
   /** Returns one snapshot for each volume, in their order: its `last` if it has not changed. They show one moment. */

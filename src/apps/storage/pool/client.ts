@@ -107,6 +107,7 @@ export function keeperClient(socketPath: string): Keeper {
   }
   return {
     list: call('list', listSchema),
+    watch: async (...values) => streamOf(await post(socketPath, 'watch', values)),
     usage: call('usage', usageSchema),
     snapshot: call('snapshot', v.array(snapshotSchema)),
     send: async (...values) => streamOf(await post(socketPath, 'send', values)),

@@ -34,6 +34,7 @@ import { exportTar, importTar } from './tar.ts';
 import { Receiver, send } from './transfer.ts';
 import { Upkeep } from './upkeep.ts';
 import { measureAll } from './usage.ts';
+import { watch } from './watch.ts';
 
 /** They trust their arguments, which serve.ts has parsed. A stream is asked for only when it is needed. */
 export interface Operations extends Omit<Keeper, 'receive' | 'import' | 'replay'> {
@@ -98,6 +99,7 @@ export function localKeeper(host: KeeperHost): LocalKeeper {
   const operations: Operations = {
     list: () => (unmountedProblem(host.root) === null ? after(survey) : survey()),
     snapshot: (volumes, request) => after(() => context.inTurns(volumes, () => takeSet(context, volumes, request))),
+    watch: (volumes) => after(() => watch(context, volumes)),
     usage: () => after(() => measureAll(context)),
     send: (volume, request) => inTurn(volume, () => send(context, volume, request)),
     received: (volume, request) => after(() => receiver.received(volume, request)),

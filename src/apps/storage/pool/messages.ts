@@ -105,6 +105,7 @@ const replayRequest = schemaOf<ReplayRequest>()(
 /** The arguments of each call. They come from the agent, which passes on what other hosts have sent. */
 export const callSchemas: Readonly<Record<keyof Keeper, Schema<readonly unknown[]>>> = {
   list: v.strictTuple([]),
+  watch: v.strictTuple([list(volume)]),
   usage: v.strictTuple([]),
   snapshot: v.strictTuple([list(volume), snapshotRequest]),
   send: v.strictTuple([volume, sendRequest]),

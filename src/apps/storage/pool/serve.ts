@@ -60,7 +60,8 @@ async function answer(operations: Operations, asked: IncomingMessage, reply: Ser
   // Other operations would take it for an optional argument.
   const input = ['receive', 'import', 'replay'].includes(method) ? [() => bodyOf(asked, reply)] : [];
   const value = await operation(...values, ...input);
-  if (!['send', 'sendLog', 'export', 'suspend'].includes(method)) return void reply.end(JSON.stringify({ value }));
+  if (!['send', 'sendLog', 'export', 'suspend', 'watch'].includes(method))
+    return void reply.end(JSON.stringify({ value }));
   if (method === 'export') reply.setHeader(metaHeader, encodeURIComponent(JSON.stringify((value as Exported).meta)));
   const stream = method === 'export' ? (value as Exported).stream : (value as Readable);
   if (reply.destroyed) return void stream.destroy();
@@ -69,6 +70,8 @@ async function answer(operations: Operations, asked: IncomingMessage, reply: Ser
   reply.on('close', () => stream.destroy());
   if (method === 'suspend') return;
   stream.pipe(reply);
+  // The client ends a watch by closing it, which is no failure.
+  if (method === 'watch') return void stream.on('error', () => reply.destroy());
   stream.on('data', ({ length }: Buffer) => noteStreamed(length));
   await finished(stream);
 }

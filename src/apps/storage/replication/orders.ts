@@ -8,6 +8,8 @@ export interface OrderedVolume extends VolumeIdentity {
   readonly volume: string;
   /** The schedule has no current copy of it on the target. */
   readonly isMissing: boolean;
+  /** A write starts a transfer. Otherwise it waits for the regular interval. */
+  readonly isPrompt?: boolean;
 }
 
 /** Volumes of one app that go to another host together. */

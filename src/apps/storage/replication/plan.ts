@@ -39,7 +39,14 @@ function hostOrders(state: AppsState | null, hostId: string): readonly Order[] {
       target,
       move,
       check: move && checkOf(identity),
-      volume: { volume: `${app.name}/${name}`, id, generation, isMissing: copies[target] !== 'current' },
+      volume: {
+        volume: `${app.name}/${name}`,
+        id,
+        generation,
+        isMissing: copies[target] !== 'current',
+        // A synchronous receiver has the commits already, and each snapshot lowers their rate.
+        isPrompt: move === undefined && identity.log?.state !== 'synchronous',
+      },
     });
     const others = Object.keys(copies).flatMap((target) =>
       target === moving?.to || !isOfferedTo(identity, target) ? [] : part(target),

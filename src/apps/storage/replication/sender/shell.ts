@@ -15,6 +15,7 @@ import { aheadStatus, damagedStatus, fullStatus } from '../wire.ts';
 import { isOrdered, parentsOf, planBatch, withDamage } from './batch.ts';
 import { type Attempt, type Batch, behindOf, idleSender, type SenderEvent, sentOf } from './state.ts';
 import type { stepSender } from './step.ts';
+import { Writes } from './writes.ts';
 
 export interface SenderOptions {
   readonly step: typeof stepSender;
@@ -25,6 +26,7 @@ export interface SenderOptions {
   readonly target: (name: string) => { readonly addr: string; readonly hasPool: boolean } | undefined;
   /** The last use of a folder, as the tree reports it. Undefined while a container has it. */
   readonly lastUse: (volume: string) => number | undefined;
+  /** Asks for a pass. */
   readonly onChange: () => void;
 }
 
@@ -34,9 +36,13 @@ export class Sender {
   #isStopped = false;
   /** By the id of the attempt. */
   readonly #running = new Map<number, AbortController>();
+  /** By the key of the lane: cancels the pass that it has asked for. */
+  readonly #wakes = new Map<string, () => void>();
+  readonly #writes: Writes;
 
   constructor(options: SenderOptions) {
     this.#options = options;
+    this.#writes = new Writes(options.keeper, (volumes) => this.#handle({ kind: 'written', volumes }));
   }
 
   /** Starts the transfers that are due, and ends those that are no longer ordered. */
@@ -46,6 +52,7 @@ export class Sender {
     const volumes = orders.flatMap((order) => order.volumes);
     const uses = new Map(volumes.map(({ volume }) => [volume, this.#options.lastUse(volume)]));
     this.#handle({ kind: 'orders', orders, list, uses });
+    this.#writes.follow(orders, list);
   }
 
   progress(volume: string): ReadonlyMap<string, CopyProgress> {
@@ -66,6 +73,8 @@ export class Sender {
 
   stop(): void {
     this.#isStopped = true;
+    this.#writes.stop();
+    for (const cancel of this.#wakes.values()) cancel();
     for (const abort of this.#running.values()) abort.abort();
   }
 
@@ -75,12 +84,29 @@ export class Sender {
     this.#state = state;
     for (const effect of effects) {
       if (effect.kind === 'send') void this.#attempt(effect.attempt);
+      else if (effect.kind === 'wake') this.#wake(effect.key, effect.afterMs);
       else this.#running.get(effect.id)?.abort();
     }
   }
 
+  #wake(key: string, afterMs: number): void {
+    const { clock, onChange } = this.#options;
+    this.#cancelWake(key);
+    const cancel = clock.after(afterMs, () => {
+      this.#wakes.delete(key);
+      onChange();
+    });
+    this.#wakes.set(key, cancel);
+  }
+
+  #cancelWake(key: string): void {
+    this.#wakes.get(key)?.();
+    this.#wakes.delete(key);
+  }
+
   async #attempt(attempt: Attempt): Promise<void> {
     const abort = new AbortController();
+    this.#cancelWake(attempt.order.key);
     this.#running.set(attempt.id, abort);
     try {
       await this.#send(attempt, abort.signal);

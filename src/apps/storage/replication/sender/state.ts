@@ -19,7 +19,12 @@ export interface Lane {
   readonly order: Order;
   /** The id of the attempt that runs. */
   readonly running: number | null;
+  /** When the regular interval or the pause after a failure ends. */
   readonly dueAtMs: number;
+  /** When the transfers that followed writes are paid for; see pace.ts. */
+  readonly paidAtMs: number;
+  /** The time of the last pass that it has asked for. Null: a transfer has begun since. */
+  readonly wakeAtMs: number | null;
   readonly offeredAtMs: number;
   readonly failingSinceMs: number | null;
   /** The target had no room for the last attempt. */
@@ -50,6 +55,8 @@ export interface Attempt {
   readonly list: KeeperList;
   readonly uses: LastUses;
   readonly startMs: number;
+  /** It sends writes of a volume with `isPrompt`. */
+  readonly isPrompt: boolean;
 }
 
 /** The snapshots of an attempt. */
@@ -63,6 +70,8 @@ export interface Batch {
 
 export type SenderEvent =
   | { readonly kind: 'orders'; readonly orders: readonly Order[]; readonly list: KeeperList; readonly uses: LastUses }
+  /** A hint of the keeper. Only its next list tells whether they have changed. */
+  | { readonly kind: 'written'; readonly volumes: readonly string[] }
   | { readonly kind: 'offered'; readonly attempt: Attempt; readonly batch: Batch }
   | { readonly kind: 'bytes'; readonly attempt: Attempt; readonly count: number }
   /** The target has the batch, and the holds of this volume say so. */
@@ -79,7 +88,10 @@ export type SenderEvent =
     };
 
 export type SenderEffect =
-  { readonly kind: 'send'; readonly attempt: Attempt } | { readonly kind: 'abort'; readonly id: number };
+  | { readonly kind: 'send'; readonly attempt: Attempt }
+  | { readonly kind: 'abort'; readonly id: number }
+  /** Asks for a pass, unless the lane with this key sends or asks again before. */
+  | { readonly kind: 'wake'; readonly key: string; readonly afterMs: number };
 
 const behindMs = 60_000;
 

@@ -3,12 +3,17 @@ import type { Env } from '../../../../base/env.ts';
 import type { SentFacts } from '../../../model/host-facts.ts';
 import type { Order } from '../orders.ts';
 import { ownDamageOf } from './batch.ts';
+import { paidAfter, promptAtMs } from './pace.ts';
 import type { Attempt, Lane, LastUses, Progress, SenderEffect, SenderEvent, SenderState } from './state.ts';
 
-/** With the 2 s between two looks and a transfer of a few seconds, a copy is at most 15 s behind. */
+/** The regular interval. With the 2 s between two looks and a transfer of a few seconds, a copy is at most 15 s behind. */
 const intervalMs = 6_000;
+/** Hints that start no transfer, such as those for a FIFO, cause no more looks than there are anyway. */
+const hintEveryMs = 2_000;
 /** Each attempt brings a target without room to its limit again, and one that is ahead stays so. */
 const retryMs = { copy: 5_000, move: 500, full: 30_000 } as const;
+/** A target refuses the first copy until it has the same schedule. The pause doubles up to the usual one. */
+const firstRetryMs = 200;
 /** How often an idle volume is offered while the schedule misses its copy. */
 const remindMs = 30_000;
 /** A move fails if its transfer has not succeeded this long after an error. */
@@ -27,6 +32,8 @@ export function stepSender(state: SenderState, event: SenderEvent, env: Pick<Env
   switch (event.kind) {
     case 'orders':
       return follow(state, event, env.nowMs);
+    case 'written':
+      return written(state, event, env.nowMs);
     case 'offered':
       return { state: offered(state, event), effects: [] };
     case 'bytes':
@@ -57,8 +64,8 @@ function follow(state: SenderState, { orders, list, uses }: EventOf<'orders'>, n
   for (const order of orders) {
     const lane: Lane = { ...(state.lanes.get(order.key) ?? newLane), order };
     const isWatched = order.move === undefined || (order.move.phase === 'copy' && lane.sent !== null);
-    let hasWork = false;
-    for (const { volume } of order.volumes) {
+    let [hasWork, hasPromptWork] = [false, false];
+    for (const { volume, isPrompt } of order.volumes) {
       const [{ receiver }, before] = [order, state.progress.get(volume)?.get(order.target)];
       const known = before && before.receiver === receiver ? before : { ...noProgress, receiver, freshAtMs: nowMs };
       const live = list.volumes[volume]?.live;
@@ -68,15 +75,59 @@ function follow(state: SenderState, { orders, list, uses }: EventOf<'orders'>, n
       progress.set(volume, (progress.get(volume) ?? new Map()).set(order.target, next));
       // Only a success clears a problem, and the holds of the attempt that had it.
       hasWork ||= (!isIdle || known.problem !== null) && !live?.obstacle;
+      hasPromptWork ||= isPrompt === true && !isIdle && live?.obstacle === null;
     }
-    const starts = lane.running === null && nowMs >= lane.dueAtMs && isDue(lane, hasWork, uses, nowMs);
-    if (starts) effects.push({ kind: 'send', attempt: { id: ++attempts, order, list, uses, startMs: nowMs } });
-    lanes.set(order.key, starts ? { ...lane, running: attempts } : lane);
+    lanes.set(order.key, lane);
+    if (lane.running !== null || !isDue(lane, hasWork, uses, nowMs)) continue;
+    const soonMs = soonAtMs(lane, hasPromptWork);
+    if (nowMs >= Math.min(lane.dueAtMs, soonMs ?? lane.dueAtMs)) {
+      const attempt = { id: ++attempts, order, list, uses, startMs: nowMs, isPrompt: hasPromptWork };
+      effects.push({ kind: 'send', attempt });
+      lanes.set(order.key, { ...lane, running: attempts, wakeAtMs: null });
+    } else if (soonMs !== null && soonMs !== lane.wakeAtMs) {
+      effects.push({ kind: 'wake', key: order.key, afterMs: soonMs - nowMs });
+      lanes.set(order.key, { ...lane, wakeAtMs: soonMs });
+    }
   }
   return { state: { lanes, progress, attempts }, effects };
 }
 
-const newLane = { running: null, dueAtMs: 0, offeredAtMs: 0, failingSinceMs: null, passes: 0, sent: null } as const;
+/** The time of a transfer that does not wait for a regular pass. */
+function soonAtMs(lane: Lane, hasPromptWork: boolean): number | null {
+  if (lane.failingSinceMs !== null) return isFirstCopy(lane) ? lane.dueAtMs : null;
+  return hasPromptWork ? promptAtMs(lane) : null;
+}
+
+/** A standby hears of a generation much later than a host. */
+function isFirstCopy({ passes, order }: Lane): boolean {
+  return passes === 0 && order.move === undefined && order.receiver === undefined;
+}
+
+function written(state: SenderState, { volumes }: EventOf<'written'>, nowMs: number): SenderStep {
+  const effects: SenderEffect[] = [];
+  let next = state;
+  for (const [key, lane] of state.lanes) {
+    // A pass follows the end of each transfer.
+    if (lane.running !== null || lane.failingSinceMs !== null) continue;
+    if (lane.wakeAtMs !== null && nowMs < lane.wakeAtMs + hintEveryMs) continue;
+    if (!lane.order.volumes.some(({ volume, isPrompt }) => isPrompt && volumes.includes(volume))) continue;
+    const wakeAtMs = Math.max(nowMs, promptAtMs(lane));
+    effects.push({ kind: 'wake', key, afterMs: wakeAtMs - nowMs });
+    next = withLane(next, { ...lane, wakeAtMs });
+  }
+  return { state: next, effects };
+}
+
+const newLane: Omit<Lane, 'order'> = {
+  running: null,
+  dueAtMs: 0,
+  paidAtMs: 0,
+  wakeAtMs: null,
+  offeredAtMs: 0,
+  failingSinceMs: null,
+  passes: 0,
+  sent: null,
+};
 const noProgress = { upTo: null, problem: null, bytes: 0, snapshot: null, offered: null } as const;
 
 function isDue(lane: Lane, hasWork: boolean, uses: LastUses, nowMs: number): boolean {
@@ -141,6 +192,8 @@ function done(state: SenderState, { attempt, batch, parts }: EventOf<'done'>, no
     passes,
     sent,
     dueAtMs,
+    // The first transfer may have all files, which says nothing about the rate of writes.
+    paidAtMs: attempt.isPrompt && lane.passes > 0 ? paidAfter(state, lane, startMs, nowMs) : lane.paidAtMs,
   });
 }
 
@@ -157,7 +210,9 @@ function failed(
     order.move?.phase === 'copy' && nowMs - startMs > giveUpMs && !isFull && ownDamageOf(attempt).length === 0;
   const failingSinceMs = hasProgressed ? nowMs : (lane.failingSinceMs ?? nowMs);
   const sent = isFinal || nowMs - failingSinceMs >= giveUpMs ? answerOf(order, () => ({ failure })) : lane.sent;
-  const dueAtMs = nowMs + retryMs[order.move ? 'move' : isFull || isAhead ? 'full' : 'copy'];
+  const reason = order.move ? 'move' : isFull || isAhead ? 'full' : 'copy';
+  const isEarly = reason === 'copy' && isFirstCopy(lane);
+  const dueAtMs = nowMs + (isEarly ? Math.min(retryMs.copy, firstRetryMs + nowMs - failingSinceMs) : retryMs[reason]);
   const verdict = isAhead ? 'ahead' : lane.verdict;
   const noted = withProgress(state, order, () => ({ problem: failure }));
   return withLane(noted, { ...lane, running: null, failingSinceMs, wasFull: isFull, verdict, sent, dueAtMs });
