@@ -73,7 +73,8 @@ function databaseIn(image: string): JsonObject | null {
 
 /**
  * An entry of PostgreSQL lacks the mark of its log if it was first deployed before version 0.5.0, or without snapshots.
- * The mark restarts nothing: the host begins to keep the log, and moves it out of the pool at the next start.
+ * So does each service of Compose. The mark restarts nothing: the host begins to keep the log, and moves it out of the
+ * pool at the next start.
  */
 function withLogMarks(release: JsonObject): JsonObject {
   const { processes, storage = {} } = release;
@@ -81,7 +82,8 @@ function withLogMarks(release: JsonObject): JsonObject {
   const marked = Object.values(processes).flatMap((process) => {
     const { database, volumes } = objectOf(process);
     const { engine, version, password } = objectOf(database);
-    if (engine !== 'postgres' || password === undefined || !(Number(version) >= 13)) return [];
+    const isOurs = password !== undefined || release.source === 'compose';
+    if (engine !== 'postgres' || !isOurs || !(Number(version) >= 13)) return [];
     const [volume, other] = new Set(Array.isArray(volumes) ? volumes : []);
     if (typeof volume !== 'string' || other !== undefined) return [];
     const settings = objectOf(ownEntry(storage, volume));

@@ -73,12 +73,17 @@ describe('the mark of the log in format 1', () => {
     [entry, ['db-17', 'tablespace']],
     [{ ...entry, version: '12' }, ['db-17']],
     [{ ...entry, engine: 'mariadb' }, ['db-17']],
-    [{ engine: 'postgres', version: '17' }, ['db-17']],
   ])('is added for %j with %j as a build adds it', (database, volumes) => {
     const volume = loggedVolumeOf(database, volumes);
     expect(presentRelease(withDatabase(database, volumes)).storage ?? null).toEqual(
       volume && { [volume]: { log: true } },
     );
+  });
+
+  it('is added for a service of Compose, but not for a process that is defined by hand', () => {
+    const storageWith = (more: Partial<Release>) =>
+      presentRelease(withDatabase({ engine: 'postgres', version: '17' }, ['data'], more)).storage;
+    expect([storageWith({ source: 'compose' }), storageWith({})]).toEqual([{ data: { log: true } }, undefined]);
   });
 
   it.each([

@@ -3,6 +3,7 @@ import {
   completionByHand,
   completionNote,
   engineToComplete,
+  waitingByHand,
 } from '../../features/databases/first-start.ts';
 import { comparedImageOf, fitCall, fitTimeoutMs } from '../../features/databases/fit.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
@@ -69,13 +70,15 @@ function checkedProcess(
     isReady: instance.ready === true,
     isWatched: update?.release === instance.release && (update.phase === 'first' || update.phase === 'switch'),
   };
-  const checkCommand = checkWithCompletion(stored, waitingOf(app, stored.volumes));
+  const [waiting, engine] = [waitingOf(app, stored.volumes), engineToComplete(stored)];
+  const checkCommand = checkWithCompletion(stored, waiting);
   return {
     ...stored,
     ...(checkCommand && { checkCommand }),
     hasRoutes,
     comparedImage: comparedImageOf(stored),
-    engineToComplete: engineToComplete(stored),
+    engineToComplete: engine,
+    waiting: engine?.family === 'postgres' && waiting !== 'guarded' ? waiting : undefined,
     portWaitMs: portWaitMs(spec, instance.process, stored, history),
     preferredWaitMs: preferredWaitMs(stored, hasRoutes, app.processes[instance.process]?.port),
     hidesOutput: [stored.sealed, stored.sealedWords, stored.secretFiles].some(
@@ -168,6 +171,11 @@ function checkTarget(
       container.allowsExec !== false &&
       (image || engine) &&
       (async (serves: boolean): Promise<CommandEnd> => {
+        if (process.waiting && !serves) {
+          const end = await runCommand(tree, name, waitingByHand(port, process.waiting));
+          if (process.waiting === 'always' && !(end.kind === 'ended' && end.code === 0))
+            return { kind: 'no-session', reason: 'its commits do not wait for another host yet' };
+        }
         if (engine && !serves) noted(await runCommand(tree, name, completionByHand(engine, port)));
         if (!image) return { kind: 'ended', code: 0, signal: null, output: '' };
         return runCommand(tree, name, {

@@ -1,6 +1,7 @@
 import { isLoopback, splitAddr } from '../../base/address.ts';
 import type { Cause } from '../../base/codes.ts';
 import type { Engine } from '../../features/databases/engine.ts';
+import type { Waiting } from '../../features/databases/synchronous/at-start.ts';
 import { awaitsKeeper, type ContainerEnd, type ContainerStatus } from '../../lithos/tree/status.ts';
 import type { InstanceFacts } from '../model/host-facts.ts';
 import type { CheckCommand, Program, ReleaseProcess } from '../model/release.ts';
@@ -16,6 +17,8 @@ export interface CheckedProcess
   readonly comparedImage?: string | undefined;
   /** That of a database whose first start may need the host, although it has no check of ours. */
   readonly engineToComplete?: Engine | undefined;
+  /** For a PostgreSQL without a check of ours: whether its commits must wait for a receiver from its start on. */
+  readonly waiting?: Exclude<Waiting, 'guarded'> | undefined;
   /** An HTTP route leads to it. */
   readonly hasRoutes: boolean;
   /** The result of `portWaitMs`. Absent: the usual time. */

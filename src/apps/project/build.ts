@@ -241,8 +241,7 @@ async function addPrograms(
   const prepare = prepareInput && addJob(prepareInput, mounts);
   const shell = shellInput && addShell(shellInput, mounts);
   const served = drafts.served(mainDraft, Object.values(routing.static), main === null);
-  const ofOthers = context.upgraded === undefined ? [] : (keys.storage?.keys() ?? []);
-  const storage = storageOf(context, [...new Set([...mounts.map(({ volume }) => volume), ...ofOthers])], settings);
+  const storage = storageOf(context, processes, mounts, settings);
   return () => ({
     content: {
       format: formats.release.number,

@@ -3,7 +3,6 @@
 import { afterPassword, type Engine, type ServerSettings, urlOf } from '../../features/databases/engine.ts';
 import { engineNamed, engines, factsOfImage, isEntry, versionIn } from '../../features/databases/engines.ts';
 import type { DatabaseFacts } from '../model/release.ts';
-import { durabilityMistakes } from './durability.ts';
 import { ManifestError } from './failure.ts';
 import type { Project } from './locate.ts';
 import type { Check, CommandCheck } from './manifest/check.ts';
@@ -89,9 +88,7 @@ export function withDatabases(project: Project, secretNames?: readonly string[])
     originOf: (path) => manifest.originOf(located(path)),
     errorAt: (path, message) => manifest.errorAt(located(path), message),
   };
-  const mistakes = [...mistakesOf(result), ...durabilityMistakes(result)].map(
-    ([path, text]) => result.errorAt(path, text).message,
-  );
+  const mistakes = mistakesOf(result).map(([path, text]) => result.errorAt(path, text).message);
   if (mistakes.length > 0) throw new ManifestError(mistakes.join('\n'));
   return { ...project, manifest: result };
 }
@@ -161,7 +158,7 @@ function checkOf({ setPassword, check }: ServerSettings, own: Check | null | und
 
 function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
   const [engine, version] = engineOf(manifest, name, entry);
-  const { engine: named, variable, args, durability, ...own } = entry;
+  const { engine: named, variable, args, ...own } = entry;
   const memory = own.memory ?? Math.min(engine.memoryBytes, Number(own.memoryLimit) || Number.POSITIVE_INFINITY);
   const settings = engine.settings(typeof own.memoryLimit === 'number' ? own.memoryLimit : memory);
   const words = [...settings.args, ...(args ?? [])];
@@ -222,7 +219,6 @@ function expanded(manifest: Manifest, name: string, entry: Entry): Expanded {
         ...(args?.length && !own.run && { args }),
         ...(user !== '' && { environ }),
       },
-      ...(durability && { durability }),
       pathOf,
     },
     variable: variable ?? engine.urlVariable,

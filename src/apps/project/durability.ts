@@ -1,49 +1,104 @@
-// The key `durability` of an entry of `databases`.
+// Decides whether the hosts keep the log of a database, and whether its commits may wait for a second host.
+import { posix } from 'node:path';
+import { isBelow } from '../../config/paths.ts';
 import { engineNamed } from '../../features/databases/engines.ts';
 import { firstLoggedVersion } from '../../features/databases/logged.ts';
 import { postgres } from '../../features/databases/postgres.ts';
-import type { VolumeStorage } from '../model/release.ts';
-import type { Declared, Manifest } from './manifest/manifest.ts';
-import type { Mistake } from './manifest/rules.ts';
-import { volumeNames } from './manifest/volume-use.ts';
+import type { ReleaseProcess, VolumeStorage } from '../model/release.ts';
+import type { ProgramInput } from './program/input.ts';
+import { type PostgresSetup, postgresSetupOf } from './program/postgres-setup.ts';
+import type { VolumeMount } from './program/sharing.ts';
 
-/** Settings with which commits do not wait, or the log cannot be sent. */
-const contrary =
-  /(?:^|\s|-c|--)((?:synchronous[_-]standby[_-]names(?==)|synchronous[_-]commit(?==(?!on|remote))|fsync(?==(?!on))|wal[_-]level(?==minimal)|max[_-]wal[_-]senders(?==[01]\b)))|(?:^|\s)(-F)(?:\s|$)/i;
+type Process = Pick<ReleaseProcess, 'database' | 'volumes' | 'port'>;
+export type BuiltProcess = readonly [ProgramInput, Process];
 
-function mistakeOf({ database, keys }: Declared, storage: Manifest['keys']['storage']): string | undefined {
+/** The values with which commits do not wait, or the log cannot be sent. */
+const contrary: Readonly<Record<string, RegExp>> = {
+  synchronous_standby_names: /^/,
+  synchronous_commit: /^(?:of|f|n|0|local)/i,
+  fsync: /^(?:of|f|n|0)/i,
+  allow_alter_system: /^(?:of|f|n|0)/i,
+  wal_level: /^minimal/i,
+  max_wal_senders: /^[01]$/,
+};
+
+function hasDataInVolume({ declared, tree }: ProgramInput, { settings }: PostgresSetup): boolean {
+  const folder = settings.get('data_directory');
+  // The official images name the folder. A value that this machine lacks is no path, and has passed this check before.
+  if (folder === undefined || !posix.isAbsolute(folder)) return folder !== undefined;
+  return [...(declared.keys.volumes?.keys() ?? [])].some((point) => isBelow(tree.resolve(folder), tree.resolve(point)));
+}
+
+/** Why the hosts cannot keep the log. */
+function logObstacle([input, { database, volumes }]: BuiltProcess, setup: PostgresSetup): string | undefined {
   const engine = engineNamed(database?.engine);
+  if (engine === undefined) return 'only a PostgreSQL server with a volume has this key; remove it';
   if (engine !== postgres)
-    return `only PostgreSQL has this key. For ${engine?.title}, remove it; "failover: auto" in the key storage continues from a copy, which lacks the last seconds`;
-  if (Number(database?.version) < firstLoggedVersion)
+    return `only PostgreSQL has this key. For ${engine.title}, remove it; "failover: auto" in the key storage continues from a copy, which lacks the last seconds`;
+  if (!(Number(database?.version) >= firstLoggedVersion))
     return `it needs PostgreSQL ${firstLoggedVersion} or later; see "stellwerk db upgrade"`;
-  const [volume = '', ...others] = new Set(volumeNames(keys.volumes ?? new Map()));
-  if (volume === '' || others.length > 0) return 'it needs a database with exactly one volume';
-  const { failover, copies, snapshots } = storage?.get(volume) ?? {};
-  if (failover === 'manual') return 'it includes "failover: auto"; remove "failover: manual" from the key storage';
-  if (copies === 0) return 'it needs a copy; remove "copies: 0" from the key storage';
-  if (snapshots === false) return 'it needs snapshots; remove "snapshots: false" from the key storage';
-  if (keys.environ?.get('POSTGRES_DB') === 'postgres')
-    return 'the hosts stay connected to the database postgres, so a load could not replace it; set POSTGRES_DB to another name';
-  const { run, args } = keys;
-  const words = [...(!run ? [] : run.kind === 'words' ? run.words : [run.script]), ...(args ?? [])];
-  const [, setting, flag] = contrary.exec(words.join(' ')) ?? [];
-  return (setting ?? flag) && `the option ${setting ?? flag} of the server would break its promise; remove that option`;
+  if (volumes.length !== 1) return `it needs a database with exactly one volume, but it has ${volumes.join(' and ')}`;
+  if (input.project.manifest.keys.storage?.get(volumes[0] ?? '')?.snapshots === false)
+    return 'it needs snapshots; remove "snapshots: false" from the key storage';
+  if (!input.declared.database && !hasDataInVolume(input, setup))
+    return 'it needs the data in the volume; mount that at the folder in PGDATA';
+  if (setup.hasLogElsewhere) return 'it needs the log in the data folder; remove POSTGRES_INITDB_WALDIR or --waldir';
+  return setup.isReplica ? 'a replica has no commits of its own; remove this key' : undefined;
 }
 
-export function durabilityMistakes({ processes, keys }: Manifest): readonly Mistake[] {
-  return processes.flatMap((process): readonly Mistake[] => {
-    const text = process.durability && mistakeOf(process, keys.storage);
-    return text ? [[process.pathOf('durability'), text]] : [];
-  });
+/** Why commits cannot wait for a second host, although the log is kept. */
+function waitObstacle(
+  [{ project }, { volumes, port }]: BuiltProcess,
+  { settings }: PostgresSetup,
+  mounts: readonly VolumeMount[],
+): string | undefined {
+  const [name = ''] = volumes;
+  if (project.manifest.keys.storage?.get(name)?.copies === 0)
+    return 'it needs a copy; remove "copies: 0" from the key storage';
+  if (port === 'none') return 'the second host must connect to the server; remove "port: none"';
+  const users = mounts.flatMap(({ volume, program }) => (volume === name ? program : []));
+  const other = mounts.find(({ volume, program }) => volume !== name && users.includes(program));
+  if (other)
+    return `${other.program} has its volume together with another volume, whose last writes a failover would lose; separate ${name} and ${other.volume}`;
+  const [setting] =
+    [...settings].find(([key, value]) => Object.hasOwn(contrary, key) && contrary[key]?.test(value)) ?? [];
+  return setting && `the option ${setting} of the server would break its promise; remove that option`;
 }
 
-/** What the key adds to the storage of each volume. With `strict`, a second copy shortens the wait for another receiver. */
-export function durableStorage({ processes, keys }: Manifest): readonly (readonly [string, VolumeStorage])[] {
-  return processes.flatMap(({ durability, keys: { volumes } }) => {
-    const [name] = volumeNames(volumes ?? new Map());
-    if (durability === undefined || name === undefined) return [];
-    const hasTwo = durability === 'strict' && keys.storage?.get(name)?.copies == null;
-    return [[name, { durability, log: true, failover: 'auto', ...(hasTwo && { copies: 2 }) }] as const];
-  });
+/**
+ * The storage of the volume whose log the hosts keep for this process, or null. `given` is what the key `storage` says.
+ * Throws a ManifestError if the process asks for a durability that it cannot have.
+ */
+export function loggedStorage(
+  built: BuiltProcess,
+  mounts: readonly VolumeMount[],
+  given: Readonly<Record<string, VolumeStorage>>,
+): readonly [volume: string, VolumeStorage] | null {
+  const [input, { database, volumes }] = built;
+  const { declared, project } = input;
+  const wish = declared.keys.durability;
+  // A process that is defined by hand gets its log through this key.
+  if (!wish && !(database && (declared.database || project.compose))) return null;
+  const setup = postgresSetupOf(input);
+  const unlogged = logObstacle(built, setup);
+  const obstacle = unlogged ?? waitObstacle(built, setup, mounts);
+  if (obstacle && wish && wish !== 'off') throw project.manifest.errorAt(declared.pathOf('durability'), obstacle);
+  if (unlogged) return null;
+  const [name = ''] = volumes;
+  const logged = { ...given[name], log: true } as const;
+  if (wish === 'off' || obstacle) return [name, { ...logged, durability: 'off' }];
+  // A stage has no default, so it still needs its `failover: auto`.
+  if (!wish && project.stage) return [name, logged];
+  const { failover, copies } = project.manifest.keys.storage?.get(name) ?? {};
+  const { failover: _, ...withoutLease } = logged;
+  return [
+    name,
+    {
+      ...withoutLease,
+      ...(wish && { durability: wish }),
+      ...(failover === 'manual' && { manualFailover: true }),
+      // A second copy shortens the wait for another receiver.
+      ...(wish === 'strict' && copies == null && { copies: 2 }),
+    },
+  ];
 }

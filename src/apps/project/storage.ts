@@ -1,33 +1,27 @@
 // Converts the key `storage` for the release.
 
 import { suggestion } from '../../config/suggest.ts';
-import { loggedVolumeOf } from '../../features/databases/logged.ts';
 import type { Release } from '../model/release.ts';
 import { chooser } from './choose.ts';
-import { durableStorage } from './durability.ts';
+import { type BuiltProcess, loggedStorage } from './durability.ts';
 import { appKeys } from './manifest/keys.ts';
-import { volumeNames } from './manifest/volume-use.ts';
+import type { VolumeMount } from './program/sharing.ts';
 import type { Settings } from './settings.ts';
 import type { BuildContext } from './sources/source.ts';
 
-/** `volumes` are those of the release. */
+/** `mounts` are those of all programs that are built. */
 export function storageOf(
   context: BuildContext,
-  volumes: readonly string[],
+  processes: readonly BuiltProcess[],
+  mounts: readonly VolumeMount[],
   settings: Settings,
 ): Pick<Release, 'storage'> {
-  const given = givenStorage(context, volumes, settings);
-  const logged = loggedVolumes(context).filter((name) => volumes.includes(name) && !given.storage?.[name]?.plain);
-  const added = [...logged.map((name) => [name, { log: true }] as const), ...durableStorage(context.project.manifest)];
-  if (added.length === 0) return given;
-  const entries = added.map(([name, more]) => [name, { ...given.storage?.[name], ...more }]);
-  return { storage: { ...given.storage, ...Object.fromEntries(entries) } };
-}
-
-function loggedVolumes({ project }: BuildContext): readonly string[] {
-  return project.manifest.processes.flatMap(
-    ({ database, keys }) => loggedVolumeOf(database, volumeNames(keys.volumes ?? new Map())) ?? [],
-  );
+  const ofOthers = context.upgraded === undefined ? [] : (context.project.manifest.keys.storage?.keys() ?? []);
+  const given = givenStorage(context, [...new Set([...mounts.map(({ volume }) => volume), ...ofOthers])], settings);
+  const logged = processes
+    .map((each) => loggedStorage(each, mounts, given.storage ?? {}))
+    .filter((each) => each !== null);
+  return logged.length === 0 ? given : { storage: { ...given.storage, ...Object.fromEntries(logged) } };
 }
 
 function givenStorage(

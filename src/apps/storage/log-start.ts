@@ -1,6 +1,7 @@
 // The last step before a database gets its clients: the keeper begins to keep its log, and moves that out of the pool.
 // It cannot come earlier, because initdb refuses a folder with a mount point, and does not log its own work.
 
+import { isEntry } from '../../features/databases/engines.ts';
 import { loggedVolumeOf } from '../../features/databases/logged.ts';
 import type { ReleaseProcess } from '../model/release.ts';
 import { type AppState, storageOf, volumesOf } from '../model/state.ts';
@@ -37,6 +38,7 @@ export function logStart(keeper: Pick<LogKeeper, 'keepLog' | 'moveLog'>): LogSta
     if (name === null) return false;
     const [volume, nowMs] = [`${app.name}/${name}`, performance.now()];
     if (storageOf(app, name)?.log) await keeper.keepLog(volume).catch(() => {});
+    else if (!isEntry(process?.database)) return false;
     // The move restarts the database, so it waits for a start without clients.
     if (isAdmitted) return false;
     for (const [key, atMs] of triedAtMs) if (nowMs - atMs >= againMs) triedAtMs.delete(key);

@@ -4,7 +4,7 @@ import type { CheckCommand, ReleaseProcess } from '../../apps/model/release.ts';
 import { type Engine, passwordMark } from './engine.ts';
 import { engineNamed, factsOf, isEntry } from './engines.ts';
 import { accountWithPassword, unlogged } from './mysql.ts';
-import { setPasswordWith } from './postgres.ts';
+import { postgres as postgresEngine, setPasswordWith } from './postgres.ts';
 import { scriptCall } from './scripts.ts';
 import { localCommits, type Waiting, waitingAtStart } from './synchronous/at-start.ts';
 import { noteTag } from './unfinished-start.ts';
@@ -115,9 +115,14 @@ while pg_isready -q -h 127.0.0.1 -U "$POSTGRES_USER" -d template1; [ $? = 1 ]; d
 export function completionByHand(engine: Engine, port: number): Pick<CheckCommand, 'words' | 'timeoutMs'> {
   const words =
     engine.family === 'postgres'
-      ? ['sh', '-c', `${likeEntryPoint}\n${postgres(hadNoObject, 'never')}`, 'sh', `${port}`]
+      ? ['sh', '-c', `${likeEntryPoint}\n${postgres(hadNoObject, 'guarded')}`, 'sh', `${port}`]
       : scriptCall({ engine, port }, 'complete', [completedMark, incompleteMark]);
   return { words, timeoutMs: 30_000 };
+}
+
+/** What `checkWithCompletion` does about the receiver of the log, for a PostgreSQL without a check of ours. */
+export function waitingByHand(port: number, waiting: Waiting): Pick<CheckCommand, 'words' | 'timeoutMs'> {
+  return { words: scriptCall({ engine: postgresEngine, port }, 'run', [waitingAtStart(waiting)]), timeoutMs: 120_000 };
 }
 
 /** The engine of a process that needs `completionByHand`. */

@@ -1,5 +1,4 @@
 import type { DatabaseFacts } from '../../apps/model/release.ts';
-import { isEntry } from './engines.ts';
 import { postgres } from './postgres.ts';
 
 export const firstLoggedVersion = 13;
@@ -9,6 +8,6 @@ export const firstLoggedVersion = 13;
  * replay of the first would leave at another time.
  */
 export function loggedVolumeOf(facts: DatabaseFacts | undefined, volumes: readonly string[]): string | null {
-  const canKeep = isEntry(facts) && facts?.engine === postgres.name && Number(facts.version) >= firstLoggedVersion;
+  const canKeep = facts?.engine === postgres.name && Number(facts.version) >= firstLoggedVersion;
   return canKeep && new Set(volumes).size === 1 ? (volumes[0] ?? null) : null;
 }

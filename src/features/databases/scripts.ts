@@ -34,6 +34,7 @@ import redis from './scripts/redis.sh';
  *
  * Only PostgreSQL has `fit`, `permit` and `reindex` (postgres-fit.sh), and the verbs for pg_upgrade (postgres-link.sh).
  * Its `altered` prints the names of the settings of ALTER SYSTEM, and its `settled` fails while a transaction is prepared.
+ * Its `run LINES` passes these to psql, and no commit of them waits for a receiver of the log.
  * Only MariaDB and MySQL have `complete DONE FAILED`, which completes a first start that has ended early, and then
  * prints one of its arguments.
  */
@@ -50,6 +51,7 @@ export type Verb =
   | 'refresh'
   | 'settings'
   | 'altered'
+  | 'run'
   | 'ready'
   | 'login'
   | 'console'

@@ -107,7 +107,7 @@ export function copyDeadlineMs(bytes: number): number {
 }
 
 export const withoutCopies =
-  'Try again when copies work. Or write "copies: 0" without "failover: auto" in its storage, and run this again.';
+  'Try again when copies work. Or write "copies: 0" in its storage, remove "failover: auto" and "durability", and run this again.';
 
 /** The hosts whose copy of the new volume would be a database with a part of the data, which was complete at `filledMs`. */
 export function partialCopies(copies: readonly CopyView[], filledMs: number): readonly string[] {

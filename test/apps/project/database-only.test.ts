@@ -22,7 +22,7 @@ describe('the build for an upgrade of a database', () => {
     const manifest = `${entry}\nprepare: migrate\nvolumes: {/files: files}\nstorage: {files: {copies: 2}, db: {copies: 0}}`;
     await expect(build(manifest)).rejects.toThrow('Dockerfile');
     const { processes, storage } = await forUpgrade(`${manifest}\nbuild-command: missing`);
-    expect([Object.keys(processes), storage?.['db-18']]).toEqual([['db'], { copies: 0, log: true }]);
+    expect([Object.keys(processes), storage?.['db-18']]).toEqual([['db'], { copies: 0, log: true, durability: 'off' }]);
   });
 
   it.each([

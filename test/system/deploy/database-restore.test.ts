@@ -48,7 +48,7 @@ function shopOn(hosts: number, storage: string) {
     ensureText(
       join(cluster.home, 'shop/stellwerk.yaml'),
       `cluster: [${cluster.hosts.map(({ addr }) => `"${addr}"`)}]
-databases: {db: {image: "postgres:17", ${quick}}}
+databases: {db: {image: "postgres:17", durability: off, ${quick}}}
 storage: {db: {${settings}}}
 processes: {}
 stages: {"*": {environ: {MODE: test}}}
@@ -78,6 +78,7 @@ stages: {"*": {environ: {MODE: test}}}
   return {
     ...{ run, output, ask, volume, second, writeManifest },
     cluster: () => cluster,
+    env: () => env,
     orders: (app?: string) => ask("SELECT string_agg(id::text, ' ' ORDER BY id) FROM orders", app),
     undo: (said: string) => output(`${/To undo it: {2}stellwerk (.*)/.exec(said)?.[1] ?? said} --yes`),
   };
@@ -86,7 +87,7 @@ stages: {"*": {environ: {MODE: test}}}
 const isSkipped = skipped(obstacle === null, 'restores of databases', obstacle ?? '');
 
 describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_000 }, () => {
-  const { run, output, ask, volume, second, orders, undo, cluster } = shopOn(1, 'copies: 0');
+  const { run, output, ask, volume, second, orders, undo, cluster, env } = shopOn(1, 'copies: 0');
   const step = story();
   const times = { first: '', beforeDrop: '', afterDrop: '' };
 
@@ -117,6 +118,37 @@ describe.skipIf(isSkipped)('the log of a database on one host', { timeout: 400_0
     expect(await orders()).toBe('9');
     await output(`db restore --at ${later} --yes`);
     expect(await orders()).toBe('1 3');
+  });
+
+  step('does the same for a service of Compose, with its own port, data folder and database', async () => {
+    const db = {
+      ...{ image: 'postgres:17', command: 'postgres -p 5433', volumes: ['data:/var/lib/postgresql/data/pgdata'] },
+      environment: { POSTGRES_PASSWORD: 'secret', PGDATA: '/var/lib/postgresql/data/pgdata' },
+      ...{ networks: ['back'], 'x-stellwerk': { update: { watch: '0s', drain: '0s' } } },
+    };
+    const cwd = join(cluster().home, 'stack');
+    ensureText(
+      join(cwd, 'compose.yaml'),
+      JSON.stringify({ services: { db }, volumes: { data: {} }, networks: { back: {} } }),
+    );
+    await succeed(cluster().run(['deploy'], { cwd, env: env() }));
+    expect((await volume('stack')).log?.live?.place).toBe('outside');
+    await ask('CREATE TABLE orders AS SELECT 1 AS id', 'stack');
+    const before = await second('stack');
+    await ask('DROP TABLE orders', 'stack');
+    await output(`db restore stack/db --at ${before} --yes`);
+    expect(await orders('stack')).toBe('1');
+
+    // These settings come with the files of a synchronous database.
+    await ask("ALTER SYSTEM SET synchronous_standby_names = 'stellwerk_1'", 'stack');
+    await output('apps stop stack');
+    const repair = `/usr/local/bin/setpriv --reuid=70 --regid=70 --clear-groups postgres -p 5433 & until pg_isready -qh 127.0.0.1 -p 5433; do sleep 0.1; done
+psql -h 127.0.0.1 -p 5433 -U postgres -c 'INSERT INTO orders VALUES (2)'; kill -INT $!; wait`;
+    await succeed(cluster().run(['db', 'shell', 'stack/db', '--', 'sh', '-c', repair]));
+    await output('apps start stack');
+    await ask('INSERT INTO orders VALUES (3)', 'stack');
+    expect(await orders('stack')).toBe('1 2 3');
+    await output('apps stop stack');
   });
 
   step('returns an idle database to a time after its last commit', async () => {

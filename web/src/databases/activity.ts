@@ -3,13 +3,14 @@ import type { Engine } from '../../../src/features/databases/engine.ts';
 
 export interface Activity {
   readonly version: string;
-  /** Without the one that asks. */
+  /** Without the one that asks, and those of the hosts. */
   readonly connections: number;
   readonly maxConnections: number | null;
 }
 
 const postgres = `SELECT 'version:' || current_setting('server_version') UNION ALL SELECT 'maxclients:' || current_setting('max_connections')
-UNION ALL SELECT 'connected_clients:' || count(*) FROM pg_stat_activity WHERE backend_type = 'client backend' OR pid = pg_backend_pid()`;
+UNION ALL SELECT 'connected_clients:' || count(*) FROM pg_stat_activity
+WHERE backend_type = 'client backend' AND usename <> 'stellwerk' OR pid = pg_backend_pid()`;
 const mysql = `SELECT CONCAT('version:', @@version) UNION ALL SELECT CONCAT('maxclients:', @@max_connections); SHOW STATUS LIKE 'Threads_connected'`;
 
 /** The arguments of the client. Each prints lines with a name and a value. */

@@ -1,6 +1,6 @@
 // The key `databases`. project/databases.ts turns its entries into processes.
 import { mapping } from '../../../config/record.ts';
-import { checked, matching, oneOf, type Schema } from '../../../config/schema.ts';
+import { checked, matching, type Schema } from '../../../config/schema.ts';
 import { shorthand } from '../../../config/tagged.ts';
 import { engines } from '../../../features/databases/engines.ts';
 import { type Keys, key, schemaOf, type Values } from './declaration.ts';
@@ -17,12 +17,6 @@ const ownKeys = {
     default: null,
     description: 'The server and its version, if the name of the image does not tell them.',
     example: 'postgres:17',
-  }),
-  durability: key({
-    type: oneOf(['synchronous', 'strict']),
-    default: null,
-    description: 'Commits of PostgreSQL [wait for another host](durability.md), so that a failover loses none.',
-    example: 'synchronous',
   }),
   variable: key({
     type: values.secretName,
@@ -49,7 +43,7 @@ export function databasesKey<Process extends Keys>(process: Process) {
     type: mapping(values.processName, shorthand(short, whole)),
     default: null,
     description:
-      'The [databases](databases.md) by name: an image, or the keys of a process with `engine`, `variable` and `durability`.',
+      'The [databases](databases.md) by name: an image, or the keys of a process with `engine` and `variable`.',
     example: '{db: "postgres:17", cache: "valkey:8"}',
   });
 }

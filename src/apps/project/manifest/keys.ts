@@ -295,6 +295,13 @@ export const processOnlyKeys = {
       'In the image mode, the [files that an instance writes](images.md#written-files) outside its volumes outlast a restart.',
     example: 'false',
   }),
+  durability: key({
+    type: oneOf(['synchronous', 'strict', 'off']),
+    default: null,
+    defaultText: '`synchronous` where possible',
+    description: 'Whether commits of PostgreSQL [wait for another host](durability.md).',
+    example: 'strict',
+  }),
   after: key({
     type: values.oneOrMore(values.processName),
     default: null,

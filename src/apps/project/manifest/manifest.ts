@@ -36,8 +36,6 @@ export interface Declared {
   readonly sealed?: Sealed;
   /** It comes from `databases`, and gets none of the variables and secrets of the app. */
   readonly database?: DatabaseFacts & { readonly version: string; readonly password: string };
-  /** Of an entry of `databases`. */
-  readonly durability?: 'synchronous' | 'strict';
   /** The path of one of its keys in the manifest. */
   pathOf(key: string): string;
 }

@@ -1,7 +1,9 @@
 // Recognises the processes that run a database server, also if the project defines them by hand.
 import { engineNamed, engines, factsOfImage, startsServer, versionIn } from '../../../features/databases/engines.ts';
+import { postgres } from '../../../features/databases/postgres.ts';
 import type { DatabaseFacts, ReleaseProcess } from '../../model/release.ts';
 import type { ProgramDraft } from './input.ts';
+import { postgresSetupOf } from './postgres-setup.ts';
 
 /** This image converts the files of older versions by itself. */
 const upgradesItself = /pgautoupgrade/;
@@ -18,6 +20,16 @@ function recognised({ declared: { keys }, source }: ProgramDraft): DatabaseFacts
   if (!startsServer(engine, words.join(' '), [...(keys.volumes?.keys() ?? [])])) return { engine: 'none' };
   const version = versionIn(engine, source.environ?.get(engine.versionVariable) ?? '') ?? named?.version;
   return { engine: engine.name, ...(version !== undefined && !upgradesItself.test(keys.image ?? '') && { version }) };
+}
+
+/** The port of a PostgreSQL that is told to leave its usual one. The `db` commands and the hosts must know it. */
+export function movedPortOf(input: ProgramDraft): number | null {
+  const { declared, serving } = input;
+  if (!declared.keys.volumes?.size || recognised(input)?.engine !== postgres.name) return null;
+  const text = postgresSetupOf(input).settings.get('port');
+  // This machine may lack the value of a variable.
+  const port = text === undefined || /^\d+$/.test(text) ? Number(text) : serving?.processes[declared.name]?.port;
+  return typeof port === 'number' && port > 0 && port <= 65_535 && port !== postgres.port ? port : null;
 }
 
 export function databaseOf(input: ProgramDraft): Pick<ReleaseProcess, 'database'> {

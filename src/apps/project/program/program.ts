@@ -21,7 +21,7 @@ import { keepTrackedPrivate, ownMounts } from './bound-files.ts';
 import { checkOf } from './check.ts';
 import { commandLineOf, type ProgramPlace } from './command-line.ts';
 import { configText, readOwnConfig } from './container-config.ts';
-import { databaseOf } from './database.ts';
+import { databaseOf, movedPortOf } from './database.ts';
 import { environTemplates } from './environ-templates.ts';
 import { environOf, homeOf, preferredPortOf, refuseSubstitution } from './environment.ts';
 import { exposedPort, usualRoutes } from './exposed.ts';
@@ -61,9 +61,15 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   const isChanged = keys.run || [keys, project.manifest.keys, own].some(({ environ }) => environ?.has('PORT'));
   const exposed = isChanged || own.executable ? null : exposedPort(source, usual.length > 0);
   const wish = keys.once ? 'none' : keys.port;
-  const port = wish === 'detect' ? 'find' : (wish ?? exposed ?? 'find');
+  const moved = (wish ?? 'detect') === 'detect' ? movedPortOf(input) : null;
+  const port = moved ?? (wish === 'detect' ? 'find' : (wish ?? exposed ?? 'find'));
   const container = addContainer(input, { port, usesSignal: true, mounts });
-  if (!keys.once) settings.pick<unknown>('port', [given('port', wish), [exposed, source.origin]], null);
+  if (!keys.once)
+    settings.pick<unknown>(
+      'port',
+      [[moved, 'the setting of PostgreSQL'], given('port', wish), [exposed, source.origin]],
+      null,
+    );
   const routes = choose('http', [], [...usual]);
   // The plan already lists the variables.
   const environ = environOf({ ...input, settings: new Settings() }, port);
@@ -78,6 +84,7 @@ export function addProcess(program: ProgramInput, mounts: readonly VolumeMount[]
   }
   const volumes = volumeNames(choose('volumes'));
   if (typeof keys.imageVolumes === 'boolean') choose('image-volumes');
+  if (keys.durability) choose('durability');
   if (keys.imageVolumesFrom) choose('image-volumes-from');
   const scaling = scalingOf(input, routes.length > 0, volumes.length > 0 || keys.once ? 1 : null);
   const update: ReleaseProcess['update'] = {

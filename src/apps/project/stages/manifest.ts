@@ -45,7 +45,12 @@ function isOfStage(path: string): boolean {
 function withoutReach(manifest: Manifest): Manifest {
   const isolated = <T extends Declared>(each: T): T => ({
     ...each,
-    keys: { ...each.keys, reaches: null, ...(each.keys.publish && { publish: null }) },
+    keys: {
+      ...each.keys,
+      reaches: null,
+      ...(each.keys.publish && { publish: null }),
+      ...(each.keys.durability && { durability: null }),
+    },
   });
   const { keys, processes, jobs } = manifest;
   const databases =

@@ -62,6 +62,8 @@ export async function exportVolume(session: Session, word: string, file: string,
         const made = join(folder, 'tar');
         return [made, await read(createWriteStream(made, { mode: 0o600, flush: true }))];
       }));
+  if (volume.log?.database)
+    tell('note: To start PostgreSQL on these files, add --synchronous_standby_names= or its commits may wait forever.');
   return report(session, volume, result, file);
 }
 

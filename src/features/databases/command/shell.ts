@@ -9,7 +9,11 @@ import { confirm } from '../../../terminal/ask.ts';
 import { tell } from '../../../terminal/tell.ts';
 import { Isolation } from '../agent/isolation.ts';
 import { repairedRelease } from '../agent/select.ts';
+import { localCommits } from '../synchronous/at-start.ts';
 import { busyError, runningOperation, select } from './select.ts';
+
+/** The files may name a receiver of the log, which cannot reach a server that is started in the shell. */
+const withLocalCommits = ['sh', '-c', `PGOPTIONS="$PGOPTIONS -c ${localCommits}" exec "$@"`, 'sh'];
 
 /** Returns the exit code of the program. */
 export async function openShell(
@@ -18,10 +22,10 @@ export async function openShell(
   { yes }: { readonly yes?: boolean },
 ): Promise<number> {
   const { cluster } = session;
-  const { app, name, title, view, process: own } = await select(session, word, repairedRelease);
-  const enter = (container: string, host: string): Promise<number> =>
+  const { app, name, title, view, engine, process: own } = await select(session, word, repairedRelease);
+  const enter = (container: string, host: string, lead: readonly string[] = []): Promise<number> =>
     exec(cluster, {
-      ...{ container, host, argv: words.length > 0 ? words : ['sh'] },
+      ...{ container, host, argv: [...lead, ...(words.length > 0 ? words : ['sh'])] },
       terminal: process.stdin.isTTY === true && process.stdout.isTTY === true,
       complain: (text) => tell(`stellwerk db shell: ${text}`),
     });
@@ -55,7 +59,7 @@ export async function openShell(
         return isolation.startContainer(repairedRelease(view), true);
       });
       sayOnInterrupt(null);
-      code = await enter(container, host);
+      code = await enter(container, host, engine.family === 'postgres' ? withLocalCommits : []);
     });
   } finally {
     await isolation.end(true).then(

@@ -98,6 +98,8 @@ quietly() { PGOPTIONS="$PGOPTIONS -c client_min_messages=error -c log_min_messag
 # The argument is the image of the server.
 do_reindex() {
   quietly
+  # The receiver of its log cannot reach a server that is not admitted.
+  add_option synchronous_commit=local
   # The record of a rebuild that can never end would keep the server from its clients.
   found=$(aside -c "SELECT to_regproc('pg_collation_actual_version')")
   [ -n "$found" ] || skip 'this needs PostgreSQL 10 or later; run REINDEX DATABASE in "stellwerk db console" instead'

@@ -16,6 +16,7 @@ aside() { sql -d template1 -v live="$database" "$@"; }
 databases() { aside -c "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1"; }
 
 do_ready() { aside -c ''; }
+do_run() { add_option synchronous_commit=local; printf %s "$1" | aside; }
 do_login() { printf '%s\0' "$PGUSER" "$PGPASSWORD" "$database"; }
 
 # The app is a superuser, so it can take the reserved connections too. Those for replication are counted apart, and can
@@ -50,8 +51,10 @@ do_dump() {
 }
 
 # Drops what earlier loads have left. One that is under way has a connection, or else fails before its commit.
+# No receiver of the log reaches a server that runs apart.
 sweep() {
   aside << 'SQL'
+SET synchronous_commit = local;
 SELECT format('DROP DATABASE IF EXISTS %I', datname) FROM pg_database AS d
 WHERE (datname ~ '^stellwerk_(load|old)_[0-9a-f]+$' OR datname = 'contrib_regression' AND shobj_description(oid, 'pg_database') ~ '^stellwerk_load_')
 AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE datid = d.oid) \gexec
@@ -178,9 +181,11 @@ SQL
 }
 
 # Waits up to 5 s for the sessions of the old database. New ones wait for its lock. Settings that the dump lacks stay.
+# That lock can keep the receiver of the log out, so this commit does not wait for it. The next one does.
 rename() {
   aside -v new="stellwerk_load_$1" -v old="stellwerk_old_$1" << 'SQL'
 BEGIN;
+SET LOCAL synchronous_commit = local;
 SELECT format('REVOKE ALL ON DATABASE %I FROM PUBLIC', :'new') FROM pg_database WHERE datname = :'live' AND datacl IS NOT NULL \gexec
 SELECT format('GRANT %s ON DATABASE %I TO %s', privilege_type, :'new', CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END)
 FROM pg_database, aclexplode(datacl) WHERE datname = :'live' \gexec
@@ -207,7 +212,7 @@ swap() {
   done
   # psql ends with 3 after an error of a statement, and with 2 if the result is unknown.
   wait $! || exit $(($? == 3 ? 1 : 2))
-  aside -c "DROP DATABASE stellwerk_old_$1" || :
+  aside -c "DROP DATABASE stellwerk_old_$1" || aside -c "COMMENT ON DATABASE stellwerk_old_$1 IS 'replaced'" || :
 }
 
 drop() {
@@ -218,11 +223,11 @@ SQL
 }
 
 # The rules for logins belong to the passwords: a new server would refuse those that are stored as MD5.
-# It also refuses a key of TLS that others can read.
+# It also refuses a key of TLS that others can read. The receiver of the old log is none of the new one.
 settings() {
   aside -F ' ' << 'SQL'
 SELECT format('DO $$ DECLARE content oid := lo_from_bytea(0, decode(%L, ''hex'')); BEGIN PERFORM lo_export(content, %L); PERFORM lo_unlink(content); END $$;',
-  encode(pg_read_binary_file(file), 'hex'), file),
+  encode(decode(regexp_replace(encode(pg_read_binary_file(file), 'escape'), '^synchronous_standby_names = ''stellwerk_\d+''\n', '', 'n'), 'escape'), 'hex'), file),
   CASE WHEN file = substring(current_setting('ssl_key_file') FROM '[^/]*$') THEN format('COPY (SELECT WHERE false) TO PROGRAM %L;', 'chmod 600 ./' || file) END
 FROM pg_ls_dir('.') AS file WHERE file IN ('pg_hba.conf', 'pg_ident.conf', 'postgresql.auto.conf')
 OR file ~ '^[A-Za-z0-9_.-]+$' AND file IN (SELECT substring(setting FROM '[^/]*$') FROM pg_settings WHERE name ~ '^ssl_.*_file$');
@@ -239,7 +244,7 @@ END $$;
 SQL
 }
 
-do_altered() { aside -c "SELECT name FROM pg_file_settings WHERE sourcefile ~ '/postgresql.auto.conf$'"; }
+do_altered() { aside -c "SELECT name FROM pg_file_settings WHERE sourcefile ~ '/postgresql.auto.conf$' AND (name <> 'synchronous_standby_names' OR setting !~ '^stellwerk_')"; }
 
 # pg_dumpall would fail at the roles and databases that the entry point has created.
 dump_all() {

@@ -38,6 +38,10 @@ export function isInternal(service: ComposeService): boolean {
   return serverPort(service) !== undefined || otherServers.test(name) || tools.test(name);
 }
 
+export function isOfficialPostgres(service: ComposeService): boolean {
+  return /^(?:postgres|postgis|pgvector)$/.test(baseName(service));
+}
+
 export function isProxy(service: ComposeService): boolean {
   return proxies.test(baseName(service));
 }

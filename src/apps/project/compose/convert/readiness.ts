@@ -33,7 +33,7 @@ function knownPort(service: Service): number | undefined {
   const { command, entrypoint, environment = {} } = service.model;
   const words = [...(command ?? []), ...Object.keys(environment)];
   const isServer = /^(?:-|(?:postgres|mysqld|mariadbd|\w+-server|mongod|memcached)$)/.test(command?.[0] ?? '-');
-  const mayMove = words.some((word) => /port|^-p$|\.conf$/i.test(word));
+  const mayMove = words.some((word) => /port|^-p\d*$|\.conf$/i.test(word));
   return entrypoint || !isServer || mayMove ? undefined : serverPort(service.model);
 }
 

@@ -4,7 +4,7 @@ import { appView, type Reader, requireActive } from '../../../../apps/deployment
 import { volumesOn } from '../../../../apps/deployment/cluster/volumes.ts';
 import { stageOf } from '../../../../apps/model/stages.ts';
 import type { VolumesView, VolumeView } from '../../../../apps/storage/model/view.ts';
-import { titleOf } from '../../engines.ts';
+import { isEntry, titleOf } from '../../engines.ts';
 import { firstLoggedVersion, loggedVolumeOf } from '../../logged.ts';
 import type { Restore } from '../../restore.ts';
 import { renamingRefusal } from '../../versions.ts';
@@ -27,15 +27,15 @@ export async function locate(cluster: Reader, selected: Selected): Promise<Locat
 /** Why the hosts cannot keep the log of this database, as a sentence. Null: they can. */
 function unloggableText({ title, facts, engine, process, release }: Selected): string | null {
   const volume = loggedVolumeOf(facts, process.volumes);
-  if (volume !== null)
-    return release.storage?.[volume]?.plain
-      ? `${title} has "snapshots: false", so no host keeps its log. Remove that key, and deploy.`
-      : null;
-  if (engine.family !== 'postgres' || Number(facts.version) < firstLoggedVersion)
+  if (engine.family !== 'postgres' || !(Number(facts.version) >= firstLoggedVersion))
     return `${title} has ${titleOf(facts)}. The hosts keep a log only for PostgreSQL ${firstLoggedVersion} and later.`;
-  return new Set(process.volumes).size > 1
-    ? `${title} has several volumes, and a log could return only one of them to a time.`
-    : `${title} is no entry of "databases" in stellwerk.yaml, so no host keeps its log.`;
+  if (volume === null) return `${title} has several volumes, and a log could return only one of them to a time.`;
+  const { plain, log } = release.storage?.[volume] ?? {};
+  if (plain) return `${title} has "snapshots: false", so no host keeps its log. Remove that key, and deploy.`;
+  if (log || isEntry(facts)) return null;
+  return release.source === 'compose'
+    ? `No host keeps the log of ${title}. Deploy it again. Its data and its log must be in its volume, and it must be no replica.`
+    : `${title} is no entry of "databases" in stellwerk.yaml and lacks the key durability, so no host keeps its log.`;
 }
 
 /** Throws unless the hosts keep the log. */
