@@ -150,7 +150,7 @@ local release = record {
   isPublic = flag,
   promotion = optional(record { images = list(id), variants = wire }),
   storage = optional(map(id, record { copies = optional(whole(0, 100)), failover = optional(text '^auto$'), limitBytes = optional(number(1, 1 << 60)),
-    plain = flag, backup = off, log = flag, durability = optional(text '^s%l+$') })),
+    plain = flag, backup = off, log = flag, manualFailover = flag, durability = optional(either(text '^s%l+$', text '^off$')) })),
 }
 
 --- The key of the first invalid value, or nil.
